@@ -1,8 +1,7 @@
-"""Hypothesis strategies: values that fields may hold, and random protocols.
+"""Hypothesis strategies for field values and random models.
 
-A random protocol is a `Program`: data that says which transitions and properties there are. `build` turns it into a
-model of plain Python closures, written as a user would write them. Its ids are interchangeable, so every program is
-also a test of symmetry.
+A random model is described by a `Program`: a small syntax tree of transitions and properties. `build` turns it into a
+model made of ordinary Python closures. Its ids are interchangeable, so every program also tests symmetry reduction.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from zabcheck.checker.dsl.primitives import Cell
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.checker.dsl.model import FairnessSetting
+    from zabcheck.checker.dsl.declarations import FairnessSetting
 
 IDS = tuple(Id(name) for name in ("p", "q", "r"))
 
@@ -35,14 +34,14 @@ class Colour(Enum):
 
 @dataclass(frozen=True)
 class Ballot:
-    """A message, say."""
+    """A sample frozen dataclass. A pinned hash in the tests depends on its name."""
 
     number: int
     voter: Any
 
 
 def values(*, ids: bool = True) -> st.SearchStrategy[Any]:
-    """Whatever a field may hold, nested."""
+    """Return a strategy for nested values of every type that a field may hold."""
     scalars: list[st.SearchStrategy[Any]] = [
         st.none(),
         st.booleans(),
@@ -90,7 +89,7 @@ class Pair(NamedTuple):
 
 
 def kind_of(module: str) -> IntEnum:
-    """The member of a class that is made anew each time, with the same name."""
+    """Return a member of a new enum class that is always named ``Kind`` and claims to be in ``module``."""
 
     class Kind(IntEnum):
         PUT = 1
@@ -99,12 +98,12 @@ def kind_of(module: str) -> IntEnum:
     return Kind.PUT
 
 
+# Many of these are equal in Python, but no two have the same type and value.
 MIMICS = (0, False, Ask.NONE, Tell.NONE, 1, True, Ask.PUT, Tell.PUT, "put", Request.PUT, Reply.PUT)
-"""Values of which many are equal, and no two the same."""
 
 
 def mimics() -> st.SearchStrategy[Any]:
-    """The same, nested."""
+    """Return a strategy for nested `MIMICS`."""
     return st.recursive(
         st.sampled_from(MIMICS),
         lambda inner: st.one_of(
@@ -117,7 +116,7 @@ def mimics() -> st.SearchStrategy[Any]:
     )
 
 
-# -- the state of a random protocol --
+# -- the state of a random model --
 
 
 class Phase(Enum):
@@ -160,11 +159,10 @@ class State:
     heard: SetOf[tuple[int, Id]] = field(default_factory=SetOf)
 
 
+# The number of values that an assignment may give each field.
 RANGE = {"a": 5, "b": 3, "x": 3, "vote": 3, "phase": 3, "total": 6, "last": 3}
-"""The number of values that an assignment may give each field."""
 
-MESSAGES = 3
-"""The number of different numbers that are sent and said."""
+MESSAGES = 3  # the number of distinct message values
 
 
 def add_modulo(value: int, more: int, modulus: int) -> int:
@@ -189,9 +187,9 @@ class Number:
 
 @dataclass(frozen=True)
 class Read:
-    """A number read from the state; ``peer`` says of which node, where that makes a difference."""
+    """An expression that reads the named ``field``; ``peer`` selects the other node for a per-node field."""
 
-    what: str
+    field: str
     peer: bool = False
 
 
@@ -243,9 +241,9 @@ Condition = Compare | Said | Heard | Ready | Both | Not
 
 @dataclass(frozen=True)
 class Do:
-    """One statement: what it is called in `Situation.do`, and its operands."""
+    """A simple statement: the name of a method of `Frame`, and its operands."""
 
-    what: str
+    operation: str
     number: Expression = Number(0)
     target: str = ""
     peer: bool = False
@@ -265,7 +263,7 @@ class Check:
 
 @dataclass(frozen=True)
 class Need:
-    """A guard in the middle, perhaps after something was chosen."""
+    """A guard in the middle of a body, possibly after a choice."""
 
     condition: Condition
 
@@ -275,7 +273,7 @@ Statement = Do | If | Check | Need
 
 @dataclass(frozen=True)
 class Rule:
-    """A transition: for ``nothing``, each node, each pair of nodes, or each number."""
+    """A transition, with one instance in total (``nothing``) or per node, pair of nodes or number."""
 
     over: str
     guards: tuple[Condition, ...]
@@ -286,15 +284,15 @@ class Rule:
 
 @dataclass(frozen=True)
 class Claim:
-    """A property: ``never`` for an invariant, ``once`` for a goal, ``grows`` and so on for step properties.
+    """A property: ``never`` is an invariant, ``once`` a goal, and ``grows``, ``creeps`` and ``only`` step properties.
 
-    ``again`` and ``finally`` are for liveness, demanded where ``when`` is true, or everywhere.
+    ``again`` (recovery) and ``finally`` (eventually) are liveness properties, with the optional trigger ``when``.
     """
 
     kind: str
     over: str
     conditions: tuple[Condition, ...] = ()
-    what: Read = Read("a")
+    observed: Read = Read("a")  # for a step property
     explained: bool = False
     when: Condition | None = None
 
@@ -308,11 +306,11 @@ class Program:
     nodes: int = 2
 
 
-# -- what they mean --
+# -- the interpreter of programs --
 
 
-class Situation:
-    """The state, the parameters and the local variable ``got`` that a program's function works with."""
+class Frame:
+    """The environment of one call of a program's function: the state, the arguments and the local variable ``got``."""
 
     def __init__(self, state: State, me: Id, peer: Id, got: int = 0) -> None:
         self.s = state
@@ -384,8 +382,8 @@ class Situation:
                     assertion.check(self.true(condition))
                 case Need(condition):
                     require(self.true(condition))
-                case Do(what, number, target, peer):
-                    getattr(self, what)(number, target, peer)
+                case Do(operation, number, target, peer):
+                    getattr(self, operation)(number, target, peer)
 
     # -- statements; each takes (number, target, peer) --
 
@@ -451,14 +449,14 @@ class Situation:
         self.got = choose(sorted(self.s.said.value))
 
     def crash(self, number: Expression, target: str, peer: bool) -> None:  # noqa: FBT001
-        """A node begins again, and what it had may be used."""
+        """Replace a node with a fresh record, and then read the replaced one."""
         who, x = self.who(peer), self.number(number) % RANGE["x"]
         old = self.s.nodes[who]
         self.s.nodes[who] = Node(x) if target == "net" else replace(old, x=x, inbox=Channel())
         self.got = old.x
 
     def trade(self, number: Expression, target: str, peer: bool) -> None:  # noqa: FBT001
-        """Two nodes, or all that others have said of them, change places."""
+        """Swap the records of two nodes, or their outgoing links."""
         one, other = self.who(peer), self.who(not peer)
         members: dict[Id, Any] = self.s.nodes if target == "net" else self.s.links
         members[one], members[other] = members[other], members[one]
@@ -494,21 +492,21 @@ DOMAINS: dict[str, Callable[[Scope], Any]] = {
 }
 
 
-def situated(over: str, use: Callable[[Situation], Any]) -> Callable[..., Any]:
-    """A function with the parameters that ``over`` says, as a user would declare it."""
+def bind_frame(over: str, use: Callable[[Frame], Any]) -> Callable[..., Any]:
+    """Wrap ``use`` in a function whose parameters match the domain ``over``."""
 
     def with_nothing(s: State) -> Any:
-        # reading nothing but constants, so that the function is the same for all nodes
-        return use(Situation(s, IDS[0], IDS[0]))
+        # Such a function reads no per-node field, so the fixed id does not break symmetry.
+        return use(Frame(s, IDS[0], IDS[0]))
 
     def with_node(s: State, me: Id) -> Any:
-        return use(Situation(s, me, me))
+        return use(Frame(s, me, me))
 
     def with_pair(s: State, me: Id, peer: Id) -> Any:
-        return use(Situation(s, me, peer))
+        return use(Frame(s, me, peer))
 
     def with_number(s: State, got: int) -> Any:
-        return use(Situation(s, IDS[0], IDS[0], got))
+        return use(Frame(s, IDS[0], IDS[0], got))
 
     functions: dict[str, Callable[..., Any]] = {
         "nothing": with_nothing,
@@ -520,7 +518,7 @@ def situated(over: str, use: Callable[[Situation], Any]) -> Callable[..., Any]:
 
 
 def build(program: Program) -> Model[Scope]:
-    """The model that a program describes."""
+    """Return the model that a program describes."""
     model = Model("random", "a random protocol", Scope)
     model.identities(ids)
 
@@ -542,38 +540,38 @@ def build(program: Program) -> Model[Scope]:
         declare(model, f"claim{number}", claim)
     if program.final is not None:
         final = program.final
-        model.final(situated("nothing", lambda situation: situation.true(final)))
+        model.final(bind_frame("nothing", lambda frame: frame.true(final)))
     return model
 
 
 def transition(rule: Rule, assertion: Assertion) -> Callable[..., None]:
-    def body(situation: Situation) -> None:
+    def body(frame: Frame) -> None:
         for guard in rule.guards:
-            require(situation.true(guard))
-        situation.run(rule.body, assertion)
+            require(frame.true(guard))
+        frame.run(rule.body, assertion)
 
-    return situated(rule.over, body)
+    return bind_frame(rule.over, body)
 
 
 def declare(model: Model[Scope], name: str, claim: Claim) -> None:
     over = DOMAINS[claim.over]
 
-    def every(situation: Situation) -> bool:
-        return all(situation.true(condition) for condition in claim.conditions)
+    def every(frame: Frame) -> bool:
+        return all(frame.true(condition) for condition in claim.conditions)
 
-    def never(situation: Situation) -> bool | because:
-        if every(situation):
-            return because(f"all of it, for {situation.me}") if claim.explained else False
+    def never(frame: Frame) -> bool | because:
+        if every(frame):
+            return because(f"all of it, for {frame.me}") if claim.explained else False
         return True
 
     if claim.kind == "never":
-        model.invariant(name=name, over=over)(situated(claim.over, never))
+        model.invariant(name=name, over=over)(bind_frame(claim.over, never))
     elif claim.kind == "once":
-        model.goal(name=name, over=over)(situated(claim.over, every))
+        model.goal(name=name, over=over)(bind_frame(claim.over, every))
     elif claim.kind in ("again", "finally"):
         condition = claim.when
-        when = situated(claim.over, lambda situation: situation.true(condition)) if condition else None
-        goal = situated(claim.over, every)
+        when = bind_frame(claim.over, lambda frame: frame.true(condition)) if condition else None
+        goal = bind_frame(claim.over, every)
         if claim.kind == "again":
             model.recoverable(name=name, over=over, when=when)(goal)
         elif when:
@@ -585,15 +583,17 @@ def declare(model: Model[Scope], name: str, claim: Claim) -> None:
 
 
 def step_property(claim: Claim) -> Callable[[State, State], bool]:
-    """A claim about steps that change nothing: growing, changing little, changing only in some situation."""
+    """Return a step property that allows stuttering: a value grows, creeps by 1, or changes only conditionally."""
 
     def holds(before: State, after: State) -> bool:
-        was, now = Situation(before, IDS[0], IDS[1]), Situation(after, IDS[0], IDS[1])
+        was, now = Frame(before, IDS[0], IDS[1]), Frame(after, IDS[0], IDS[1])
         if claim.kind == "grows":
-            return now.number(claim.what) >= was.number(claim.what)
+            return now.number(claim.observed) >= was.number(claim.observed)
         if claim.kind == "creeps":
-            return abs(now.number(claim.what) - was.number(claim.what)) < 2
-        return now.number(claim.what) == was.number(claim.what) or not all(map(was.true, claim.conditions))
+            return abs(now.number(claim.observed) - was.number(claim.observed)) < 2
+        return now.number(claim.observed) == was.number(claim.observed) or not all(
+            map(was.true, claim.conditions)
+        )
 
     return holds
 
@@ -605,11 +605,11 @@ LOCAL = ("x", "vote", "phase", "inbox", "link")
 HAS_NODES = ("node", "pair")
 
 
-class Dice:
-    """Makes the parts of a program from one number.
+class ProgramGenerator:
+    """Generates the parts of a program from a seed.
 
-    Hypothesis decides which parts there are, and leaves out those that a failure does not need. Drawn by Hypothesis
-    piece by piece, most programs would be minimal and alike.
+    Hypothesis chooses only which parts to include, and shrinks by dropping parts. If it drew every node of the syntax
+    tree, most programs would be minimal and alike.
     """
 
     def __init__(self, seed: int, over: str = "") -> None:
@@ -638,7 +638,7 @@ class Dice:
         return read if self.chance(50) else Sum(read, Number(self.among(1, 2)))
 
     def guard(self) -> Condition:
-        """Mostly true at the beginning, when every number is 0."""
+        """Return a condition that is usually true in the initial state, where every number is 0."""
         if self.has_nodes and self.chance(15):
             heard = Heard(self.expression(), self.chance(50))
             return self.one_of(Ready(self.chance(50)), Not(heard), heard)
@@ -653,7 +653,7 @@ class Dice:
         return Compare(read, self.among("<", "<", "!=", "=="), Number(self.among(1, 1, 2, 3)))
 
     def oddity(self, parts: int) -> Condition:
-        """Not true at the beginning; the more parts, the later it can be."""
+        """Return a condition that is false initially; the more ``parts``, the later it can become true."""
         if parts > 1:
             return Both(self.oddity(1), self.oddity(parts - 1))
         if self.chance(20):
@@ -688,8 +688,8 @@ class Dice:
             case "choose":
                 return Do(self.among("pick", "pick", "recall"), number)
             case _ if self.has_nodes:
-                what = self.among("bump", "bump", "forget", "clear", "crash", "trade", "level")
-                return Do(what, number, self.among("net", "inbox"), peer)
+                operation = self.among("bump", "bump", "forget", "clear", "crash", "trade", "level")
+                return Do(operation, number, self.among("net", "inbox"), peer)
         return Do(self.among("add", "add", "clear"), number, "net")
 
     def body(self, *, nested: bool = True) -> tuple[Statement, ...]:
@@ -706,7 +706,7 @@ class Dice:
         kind, parts = self.among("never", "once", "once"), self.among(1, 2, 2, 3, 3)
         return Claim(kind, self.over, (self.oddity(parts),), explained=self.chance(50))
 
-    def demand(self) -> Claim:
+    def liveness_claim(self) -> Claim:
         goal = self.among(self.ending(), self.oddity(1), self.oddity(2), Not(self.oddity(1)))
         when = self.ending() if self.chance(40) else None
         return Claim(self.among("again", "finally"), self.over, (goal,), when=when)
@@ -716,20 +716,20 @@ RULES, CLAIMS = 12, 8
 
 
 def program(seed: int, rules: int, claims: int) -> Program:
-    """The program of a seed, with those of its rules and claims whose bits are set."""
-    dice = Dice(seed, "nothing")
-    parts = [Dice(seed << 8 | number) for number in range(RULES + CLAIMS)]
+    """Return the program of a seed, restricted to the rules and claims whose bits are set."""
+    generator = ProgramGenerator(seed, "nothing")
+    parts = [ProgramGenerator(seed << 8 | number) for number in range(RULES + CLAIMS)]
     return Program(
         rules=tuple(part.rule() for bit, part in enumerate(parts[:RULES]) if rules >> bit & 1),
         claims=tuple(part.claim() for bit, part in enumerate(parts[RULES:]) if claims >> bit & 1),
-        final=dice.ending() if dice.chance(35) else None,
-        starts=dice.among(1, 1, 2, 3),
-        nodes=dice.among(1, 2, 2, 3),
+        final=generator.ending() if generator.chance(35) else None,
+        starts=generator.among(1, 1, 2, 3),
+        nodes=generator.among(1, 2, 2, 3),
     )
 
 
 def programs() -> st.SearchStrategy[Program]:
-    """Random protocols: some stop at once, some deadlock, many violate something, some have thousands of states."""
+    """Return a strategy for random models, from trivial ones to ones with deadlocks or thousands of states."""
     return st.builds(
         program,
         seed=st.integers(0, 2**24 - 1),
@@ -738,12 +738,10 @@ def programs() -> st.SearchStrategy[Program]:
     )
 
 
-def living_program(
-    program: Program, faults: int, unfair: int, strong: int, demands: tuple[int, ...]
-) -> Program:
-    """``program`` without what ends a search early, but with demands of liveness, one for each number.
+def add_liveness(program: Program, faults: int, unfair: int, strong: int, seeds: tuple[int, ...]) -> Program:
+    """Replace the properties of ``program`` with liveness properties, one per seed.
 
-    The bits of ``faults``, ``unfair`` and ``strong`` say which of its rules are that, or fair strongly.
+    ``faults``, ``unfair`` and ``strong`` are bit masks over the rules that set each rule's fault flag and fairness.
     """
     rules = tuple(
         replace(
@@ -753,18 +751,18 @@ def living_program(
         )
         for bit, rule in enumerate(program.rules)
     )
-    claims = tuple(Dice(number).demand() for number in demands)
+    claims = tuple(ProgramGenerator(seed).liveness_claim() for seed in seeds)
     return replace(program, rules=rules, claims=claims, final=None)
 
 
-def living_programs() -> st.SearchStrategy[Program]:
-    """Random protocols of which liveness is demanded."""
+def liveness_programs() -> st.SearchStrategy[Program]:
+    """Return a strategy for random models with liveness properties."""
     bits = st.integers(0, 2**RULES - 1)
     return st.builds(
-        living_program,
+        add_liveness,
         programs(),
         faults=st.builds(lambda a, b: a & b, bits, bits),
         unfair=st.builds(lambda a, b: a & b, bits, bits),
         strong=st.just(0) | bits,
-        demands=st.lists(st.integers(0, 2**24 - 1), min_size=1, max_size=4, unique=True).map(tuple),
+        seeds=st.lists(st.integers(0, 2**24 - 1), min_size=1, max_size=4, unique=True).map(tuple),
     )

@@ -1,24 +1,27 @@
-"""Everything that two runs of the checker must agree on, and the place where the engines are compared."""
+"""Helpers that run the checker and assert that both engines produce the same result."""
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from zabcheck.checker import Limits, Model, Options, check, native_available
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.model_loader import load_model_file
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
+    from zabcheck.checker.diagnostics import StopReason
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
 TWO_PHASE_COMMIT: Model[Any] = load_model_file(Path(__file__).parents[1] / "model/two_phase_commit.py")
+# Published numbers of distinct states, by number of resource managers.
 TWO_PHASE_COUNTS = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408, 9: 10_340_352}
-"""Distinct states by the number of resource managers, as others have counted them."""
 
 ENGINES = ("interpreted", pytest.param("native", marks=needs_core))
 STORES = ("fingerprint", "exact")
@@ -26,10 +29,11 @@ CONFIGURATIONS = tuple((workers, store) for workers in (1, 2) for store in STORE
 
 
 def facts(result: CheckResult) -> dict[str, Any]:
-    """The part of a result that is about the model, and not about how it was found."""
+    """Return the parts of a result that must not depend on the engine or its configuration."""
     return {
         "verdict": result.verdict,
         "reason": result.reason,
+        "stop_reason": result.stop_reason,
         "distinct": result.distinct_states,
         "levels": result.states_by_depth,
         "generated": result.generated_states,
@@ -46,24 +50,35 @@ def facts(result: CheckResult) -> dict[str, Any]:
 
 
 def fired(result: CheckResult) -> dict[str, int]:
-    """The number of times that each transition fired."""
+    """Return how often each transition fired."""
     return {name: coverage.fired for name, coverage in result.transitions.items()}
 
 
 def verdicts(result: CheckResult) -> dict[str, str]:
-    """The verdict on each property."""
+    """Return the verdict on each property."""
     return {name: p.verdict for name, p in result.properties.items()}
+
+
+def get_stop_reason(result: CheckResult) -> StopReason | None:
+    """Return the typed stop reason, after checking that ``reason`` is its text."""
+    assert result.reason == str(result.stop_reason or "")
+    return result.stop_reason
+
+
+def mask_line_numbers(text: object) -> str:
+    """Replace the line numbers in ``file.py:line``, so that golden files survive edits of the test models."""
+    return re.sub(r"\.py:\d+", ".py:N", str(text))
 
 
 def native(model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any) -> CheckResult:
     """Check with the native engine and no cache. A checkpoint must be resumed, not recomputed."""
     result = check(model, scope, Options(cache=False, **options), engine="native", variant=variant)
-    assert not [note for note in result.notes if "cannot be resumed" in note]
+    assert NoteKind.CHECKPOINT_STALE not in [note.kind for note in result.search_notes]
     return result
 
 
 def interpreted(model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any) -> CheckResult:
-    """Check with the plain engine."""
+    """Check with the interpreted engine."""
     return check(model, scope, Options(**options), engine="interpreted", variant=variant)
 
 
@@ -74,23 +89,23 @@ def agree(
     configurations: tuple[tuple[int, str], ...] = CONFIGURATIONS,
     **options: Any,
 ) -> CheckResult:
-    """Check with both engines, the native one in several configurations; all must find the same. Returns that."""
-    plain = interpreted(model, scope, **options)
+    """Assert that the native engine, in each configuration, agrees with the interpreter; return the latter's result."""
+    reference = interpreted(model, scope, **options)
     for workers, store in configurations:
-        found = native(model, scope, workers=workers, store=store, **options)
-        assert (found.engine, found.workers, found.store) == ("native", workers, store)
-        assert facts(found) == facts(plain), f"{workers} workers, {store} store"
-    return plain
+        result = native(model, scope, workers=workers, store=store, **options)
+        assert (result.engine, result.workers, result.store) == ("native", workers, store)
+        assert facts(result) == facts(reference), f"{workers} workers, {store} store"
+    return reference
 
 
 def bounded(model: Model[Any], scope: Any, states: int) -> Limits:
-    """No limit where the model has fewer states; otherwise the depth up to which it has about as many."""
-    tried = native(model, scope, limits=Limits(states=states))
-    if tried.distinct_states < states:
+    """Return a depth limit that keeps the search to about ``states`` states; no limit if the model is smaller."""
+    trial = native(model, scope, limits=Limits(states=states))
+    if trial.distinct_states < states:
         return Limits()
-    return Limits(depth=max(1, tried.depth - 1))
+    return Limits(depth=max(1, trial.depth - 1))
 
 
 def first_goal(model: Model[Any]) -> str | None:
-    """A goal to ask a witness for."""
+    """Return the name of the model's first goal, if any."""
     return next((name for name, p in model.properties.items() if p.kind is PropertyKind.GOAL), None)

@@ -1,4 +1,4 @@
-"""Surroundings of every test: a cache of its own."""
+"""Fixtures for the checker's tests."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(autouse=True)
 def own_cache(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Keep learned tables out of the user's cache."""
+    """Give each test an empty cache directory, separate from the user's."""
     folder = tmp_path_factory.mktemp("cache")
     monkeypatch.setenv("XDG_CACHE_HOME", str(folder))
     return folder
@@ -21,7 +21,7 @@ def own_cache(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.Monk
 
 @pytest.fixture
 def narrowed(request: pytest.FixtureRequest) -> Iterator[None]:
-    """A native core whose numbers have so many bits less: what happens in large searches happens early."""
+    """Narrow the native core's indices by ``request.param`` bits, so that small models hit its capacity limits."""
     from zabcheck.checker import _core  # noqa: PLC0415 - it may not be built
 
     _core.narrow(request.param)

@@ -1,4 +1,4 @@
-"""Small protocols, each with what makes it worth checking, and the numbers that are known of it."""
+"""Small models that each exercise some features of the checker; the section comments name the features."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Scope:
-    """The size, and a switch for the bug."""
+    """The size of a model, and whether its bug is enabled."""
 
     size: int = option(3, "how many", minimum=1)
     bug: bool = False
@@ -26,7 +26,7 @@ def break_it(scope: Scope) -> Scope:
     return dataclasses.replace(scope, bug=True)
 
 
-# -- philosophers: a family of plain fields, a deadlock --
+# -- philosophers: fixed-key maps of plain fields, a deadlock --
 
 
 class Hands(Enum):
@@ -81,7 +81,7 @@ def put_down(s: Table, i: int) -> None:
 
 @philosophers.final
 def never(s: Table) -> because:
-    """Dinner goes on for ever."""
+    """No state may be terminal."""
     return because("everybody waits")
 
 
@@ -112,7 +112,7 @@ class Receiver:
 
 
 class Lossy(Channel[tuple[int, ...]]):
-    """A channel that loses what there is no room for, and sometimes what there is."""
+    """A channel of capacity 2 that may lose any message."""
 
     def put(self, message: tuple[int, ...]) -> None:
         require(self.view(has_room, 2))
@@ -120,8 +120,8 @@ class Lossy(Channel[tuple[int, ...]]):
             self.send(message)
 
 
-def has_room(items: tuple[object, ...], most: int) -> bool:
-    return len(items) < most
+def has_room(items: tuple[object, ...], capacity: int) -> bool:
+    return len(items) < capacity
 
 
 @dataclass
@@ -174,7 +174,7 @@ def in_order(s: Line) -> bool | because:
 
 @alternating_bit.step_property()
 def only_appended(before: Line, after: Line) -> bool:
-    """Everything that has arrived stays."""
+    """Delivered items are never removed."""
     return after.receiver.items[: len(before.receiver.items)] == before.receiver.items
 
 
@@ -193,7 +193,7 @@ alternating_bit.variant("credulous", "the receiver does not look at the bit", ca
 )
 
 
-# -- gossip: families of families of cells, sets, a step property over pairs --
+# -- gossip: nested maps of cells, sets, a step property with a domain --
 
 
 @dataclass
@@ -260,7 +260,7 @@ fair = lottery.assertion("fair", "no two drawn balls follow each other")
 def drums(scope: Scope) -> Iterator[Drum]:
     for balls in range(1, scope.size + 1):
         yield Drum(frozenset(range(balls)))
-    yield Drum(frozenset({0}))  # once more
+    yield Drum(frozenset({0}))  # a duplicate initial state
 
 
 @lottery.transition()
@@ -274,7 +274,7 @@ def draw(s: Drum) -> None:
 
 @lottery.transition()
 def draw_nothing(s: Drum) -> None:
-    """Not enabled: there is nothing to choose from."""
+    """Never enabled: there are no options to choose from."""
     choose(())
 
 
@@ -334,7 +334,7 @@ def neighbours(s: Wall, i: int, j: int) -> bool:
     return s.on[i] and s.on[j]
 
 
-# -- odometer: wheels that turn on their own; levels wide enough for several workers --
+# -- odometer: independent counters, with levels wide enough for several workers --
 
 DIGITS = 10
 

@@ -1,4 +1,4 @@
-"""Guesses at mistyped names."""
+"""Spelling suggestions for unknown names."""
 
 from __future__ import annotations
 
@@ -16,5 +16,7 @@ from zabcheck.checker.suggestions import suggest_name
         ("ZOOKEEPER-9999", ["ZOOKEEPER-975", "newleader=zookeeper-3911", "zookeeper-999"], None),
     ],
 )
-def test_a_number_is_no_mistyped_other_number(typed: str, known: list[str], guess: str | None) -> None:
+def test_suggests_similar_names_but_not_other_issue_numbers(
+    typed: str, known: list[str], guess: str | None
+) -> None:
     assert suggest_name(typed, known) == (f", did you mean {guess}?" if guess else "")

@@ -1,8 +1,10 @@
-"""The words of a claim when it is met and when it is not."""
+"""The assertions of the ``zabcheck`` fixture, and their failure messages."""
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -15,14 +17,19 @@ STEPS = ("prepare(rm3)", "choose_to_abort(rm2)", "hear_prepared(rm3)", "decide_c
 
 
 @pytest.fixture
-def ask(request: pytest.FixtureRequest) -> CheckFixture:
+def check_model(request: pytest.FixtureRequest) -> CheckFixture:
     return CheckFixture(HERE, request.node)
 
 
-def failure(caught: pytest.ExceptionInfo[BaseException]) -> str:
+def get_message(caught: pytest.ExceptionInfo[BaseException]) -> str:
     assert isinstance(caught.value, pytest.fail.Exception)
     assert caught.value.pytrace is False
     return str(caught.value)
+
+
+def mask_location(message: str) -> str:
+    """Remove the directory and line of the failed assertion, which depend on the working directory and on edits."""
+    return re.sub(r"\S*test_check_fixture\.py:\d+", "test_check_fixture.py:N", message)
 
 
 FAILED = pytest.fail.Exception
@@ -37,53 +44,48 @@ FAILED = pytest.fail.Exception
         two_phase_commit.model,
     ],
 )
-def test_models_by_path_module_and_object(ask: CheckFixture, model: object) -> None:
-    assert ask(model, rms=2).holds().scope == {"rms": 2}  # type: ignore[arg-type]
+def test_accepts_a_model_by_path_module_or_object(check_model: CheckFixture, model: object) -> None:
+    assert check_model(model, rms=2).holds().scope == {"rms": 2}  # type: ignore[arg-type]
 
 
-def test_a_model_by_name_with_words_and_lists(ask: CheckFixture) -> None:
-    claims = ask("zab", servers=2, variant=["leader-keeps-its-history"], no_liveness=True, workers=1)
+def test_accepts_a_model_name_with_command_line_options(check_model: CheckFixture) -> None:
+    claims = check_model("zab", servers=2, variant=["leader-keeps-its-history"], no_liveness=True, workers=1)
     assert claims.holds().variants == ("leader-keeps-its-history",)
 
 
-def test_a_violation_shows_the_run(ask: CheckFixture) -> None:
+def test_failure_shows_the_counterexample(golden: Any, check_model: CheckFixture) -> None:
     with pytest.raises(FAILED) as caught:
-        ask(two_phase_commit, variant="hasty").holds()
-    text = failure(caught)
+        check_model(two_phase_commit, variant="hasty").holds()
+    text = get_message(caught)
     assert "test_check_fixture.py:" in text.splitlines()[1]
-    assert "it does not hold: two-phase-commit with hasty breaks consistent: No manager has committed" in text
-    assert "4. decide_commit()  <- here it goes wrong" in text
-    assert "has committed" in text
+    golden(mask_location(text))
 
 
-def test_violated_by(ask: CheckFixture) -> None:
-    assert ask(two_phase_commit, variant="hasty").violated_by("consistent").verdict == "violated"
+def test_violated_by_fails_unless_the_property_is_violated(golden: Any, check_model: CheckFixture) -> None:
+    assert check_model(two_phase_commit, variant="hasty").violated_by("consistent").verdict == "violated"
     with pytest.raises(FAILED) as caught:
-        ask(two_phase_commit).violated_by("consistent")
-    assert "it does not violate consistent: two-phase-commit keeps consistent" in failure(caught)
+        check_model(two_phase_commit).violated_by("consistent")
+    golden(mask_location(get_message(caught)))
 
 
-def test_reaches(ask: CheckFixture) -> None:
-    assert ask(two_phase_commit).reaches("all_committed").witness
+def test_reaches_fails_unless_the_goal_is_reached(golden: Any, check_model: CheckFixture) -> None:
+    assert check_model(two_phase_commit).reaches("all_committed").witness
     with pytest.raises(FAILED) as caught:
-        ask("zab", servers=2, transactions=1, epochs=1).reaches("TwoEpochsEstablished")
-    assert "it does not reach TwoEpochsEstablished" in failure(caught)
+        check_model("zab", servers=2, transactions=1, epochs=1).reaches("TwoEpochsEstablished")
+    golden(get_message(caught).splitlines()[0])
 
 
-@pytest.mark.skipif(not native_available(), reason="the limit of the interpreted engine is another")
-def test_unfinished_is_a_failure_that_says_so(ask: CheckFixture) -> None:
-    few = ask(two_phase_commit, max_states=10)
-    with pytest.raises(FAILED, match=r"not decided whether it does hold: .* but the limit of") as caught:
-        few.holds()
-    with pytest.raises(FAILED, match=r"not decided whether it does violate consistent: .* but the limit of"):
-        few.violated_by("consistent")
-    with pytest.raises(FAILED, match=r"not decided whether it does reach all_committed: .* but the limit of"):
-        few.reaches("all_committed")
-    failure(caught)
+@pytest.mark.skipif(not native_available(), reason="the interpreted engine stops at a different state count")
+def test_incomplete_search_fails_as_undecided(golden: Any, check_model: CheckFixture) -> None:
+    few = check_model(two_phase_commit, max_states=10)
+    for claim in (few.holds, lambda: few.violated_by("consistent"), lambda: few.reaches("all_committed")):
+        with pytest.raises(FAILED) as caught:
+            claim()
+        golden(get_message(caught).splitlines()[0])
 
 
 @pytest.mark.parametrize(
-    ("model", "options", "said"),
+    ("model", "options", "fragment"),
     [
         ("zab", {"sevrers": 3}, "unknown option --sevrers, did you mean --servers?"),
         ("zab", {"servers": "many"}, "servers"),
@@ -94,44 +96,48 @@ def test_unfinished_is_a_failure_that_says_so(ask: CheckFixture) -> None:
         ("zookeeper", {"quorum": "nothing.cfg"}, str(HERE / "nothing.cfg")),
     ],
 )
-def test_mistakes_are_a_line(ask: CheckFixture, model: str, options: dict[str, object], said: str) -> None:
+def test_usage_error_fails_with_one_line(
+    check_model: CheckFixture, model: str, options: dict[str, object], fragment: str
+) -> None:
     with pytest.raises(FAILED) as caught:
-        ask(model, **options).holds()
-    assert said in failure(caught)
-    assert "\n" not in failure(caught)
+        check_model(model, **options).holds()
+    assert fragment in get_message(caught)
+    assert "\n" not in get_message(caught)
 
 
-def test_a_schedule_that_violates(ask: CheckFixture) -> None:
-    bad = ask(two_phase_commit, variant="hasty").along(*STEPS)
+def test_violating_schedule_passes_violates_and_fails_keeps(golden: Any, check_model: CheckFixture) -> None:
+    bad = check_model(two_phase_commit, variant="hasty").along(*STEPS)
     bad.violates("consistent")
     with pytest.raises(FAILED) as caught:
         bad.keeps("consistent")
-    assert "it does not keep consistent: after step 5, consistent is false for a = rm3" in failure(caught)
+    golden(mask_location(get_message(caught)))
 
 
-def test_a_schedule_that_is_not_possible_any_more(ask: CheckFixture, request: pytest.FixtureRequest) -> None:
-    good = ask(two_phase_commit).along(*STEPS)
+def test_blocked_schedule_reports_the_false_guard(
+    golden: Any, check_model: CheckFixture, request: pytest.FixtureRequest
+) -> None:
+    good = check_model(two_phase_commit).along(*STEPS)
     good.keeps("consistent")
     (section,) = (text for _, name, text in request.node._report_sections if name == "zabcheck")  # noqa: SLF001
     assert "step 4 of 5 is not possible any more: decide_commit(): require(promised" in section
     with pytest.raises(FAILED) as caught:
         good.violates("consistent")
-    assert "it does not violate consistent: two-phase-commit keeps consistent" in failure(caught)
+    golden(mask_location(get_message(caught)))
 
 
 BLOCKED = STEPS[::-1]
 
 
-def test_a_blocked_schedule_searches_by_default_only_for_violates(ask):
-    schedule = ask(two_phase_commit, variant="hasty").along(*BLOCKED)
+def test_a_blocked_schedule_searches_by_default_only_for_violates(check_model):
+    schedule = check_model(two_phase_commit, variant="hasty").along(*BLOCKED)
     schedule.keeps("consistent")
     schedule.violates("consistent")
 
 
 @pytest.mark.parametrize("steps", [BLOCKED, STEPS[:2], STEPS])
-def test_a_requested_search_decides_the_whole_scope(ask, steps):
-    broken = ask(two_phase_commit, variant="hasty").along(*steps, search=True)
-    fixed = ask(two_phase_commit).along(*steps, search=True)
+def test_a_requested_search_decides_the_whole_scope(check_model, steps):
+    broken = check_model(two_phase_commit, variant="hasty").along(*steps, search=True)
+    fixed = check_model(two_phase_commit).along(*steps, search=True)
     broken.violates("consistent")
     fixed.keeps("consistent")
     with pytest.raises(FAILED, match=r"it does not (hold|keep)"):
@@ -141,29 +147,29 @@ def test_a_requested_search_decides_the_whole_scope(ask, steps):
 
 
 @pytest.mark.parametrize("claim", ["keeps", "violates"])
-def test_a_search_that_reaches_a_limit_fails(ask, claim):
-    schedule = ask(two_phase_commit, variant="hasty", max_depth=2).along(*BLOCKED, search=True)
+def test_a_search_that_reaches_a_limit_fails(check_model, claim):
+    schedule = check_model(two_phase_commit, variant="hasty", max_depth=2).along(*BLOCKED, search=True)
     with pytest.raises(FAILED, match="not decided"):
         getattr(schedule, claim)("consistent")
 
 
-def test_a_schedule_without_a_violation(ask: CheckFixture) -> None:
-    short = ask(two_phase_commit, variant="hasty").along(*STEPS[:4])
+def test_harmless_schedule_passes_keeps_and_fails_violates(golden: Any, check_model: CheckFixture) -> None:
+    short = check_model(two_phase_commit, variant="hasty").along(*STEPS[:4])
     short.keeps("consistent")
     with pytest.raises(FAILED) as caught:
         short.violates("consistent")
-    assert "true after all 4 steps" in failure(caught)
+    golden(mask_location(get_message(caught)))
 
 
-def test_a_schedule_that_says_nothing_is_a_mistake(ask: CheckFixture) -> None:
-    for claim, said in (
+def test_schedule_rejects_an_unknown_step_property_or_initial_state(check_model: CheckFixture) -> None:
+    for claim, fragment in (
         (
-            lambda: ask(two_phase_commit).along(*STEPS, "prepare(rm9)").keeps("consistent"),
+            lambda: check_model(two_phase_commit).along(*STEPS, "prepare(rm9)").keeps("consistent"),
             "no step prepare(rm9)",
         ),
-        (lambda: ask(two_phase_commit).along(*STEPS).keeps("nonsense"), "nonsense cannot be decided"),
-        (lambda: ask(two_phase_commit).along(*STEPS, initial=1), "no initial state 1"),
+        (lambda: check_model(two_phase_commit).along(*STEPS).keeps("nonsense"), "nonsense cannot be decided"),
+        (lambda: check_model(two_phase_commit).along(*STEPS, initial=1), "no initial state 1"),
     ):
         with pytest.raises(FAILED) as caught:
             claim()
-        assert said in failure(caught)
+        assert fragment in get_message(caught)

@@ -1,4 +1,4 @@
-"""The plugin as pytest loads it, in a process of its own."""
+"""The plugin as pytest loads it, in a subprocess."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
+
+from zabcheck.testing import check_fixture
 
 pytest_plugins = ["pytester"]
 
@@ -20,7 +22,7 @@ def run(pytester: pytest.Pytester, *arguments: str) -> pytest.RunResult:
 
 
 @pytest.mark.slow
-def test_the_plugin_costs_nothing_until_it_is_used(pytester: pytest.Pytester) -> None:
+def test_plugin_defers_its_imports(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
         import sys
@@ -33,10 +35,10 @@ def test_the_plugin_costs_nothing_until_it_is_used(pytester: pytest.Pytester) ->
     run(pytester).assert_outcomes(passed=1)
 
 
-def test_models_in_tests(pytester: pytest.Pytester) -> None:
+def test_failures_are_reported_without_tracebacks(pytester: pytest.Pytester) -> None:
     shutil.copy(ROOT / "tests/model/two_phase_commit.py", pytester.path)
     pytester.makepyfile(
-        """
+        test_user="""
         def test_it_holds(check):
             check("two_phase_commit.py").holds()
 
@@ -51,15 +53,13 @@ def test_models_in_tests(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(passed=1, failed=2)
     text = result.stdout.str()
     claim = "it does not hold: two-phase-commit with hasty breaks consistent"
-    assert (
-        f"{claim}: No manager has committed while another has aborted.\ntest_models_in_tests.py:5\n" in text
-    )
+    assert f"{claim}: No manager has committed while another has aborted.\ntest_user.py:5\n" in text
     assert "\n4. decide_commit()  <- here it goes wrong: the transaction manager " in text
     assert "\nto see it again: zabcheck check two_phase_commit.py --variant hasty\n" in text
-    assert "test_models_in_tests.py:8: unknown option --rsm, did you mean --rms?" in text
+    assert "test_user.py:8: unknown option --rsm, did you mean --rms?" in text
     assert "Traceback" not in text
     assert "site-packages" not in text
-    assert "checking.py" not in text
+    assert Path(check_fixture.__file__).name not in text
 
 
 @pytest.mark.slow
@@ -86,7 +86,7 @@ def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypat
 
 
 @pytest.mark.slow
-def test_recordings_as_tests(pytester: pytest.Pytester) -> None:
+def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester) -> None:
     folder = pytester.mkdir("kept")
     shutil.copy(RECORDINGS / "zxid-rollover.tar.gz", folder)
     folder.joinpath("empty.log").write_text("nothing\n", encoding="utf-8")
@@ -137,13 +137,15 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected_line"),
     [
         (["--variant", "hasty"], 'question.along(*STEPS, search=True).violates("consistent")'),
         (["--property", "all_committed", "--max-depth", "3"], ""),
     ],
 )
-def test_a_written_test_passes(pytester: pytest.Pytester, arguments: list[str], said: str) -> None:
+def test_generated_regression_test_passes(
+    pytester: pytest.Pytester, arguments: list[str], expected_line: str
+) -> None:
     folder = pytester.mkdir("models")
     shutil.copy(ROOT / "tests/model/two_phase_commit.py", folder)
     target = pytester.path / "test_written.py"
@@ -157,13 +159,13 @@ def test_a_written_test_passes(pytester: pytest.Pytester, arguments: list[str], 
         str(target),
     ]
     result = pytester.run(*command, *arguments)
-    if not said:
+    if not expected_line:
         assert not target.exists()
         assert "no test is written" in result.stderr.str()
         return
     assert result.ret == 1
     source = target.read_text(encoding="utf-8")
-    assert said in source
+    assert expected_line in source
     assert "def test_consistent(zabcheck):" in source
     assert '"models/two_phase_commit.py",' in source
     run(pytester, str(target)).assert_outcomes(passed=1)

@@ -1,4 +1,4 @@
-"""A counterexample is produced by the model's own functions, or not shown at all."""
+"""Counterexamples are replayed through the model's own functions, and invalid paths are rejected."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ def run(model: Model[Any], scope: Any, engine: str, **options: Any) -> Any:
     return check(model, scope, Options(cache=False, **options), engine=engine)
 
 
-def taken(problem: Problem, trace: Trace) -> list[PathStep]:
-    """The path that a trace shows."""
+def recover_path(problem: Problem, trace: Trace) -> list[PathStep]:
+    """Return the path of a trace."""
     instances = {
         (i.name, str(render_named_values(i.named_arguments))): i for i in problem.selection.transitions
     }
     return [PathStep(instances[step.transition, str(step.arguments)], step.choices) for step in trace.steps]
 
 
-# -- what is shown --
+# -- the content of traces --
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_what_a_counterexample_says(engine: str) -> None:
+def test_counterexample_has_clause_evidence_and_steps(engine: str) -> None:
     trace = run(TWO_PHASE_COMMIT, HASTY, engine).counterexample
     assert trace.property == "consistent"
     committed, aborted = trace.arguments["a"], trace.arguments["b"]
@@ -67,7 +67,7 @@ def test_what_a_counterexample_says(engine: str) -> None:
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_witness_is_a_shortest_run_to_the_goal(engine: str) -> None:
+def test_witness_is_a_shortest_trace_to_the_goal(engine: str) -> None:
     result = run(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=2), engine, witness="all_committed")
     assert (result.verdict, result.counterexample) == ("holds", None)
     assert [step.transition for step in result.witness.steps].count("hear_commit") == 2
@@ -76,13 +76,13 @@ def test_a_witness_is_a_shortest_run_to_the_goal(engine: str) -> None:
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_there_is_no_witness_of_a_goal_that_is_not_reached(engine: str) -> None:
+def test_unreached_goal_has_no_witness(engine: str) -> None:
     result = run(protocols.lottery, protocols.Scope(2), engine, witness="reversed_order")
     assert result.witness is None
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_witness_of_an_initial_state_has_no_steps(engine: str) -> None:
+def test_witness_in_an_initial_state_has_no_steps(engine: str) -> None:
     result = run(start, Scope(), engine, witness="anything")
     assert result.witness is not None
     assert result.witness.steps == ()
@@ -90,7 +90,7 @@ def test_a_witness_of_an_initial_state_has_no_steps(engine: str) -> None:
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_the_options_chosen_are_part_of_the_run(engine: str) -> None:
+def test_steps_record_their_choices(engine: str) -> None:
     trace = run(protocols.lottery, protocols.Scope(5), engine).counterexample
     assert trace.property == "fair"
     assert trace.clause == ""
@@ -98,7 +98,7 @@ def test_the_options_chosen_are_part_of_the_run(engine: str) -> None:
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_the_earliest_violation_is_shown_whatever_the_order_of_declaration(engine: str) -> None:
+def test_shallowest_violation_is_reported_regardless_of_declaration_order(engine: str) -> None:
     result = run(start, Scope(), engine)
     assert {name: p.depth for name, p in result.properties.items() if p.verdict == "violated"} == {
         "small": 3,
@@ -111,7 +111,7 @@ def test_the_earliest_violation_is_shown_whatever_the_order_of_declaration(engin
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_step_property_says_what_is_false_of_the_last_step(engine: str) -> None:
+def test_step_property_violation_describes_the_last_step(engine: str) -> None:
     trace = run(start, Scope(), engine, properties=("steady",)).counterexample
     assert trace.clause == "from 3 to 6"
     assert trace.arguments == {"jump": "2"}
@@ -119,13 +119,13 @@ def test_a_step_property_says_what_is_false_of_the_last_step(engine: str) -> Non
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_guard_in_a_property_is_a_clause_without_words(engine: str) -> None:
+def test_false_guard_in_a_property_gives_an_empty_clause(engine: str) -> None:
     trace = run(start, Scope(), engine, properties=("guarded",)).counterexample
     assert (trace.property, trace.clause, trace.evidence) == ("guarded", "", (("n", "6"),))
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_an_assertion_says_what_it_found(engine: str) -> None:
+def test_failed_assertion_reports_its_detail(engine: str) -> None:
     trace = run(start, Scope(), engine, properties=("landing",)).counterexample
     assert (trace.property, len(trace.steps), trace.clause) == ("landing", 3, "it lands on 7")
 
@@ -140,7 +140,7 @@ class State:
     n: int = 0
 
 
-start = Model("start", "goes on by one or by three", Scope)
+start = Model("start", "counts up in steps of one or three", Scope)
 
 
 landing = start.assertion("landing", "It does not land on 7.")
@@ -184,66 +184,71 @@ def guarded(s: State) -> bool:
     return True
 
 
-# -- what is not shown --
+# -- invalid paths --
 
 RESULT = interpreted(TWO_PHASE_COMMIT, HASTY, witness="all_committed")
 PROBLEM = Problem(TWO_PHASE_COMMIT, HASTY, Options())
 (ROOT,) = PROBLEM.evaluator.initial
 
 
-def explained(path: list[PathStep], name: str = "consistent") -> Trace:
+def build_trace_for(path: list[PathStep], name: str = "consistent") -> Trace:
     return build_counterexample(PROBLEM.evaluator, TWO_PHASE_COMMIT.properties[name], ROOT, path)
 
 
 def path_to_violation() -> list[PathStep]:
     assert RESULT.counterexample is not None
-    return taken(PROBLEM, RESULT.counterexample)
+    return recover_path(PROBLEM, RESULT.counterexample)
 
 
-def test_the_path_itself_is_explained() -> None:
-    assert explained(path_to_violation()) == RESULT.counterexample
+def test_valid_path_reproduces_the_counterexample() -> None:
+    assert build_trace_for(path_to_violation()) == RESULT.counterexample
 
 
 @pytest.mark.parametrize("position", range(5))
-def test_a_path_that_lacks_a_step(position: int) -> None:
+def test_rejects_a_path_with_a_missing_step(position: int) -> None:
     path = path_to_violation()
     del path[position]
     with pytest.raises(ReplayError, match=r"is not enabled at step|does not have the reported verdict"):
-        explained(path)
+        build_trace_for(path)
 
 
-def test_a_path_in_another_order() -> None:
+def test_rejects_a_reversed_path() -> None:
     path = path_to_violation()[::-1]
     with pytest.raises(ReplayError, match=r"\(.*\) is not enabled at step 1 of the replayed path"):
-        explained(path)
+        build_trace_for(path)
 
 
-def test_a_path_with_a_step_too_many() -> None:
+def test_rejects_a_path_with_an_extra_step(golden: Any) -> None:
     path = path_to_violation()
-    with pytest.raises(ReplayError, match="is not enabled at step 6 of the replayed path"):
-        explained([*path, path[0]])
+    with pytest.raises(ReplayError) as raised:
+        build_trace_for([*path, path[0]])
+    golden(str(raised.value).partition(") ")[2])  # the step itself depends on fingerprint order
 
 
 @pytest.mark.parametrize("position", range(5))
-def test_a_path_with_an_option_that_there_is_not(position: int) -> None:
+def test_rejects_a_path_with_an_invalid_choice(golden: Any, position: int) -> None:
     path = path_to_violation()
     path[position] = replace(path[position], choices=(0,))
-    with pytest.raises(ReplayError, match=f"is not enabled at step {position + 1} of the replayed path"):
-        explained(path)
+    with pytest.raises(ReplayError) as raised:
+        build_trace_for(path)
+    golden(str(raised.value).partition(") ")[2])  # the step itself depends on fingerprint order
 
 
-def test_a_path_to_somewhere_else() -> None:
-    with pytest.raises(ReplayError, match="consistent does not have the reported verdict at the end"):
-        explained([])
-    with pytest.raises(ReplayError, match="all_committed does not have the reported verdict at the end"):
-        explained(path_to_violation(), "all_committed")
+def test_rejects_a_path_that_ends_without_the_verdict(golden: Any) -> None:
+    with pytest.raises(ReplayError) as raised:
+        build_trace_for([])
+    golden(raised.value)
+    with pytest.raises(ReplayError) as raised:
+        build_trace_for(path_to_violation(), "all_committed")
+    golden(raised.value)
 
 
-def test_a_step_property_or_assertion_that_did_not_fail() -> None:
+def test_rejects_a_step_property_or_assertion_that_did_not_fail(golden: Any) -> None:
     for model, scope, name in (
         (protocols.gossip, protocols.Scope(), "nothing_is_forgotten"),
         (protocols.lottery, protocols.Scope(), "fair"),
     ):
         problem = Problem(model, scope, Options())
-        with pytest.raises(ReplayError, match=f"{name} did not fail in the replayed path"):
+        with pytest.raises(ReplayError) as raised:
             build_counterexample(problem.evaluator, model.properties[name], problem.evaluator.initial[0], [])
+        golden(raised.value)

@@ -1,4 +1,4 @@
-"""A model says with one declaration what is told first of its runs."""
+"""The lifecycle summary that `Model.follow` adds to a counterexample."""
 
 from __future__ import annotations
 
@@ -9,19 +9,19 @@ from zabcheck.checker import Model, Standing, because, check, require
 
 @dataclass(frozen=True)
 class Bounds:
-    """Nothing to choose."""
+    """An empty scope."""
 
 
 @dataclass
 class State:
-    """A letter that somebody has, or that is lost."""
+    """The item that each actor holds."""
 
     has: dict[str, str] = field(default_factory=lambda: {"a": "letter", "b": ""})
     steps: int = 0
 
 
-def post() -> Model[Bounds]:
-    """A letter goes from a to b, and is lost there."""
+def make_letter_model() -> Model[Bounds]:
+    """Return a model in which a sends a letter to b, who loses it."""
     model = Model("post", "A letter", Bounds)
 
     @model.initial
@@ -29,48 +29,48 @@ def post() -> Model[Bounds]:
         return State()
 
     @model.transition(over=lambda _: ["a", "b"])
-    def idle(s: State, who: str) -> None:
-        require(who == "b" and s.steps == 0)
+    def idle(s: State, actor: str) -> None:
+        require(actor == "b" and s.steps == 0)
         s.steps = 1
 
     @model.transition(over=lambda _: ["a", "b"])
-    def send(s: State, who: str) -> None:
-        require(s.steps == 1 and who == "a")
+    def send(s: State, actor: str) -> None:
+        require(s.steps == 1 and actor == "a")
         s.has["a"], s.has["b"], s.steps = "", "letter", 2
 
     @model.transition(over=lambda _: ["a", "b"])
-    def lose(s: State, who: str) -> None:
-        require(s.steps == 2 and s.has[who])
-        s.has[who], s.steps = "", 3
+    def lose(s: State, actor: str) -> None:
+        require(s.steps == 2 and s.has[actor])
+        s.has[actor], s.steps = "", 3
 
     @model.invariant()
     def kept(s: State) -> bool | because:
         return any(s.has.values()) or because("nobody has the letter")
 
     @model.follow("item", among=lambda _: {"stamp": "stamp", "letter": "letter", "box": "box"})
-    def standing(s: State, who: str, thing: str) -> Standing:
-        return Standing(place="in hand" if s.has[who] == thing else "")
+    def standing(s: State, actor: str, subject: str) -> Standing:
+        return Standing(place="in hand" if s.has[actor] == subject else "")
 
     return model
 
 
-def test_only_what_changes_is_told_of_what_the_verdict_names() -> None:
-    run = check(post()).counterexample
-    assert run is not None
-    assert run.followed is not None
-    assert run.followed.subject == "item letter"
-    assert [(m.number, m.happening, [s.place for s in m.standings]) for m in run.followed.moments] == [
+def test_lifecycle_lists_only_changes_to_the_subject_of_the_violation() -> None:
+    trace = check(make_letter_model()).counterexample
+    assert trace is not None
+    assert trace.followed is not None
+    assert trace.followed.subject == "item letter"
+    assert [(m.number, m.happening, [s.place for s in m.standings]) for m in trace.followed.moments] == [
         (0, "", ["in hand", ""]),
         (2, "send (a)", ["", "in hand"]),
         (3, "lose (b)", ["", ""]),
     ]
 
 
-def test_a_turning_point_at_which_nothing_moves_is_one_more_moment() -> None:
-    run = check(post()).counterexample
-    assert run is not None
-    assert run.followed is not None
-    course = run.followed.with_turning_point(1, "idle (b)", "b sleeps", "b looks")
-    assert [moment.number for moment in course.moments] == [0, 1, 2, 3]
-    assert course.moments[1].standings == course.moments[0].standings
-    assert (course.turning_point, course.reason, course.expected) == (1, "b sleeps", "b looks")
+def test_turning_point_without_a_change_adds_an_event() -> None:
+    trace = check(make_letter_model()).counterexample
+    assert trace is not None
+    assert trace.followed is not None
+    lifecycle = trace.followed.with_turning_point(1, "idle (b)", "b sleeps", "b looks")
+    assert [moment.number for moment in lifecycle.moments] == [0, 1, 2, 3]
+    assert lifecycle.moments[1].standings == lifecycle.moments[0].standings
+    assert (lifecycle.turning_point, lifecycle.reason, lifecycle.expected) == (1, "b sleeps", "b looks")

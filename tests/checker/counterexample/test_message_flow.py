@@ -1,4 +1,4 @@
-"""Messages of a run: found in any model's cells, whichever way its paths name sender and receiver."""
+"""Message inference, for channels that are indexed by sender first or by receiver first."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from zabcheck.checker.result import Message
 
 
 @dataclass(frozen=True)
-class Nothing:
-    """No bounds."""
+class EmptyScope:
+    """An empty scope."""
 
 
 @durable("disk")
@@ -30,12 +30,12 @@ class State:
     time: int = 0
 
 
-def postal(*, sender_first: bool) -> Model[Nothing]:
-    """``a`` sends two letters; ``b`` reads one, writes it down, and loses the other in a crash."""
-    model: Model[Nothing] = Model("postal", "Two letters.", Nothing)
+def make_channel_model(*, sender_first: bool) -> Model[EmptyScope]:
+    """Return a model in which ``a`` sends messages; ``b`` receives one, persists it, and loses the rest in a crash."""
+    model: Model[EmptyScope] = Model("postal", "Two letters.", EmptyScope)
 
     @model.initial
-    def initial(_scope: Nothing) -> State:
+    def initial(_scope: EmptyScope) -> State:
         keys = ("a", "b") if sender_first else ("b", "a")
         return State({"a": Node(), "b": Node()}, {keys[0]: {keys[1]: Channel(("early",))}})
 
@@ -86,8 +86,8 @@ def postal(*, sender_first: bool) -> Model[Nothing]:
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("sender_first", [True, False])
-def test_messages_have_a_beginning_and_an_end(sender_first: bool, engine: str) -> None:  # noqa: FBT001
-    result = check(postal(sender_first=sender_first), Nothing(), Options(), engine=engine)
+def test_infers_sent_received_and_lost_messages(sender_first: bool, engine: str) -> None:  # noqa: FBT001
+    result = check(make_channel_model(sender_first=sender_first), EmptyScope(), Options(), engine=engine)
     trace = result.counterexample
     assert trace is not None
     channel = "wires.a.b" if sender_first else "wires.b.a"
@@ -108,6 +108,7 @@ def test_messages_have_a_beginning_and_an_end(sender_first: bool, engine: str) -
     ]
 
 
-def test_a_durable_field_must_be_one() -> None:
-    with pytest.raises(TypeError, match="no field disc"):
+def test_durable_rejects_an_unknown_field(golden: Any) -> None:
+    with pytest.raises(TypeError) as raised:
         durable("disc")(Node)
+    golden(raised.value)

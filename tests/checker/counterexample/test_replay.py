@@ -1,4 +1,4 @@
-"""A counterexample that was written down is taken again, or one is told where the model parts from it."""
+"""Replaying a stored counterexample, and reporting where the current model diverges from it."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker.living_protocols import lock, ring
+from tests.checker.liveness_protocols import lock, ring
 from tests.checker.protocols import Scope, alternating_bit, philosophers
 from zabcheck.checker import Options, UsageError, check
 from zabcheck.checker.counterexample.replay import replay_trace
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Trace
 
 
-def found(model: Model[Any], scope: Scope, *properties: str) -> Trace:
+def find_counterexample(model: Model[Any], scope: Scope, *properties: str) -> Trace:
     result = check(model, scope, Options(properties=properties), engine="interpreted")
     assert result.counterexample is not None, result.properties
     return result.counterexample
@@ -32,53 +32,54 @@ def found(model: Model[Any], scope: Scope, *properties: str) -> Trace:
         pytest.param(ring, Scope(bug=True), id="recoverable"),
     ],
 )
-def test_the_run_is_a_violation_again(model: Model[Any], scope: Scope) -> None:
-    trace = found(model, scope)
-    again = replay_trace(model, scope, trace)
-    assert again.result.trace == trace
-    assert (again.result.first_difference, again.result.reason) == ("", "")
-    assert len(again.states) == len(trace.steps) + 1
+def test_replay_reproduces_the_violation(model: Model[Any], scope: Scope) -> None:
+    trace = find_counterexample(model, scope)
+    replayed = replay_trace(model, scope, trace)
+    assert replayed.result.trace == trace
+    assert (replayed.result.first_difference, replayed.result.reason) == ("", "")
+    assert len(replayed.states) == len(trace.steps) + 1
 
 
-def test_a_mended_model_parts_from_the_run_and_says_where() -> None:
-    trace = found(alternating_bit, Scope(bug=True))
-    again = replay_trace(alternating_bit, Scope(), trace)
-    assert again.result.trace is None
-    assert again.result.reason
-    assert again.result.first_difference.startswith("step ")
+def test_fixed_model_reports_the_first_differing_step() -> None:
+    trace = find_counterexample(alternating_bit, Scope(bug=True))
+    replayed = replay_trace(alternating_bit, Scope(), trace)
+    assert replayed.result.trace is None
+    assert replayed.result.reason
+    assert replayed.result.first_difference.startswith("step ")
 
 
-def test_a_run_that_ends_early_is_no_deadlock() -> None:
-    trace = found(philosophers, Scope(bug=True))
-    again = replay_trace(philosophers, Scope(bug=True), replace(trace, steps=trace.steps[:-1]))
-    assert again.result.trace is None
-    assert again.result.reason == "the run can go on from its end"
+def test_truncated_trace_is_not_a_deadlock(golden: Any) -> None:
+    trace = find_counterexample(philosophers, Scope(bug=True))
+    replayed = replay_trace(philosophers, Scope(bug=True), replace(trace, steps=trace.steps[:-1]))
+    assert replayed.result.trace is None
+    golden(replayed.result.reason)
 
 
-def test_another_beginning_or_effect_is_told_and_does_not_decide() -> None:
-    trace = found(philosophers, Scope(bug=True))
+def test_different_initial_state_or_effect_is_reported_and_still_violates(golden: Any) -> None:
+    trace = find_counterexample(philosophers, Scope(bug=True))
     changed = replace(trace, initial=(("x", "1"), *trace.initial))
-    again = replay_trace(philosophers, Scope(bug=True), changed)
-    assert again.result.trace is not None
-    assert again.result.first_difference == "the initial state is another one"
+    replayed = replay_trace(philosophers, Scope(bug=True), changed)
+    assert replayed.result.trace is not None
+    golden(replayed.result.first_difference)
     step = replace(trace.steps[1], changes=())
-    again = replay_trace(
+    replayed = replay_trace(
         philosophers, Scope(bug=True), replace(trace, steps=(trace.steps[0], step, *trace.steps[2:]))
     )
-    assert again.result.trace is not None
-    assert again.result.first_difference.startswith("step 2, ")
+    assert replayed.result.trace is not None
+    assert replayed.result.first_difference.startswith("step 2, ")
 
 
-def test_a_step_that_is_none_ends_the_run() -> None:
-    trace = found(philosophers, Scope(bug=True))
+def test_unknown_step_ends_the_replay() -> None:
+    trace = find_counterexample(philosophers, Scope(bug=True))
     step = replace(trace.steps[0], transition="fly")
-    again = replay_trace(philosophers, Scope(bug=True), replace(trace, steps=(step,)))
-    assert again.result.trace is None
-    assert again.result.reason.startswith("step 1, fly(")
-    assert again.path == ()
+    replayed = replay_trace(philosophers, Scope(bug=True), replace(trace, steps=(step,)))
+    assert replayed.result.trace is None
+    assert replayed.result.reason.startswith("step 1, fly(")
+    assert replayed.path == ()
 
 
-def test_a_property_that_the_model_lost_is_a_usage_error() -> None:
-    trace = found(philosophers, Scope(bug=True))
-    with pytest.raises(UsageError, match="has no property Gone"):
+def test_unknown_property_is_a_usage_error(golden: Any) -> None:
+    trace = find_counterexample(philosophers, Scope(bug=True))
+    with pytest.raises(UsageError) as raised:
         replay_trace(philosophers, Scope(bug=True), replace(trace, property="Gone"))
+    golden(raised.value)

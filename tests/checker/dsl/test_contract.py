@@ -1,4 +1,4 @@
-"""A model that breaks the contract is told so: what, file and line, and what to do. In both engines."""
+"""Both engines report a violation of the modelling rules with its cause, source line and remedy."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker.agreement import ENGINES, native, needs_core
+from tests.checker.agreement import ENGINES, mask_line_numbers, native, needs_core
 from zabcheck.checker import (
     Channel,
     ContractError,
@@ -72,19 +72,21 @@ def to_opaque(value: Any) -> Opaque:
     return Opaque()
 
 
-def outer() -> None:
+def raise_lookup_error() -> None:
     raise LookupError("somewhere below")
 
 
-Break = "Callable[[Model[Scope]], None]"
 BROKEN: dict[str, tuple[Any, str]] = {}
 
 
-def breaks(message: str) -> Callable[[Any], Any]:
-    """Register a function that adds to a model what breaks it, in the line that ends with ``# here``."""
+def breaks(fragment: str = "") -> Callable[[Any], Any]:
+    """Register a function that adds an error to a model, on the line that is marked ``# here``.
+
+    The message is compared with a golden file. If it quotes Python, whose wording varies, pass a ``fragment`` instead.
+    """
 
     def register(function: Any) -> Any:
-        BROKEN[function.__name__] = (function, message)
+        BROKEN[function.__name__] = (function, fragment)
         return function
 
     return register
@@ -93,49 +95,49 @@ def breaks(message: str) -> Callable[[Any], Any]:
 # -- values --
 
 
-@breaks("value was given a mutable list (use ints, strings, enums, tuples, frozensets or frozen dataclasses")
+@breaks()
 def mutable_value(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = [s.n]  # here
 
 
-@breaks("value was given a mutable set")
+@breaks()
 def mutable_value_inside(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = ((1, {2}),)  # here
 
 
-@breaks("value was given a mutable Part")
+@breaks()
 def record_as_value(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = (Part(),)  # here
 
 
-@breaks("value was given a Unhashable, which is not a value the checker knows")
+@breaks()
 def unhashable_value(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = Unhashable()  # here
 
 
-@breaks("value was given a Opaque, which is not a value the checker knows")
+@breaks()
 def value_with_an_identity(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = Opaque()  # here
 
 
-@breaks("value was given a Anonymous, which compares by identity")
+@breaks()
 def frozen_dataclass_without_equality(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.value = Anonymous()  # here
 
 
-@breaks("value was given a float, which is not a value the checker knows")
+@breaks()
 def float_equal_to_a_whole_number(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -143,21 +145,21 @@ def float_equal_to_a_whole_number(model: Model[Scope]) -> None:
         s.value = 1.0  # here
 
 
-@breaks("votes[1] was given a mutable list")
+@breaks()
 def mutable_member_of_a_family(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.votes[1] = []  # type: ignore[assignment]  # here
 
 
-@breaks("channel was given a mutable list")
+@breaks()
 def mutable_message(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.channel.send([s.n])  # here
 
 
-@breaks("said was given a Opaque")
+@breaks()
 def member_with_an_identity(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -171,14 +173,14 @@ def membership_of_something_mutable(model: Model[Scope]) -> None:
         require([1] in s.said)  # here
 
 
-@breaks("cell was given a mutable list")
+@breaks()
 def mutable_result_of_an_operation(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.cell.apply(to_list)  # here, or at the operation
 
 
-@breaks("cell was given a Opaque")
+@breaks()
 def operation_whose_result_is_read_at_once(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -186,14 +188,14 @@ def operation_whose_result_is_read_at_once(model: Model[Scope]) -> None:
         require(s.cell.value)
 
 
-@breaks("the view to_list returned a mutable list")
+@breaks()
 def mutable_result_of_a_view(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         require(s.cell.view(to_list))  # there
 
 
-@breaks("the view sorted returned a mutable list")
+@breaks()
 def view_that_is_not_written_in_python(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -203,21 +205,21 @@ def view_that_is_not_written_in_python(model: Model[Scope]) -> None:
 # -- hidden state --
 
 
-@breaks("State has no field secret")
+@breaks()
 def attribute_that_is_not_declared(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.secret = 1  # type: ignore[attr-defined]  # here
 
 
-@breaks("Part has no field secret")
+@breaks()
 def attribute_of_a_record_that_is_not_declared(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.parts[1].secret = 1  # type: ignore[attr-defined]  # here
 
 
-@breaks("State has no field valeu, did you mean value? (correct the name")
+@breaks()
 def misspelt_attribute_that_is_written(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -231,7 +233,7 @@ def misspelt_attribute_that_is_read(model: Model[Scope]) -> None:
         s.n = s.valeu  # type: ignore[attr-defined]  # here
 
 
-@breaks("secret cannot be assigned")
+@breaks()
 def attribute_of_a_cell(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -245,28 +247,28 @@ def attribute_of_a_family(model: Model[Scope]) -> None:
         s.votes.secret = 1  # type: ignore[attr-defined]  # here
 
 
-@breaks("part was given a Scope (assign a Part)")
+@breaks()
 def another_record_in_its_place(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.part = Scope()  # type: ignore[assignment]  # here
 
 
-@breaks("the keys of a family are fixed by the initial state")
+@breaks()
 def new_key_of_a_family_of_fields(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.votes[3] = 1  # here
 
 
-@breaks("the keys of a family are fixed by the initial state")
+@breaks()
 def new_key_of_a_family_of_records(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.parts[3] = Part()  # here
 
 
-@breaks("the keys of a family are fixed by the initial state")
+@breaks()
 def deleted_key(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -285,41 +287,41 @@ def transition_that_raises(model: Model[Scope]) -> None:
         s.value = 1 // s.n  # here
 
 
-@breaks("step raised LookupError: somewhere below")
+@breaks()
 def transition_that_raises_in_a_helper(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
-        outer()  # there
+        raise_lookup_error()  # there
 
 
-@breaks("step recursed without end")
+@breaks()
 def transition_without_end(model: Model[Scope]) -> None:
     @model.transition()  # here
     def step(s: State) -> None:
         step(s)
 
 
-@breaks("claim raised KeyError: 3")
+@breaks()
 def invariant_that_raises(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.invariant()
     def claim(s: State) -> bool:
         return s.votes[s.n] == 0 if s.n else True  # here
 
 
-@breaks("claim returned nothing (return what is to be true")
+@breaks()
 def invariant_that_forgets_to_return(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.invariant()  # here
     def claim(s: State) -> None:
         s.n >= 0  # noqa: B015
 
 
-@breaks("aim raised RuntimeError: choose() was called outside a run of the checker")
+@breaks()
 def goal_that_chooses(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.goal()
     def aim(s: State) -> bool:
@@ -328,7 +330,7 @@ def goal_that_chooses(model: Model[Scope]) -> None:
 
 @breaks("Deadlock raised AttributeError")
 def final_predicate_that_raises(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.final
     def end(s: State) -> bool:
@@ -337,7 +339,7 @@ def final_predicate_that_raises(model: Model[Scope]) -> None:
 
 @breaks("change raised ZeroDivisionError")
 def step_property_that_raises(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.step_property()
     def change(before: State, after: State) -> bool:
@@ -346,7 +348,7 @@ def step_property_that_raises(model: Model[Scope]) -> None:
 
 @breaks("the initial state raised ZeroDivisionError")
 def initial_state_that_raises(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.initial
     def initial(scope: Scope) -> State:
@@ -365,19 +367,19 @@ def transition_with_another_number_of_parameters(model: Model[Scope]) -> None:
     def step(s: State) -> None: ...
 
 
-# -- answers --
+# -- return values and writes in properties --
 
 
-@breaks("step returned False (a transition returns nothing; state guards with require(condition))")
+@breaks()
 def transition_that_answers(model: Model[Scope]) -> None:
     @model.transition()  # here
     def step(s: State) -> bool:
         return s.n > 0
 
 
-@breaks("claim raised TypeError: a property may not change the state")
+@breaks()
 def invariant_that_writes(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.invariant()
     def claim(s: State) -> bool:
@@ -385,9 +387,9 @@ def invariant_that_writes(model: Model[Scope]) -> None:
         return True
 
 
-@breaks("claim raised TypeError: a property may not change the state")
+@breaks()
 def invariant_that_writes_to_a_family(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.invariant()
     def claim(s: State) -> bool:
@@ -395,9 +397,9 @@ def invariant_that_writes_to_a_family(model: Model[Scope]) -> None:
         return True
 
 
-@breaks("aim raised TypeError: a property may not change the state")
+@breaks()
 def goal_that_sends(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.goal()
     def aim(s: State) -> bool:
@@ -405,9 +407,9 @@ def goal_that_sends(model: Model[Scope]) -> None:
         return True
 
 
-@breaks("change raised TypeError: a property may not change the state")
+@breaks()
 def step_property_that_writes_before(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.step_property()
     def change(before: State, after: State) -> bool:
@@ -415,9 +417,9 @@ def step_property_that_writes_before(model: Model[Scope]) -> None:
         return True
 
 
-@breaks("change raised TypeError: a property may not change the state")
+@breaks()
 def step_property_that_writes_after(model: Model[Scope]) -> None:
-    count(model)
+    add_counter(model)
 
     @model.step_property()
     def change(before: State, after: State) -> bool:
@@ -425,8 +427,8 @@ def step_property_that_writes_after(model: Model[Scope]) -> None:
         return True
 
 
-def count(model: Model[Scope]) -> None:
-    """A transition that is as it should be."""
+def add_counter(model: Model[Scope]) -> None:
+    """Add a valid transition."""
 
     @model.transition()
     def step(s: State) -> None:
@@ -434,14 +436,14 @@ def count(model: Model[Scope]) -> None:
         s.n += 1
 
 
-def made(breaking: Any) -> Model[Scope]:
+def make_model(add_error: Any) -> Model[Scope]:
     model = Model("broken", "a model with a fault", Scope)
     model.initial(lambda scope: State())
-    breaking(model)
+    add_error(model)
     return model
 
 
-def complaint(model: Model[Any], engine: str) -> ContractError:
+def expect_contract_error(model: Model[Any], engine: str) -> ContractError:
     with pytest.raises(ContractError) as raised:
         check(model, Scope(), Options(cache=False, limits=Limits(states=100)), engine=engine)
     error = raised.value
@@ -454,11 +456,14 @@ def complaint(model: Model[Any], engine: str) -> ContractError:
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("fault", BROKEN)
-def test_what_is_wrong_where_and_what_to_do(fault: str, engine: str) -> None:
-    breaking, message = BROKEN[fault]
-    error = complaint(made(breaking), engine)
-    assert message in str(error)
-    lines, first = inspect.getsourcelines(breaking)
+def test_error_has_message_line_and_remedy(golden: Any, fault: str, engine: str) -> None:
+    add_error, fragment = BROKEN[fault]
+    error = expect_contract_error(make_model(add_error), engine)
+    if fragment:
+        assert fragment in str(error)
+    else:
+        golden(str(error).removeprefix(f"{error.where}: "))
+    lines, first = inspect.getsourcelines(add_error)
     marked = {number for number, line in enumerate(lines, first) if "# here" in line}
     if any("or at the operation" in line for line in lines):
         marked |= {inspect.getsourcelines(operation)[1] for operation in (to_list, to_opaque)}
@@ -466,149 +471,142 @@ def test_what_is_wrong_where_and_what_to_do(fault: str, engine: str) -> None:
         assert error.where in {f"{__file__}:{number}" for number in marked}
 
 
-def test_an_exception_in_a_helper_is_located_there() -> None:
-    error = complaint(made(transition_that_raises_in_a_helper), "interpreted")
-    assert error.where == f"{__file__}:{inspect.getsourcelines(outer)[1] + 1}"
+def test_exception_in_a_helper_is_located_in_the_helper() -> None:
+    error = expect_contract_error(make_model(transition_that_raises_in_a_helper), "interpreted")
+    assert error.where == f"{__file__}:{inspect.getsourcelines(raise_lookup_error)[1] + 1}"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_view_is_located_where_it_is_written(engine: str) -> None:
-    error = complaint(made(mutable_result_of_a_view), engine)
+def test_invalid_projection_is_located_at_its_definition(engine: str) -> None:
+    error = expect_contract_error(make_model(mutable_result_of_a_view), engine)
     assert error.where == f"{__file__}:{inspect.getsourcelines(to_list)[1]}"
 
 
 # -- initial states --
 
-INITIAL: dict[str, tuple[Any, str]] = {
-    "none at all": ((), "there is no initial state"),
-    "a frozen record": (
-        Scope(),
-        "the initial state is a Scope (make it an instance of an ordinary (not frozen) datacl",
-    ),
-    "a dict": ({"n": 1}, "the initial state is a dict"),
-    "a mutable value": (State(value=[]), "value was given a mutable list"),
-    "an unhashable value": (State(value=Unhashable()), "value was given a Unhashable"),
-    "a value with an identity": (State(value=(Opaque(),)), "value was given a Opaque"),
-    "a mutable value in a cell": (State(cell=Cell({})), "cell was given a mutable dict"),
-    "a mutable value in the second": ([State(), State(value={1})], "value was given a mutable set"),
-    "other keys": ([State(), State(votes={1: 0, 3: 0})], "an initial state has another shape at votes[3]"),
-    "fewer keys": ([State(), State(parts={1: Part()})], "an initial state has another shape at"),
-    "more keys": ([State(), State(votes={1: 0, 2: 0, 3: 0})], "an initial state has another shape at"),
-    "a key that is no value": (State(parts={Opaque(): Part()}), "a key of parts is a Opaque"),
-    "records among values": (
-        State(value={1: Part(), 2: 0}),
-        "value mixes plain values with records, cells or famil",
-    ),
+INITIAL: dict[str, Any] = {
+    "none at all": (),
+    "a frozen record": Scope(),
+    "a dict": {"n": 1},
+    "a mutable value": State(value=[]),
+    "an unhashable value": State(value=Unhashable()),
+    "a value with an identity": State(value=(Opaque(),)),
+    "a mutable value in a cell": State(cell=Cell({})),
+    "a mutable value in the second": [State(), State(value={1})],
+    "other keys": [State(), State(votes={1: 0, 3: 0})],
+    "fewer keys": [State(), State(parts={1: Part()})],
+    "more keys": [State(), State(votes={1: 0, 2: 0, 3: 0})],
+    "an invalid key": State(parts={Opaque(): Part()}),
+    "records among values": State(value={1: Part(), 2: 0}),
 }
 
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("fault", INITIAL)
-def test_initial_states_that_are_no_good(fault: str, engine: str) -> None:
-    states, message = INITIAL[fault]
-    model = made(count)
+def test_rejects_invalid_initial_states(golden: Any, fault: str, engine: str) -> None:
+    states = INITIAL[fault]
+    model = make_model(add_counter)
     model.initial(lambda scope: states)
-    error = complaint(model, engine)
-    assert message in str(error)
+    error = expect_contract_error(model, engine)
+    golden(error)
     assert error.where == "model broken"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_guards_have_no_place_in_the_initial_state(engine: str) -> None:
-    model = made(count)
+def test_rejects_a_guard_in_the_initial_state(golden: Any, engine: str) -> None:
+    model = make_model(add_counter)
 
     @model.initial
     def initial(scope: Scope) -> State:
         require(scope.most > 5)
         return State()
 
-    assert "the initial state used require() (guards belong into transitions" in str(complaint(model, engine))
+    golden(expect_contract_error(model, engine))
 
 
-def test_no_initial_state() -> None:
+def test_rejects_a_model_without_an_initial_state(golden: Any) -> None:
     model = Model("empty", "nothing", Scope)
-    count(model)
-    assert str(complaint(model, "interpreted")) == (
-        "model empty: there is no initial state (decorate the function that makes it with @model.initial)"
-    )
+    add_counter(model)
+    golden(expect_contract_error(model, "interpreted"))
 
 
-def test_no_transition() -> None:
+def test_rejects_a_model_without_transitions(golden: Any) -> None:
     model = Model("still", "nothing moves", Scope)
     model.initial(lambda scope: State())
-    assert "model still: there is no transition (" in str(complaint(model, "interpreted"))
+    golden(expect_contract_error(model, "interpreted"))
 
 
 # -- names --
 
 
-def test_two_transitions_with_one_name() -> None:
-    model = made(count)
-    with pytest.raises(
-        ContractError, match=r"step is declared twice \(give one of them another name\)"
-    ) as error:
-        count(model)
-    assert error.value.where == f"{__file__}:{inspect.getsourcelines(count)[1] + 3}"
+def test_rejects_duplicate_transition_names(golden: Any) -> None:
+    model = make_model(add_counter)
+    with pytest.raises(ContractError) as error:
+        add_counter(model)
+    golden(mask_line_numbers(error.value))
+    assert error.value.where == f"{__file__}:{inspect.getsourcelines(add_counter)[1] + 3}"
 
 
-def test_two_properties_with_one_name() -> None:
-    model = made(count)
+def test_rejects_duplicate_property_names(golden: Any) -> None:
+    model = make_model(add_counter)
     model.assertion("claim", "never wrong")
-    with pytest.raises(ContractError, match="claim is declared twice"):
+    with pytest.raises(ContractError) as raised:
         model.invariant(name="claim")(lambda s: True)
-    with pytest.raises(ContractError, match="claim is declared twice"):
+    golden(mask_line_numbers(raised.value))
+    with pytest.raises(ContractError) as raised:
         model.goal(name="claim")(lambda s: True)
+    golden(mask_line_numbers(raised.value))
 
 
-def test_two_final_predicates() -> None:
-    model = made(count)
+def test_rejects_a_second_final_predicate(golden: Any) -> None:
+    model = make_model(add_counter)
     model.final(lambda s: True)
-    with pytest.raises(ContractError, match="Deadlock is declared twice"):
+    with pytest.raises(ContractError) as raised:
         model.final(lambda s: False)
+    golden(mask_line_numbers(raised.value))
 
 
-# -- what only learned tables show --
+# -- errors that only memoization detects --
 
 COUNTER = itertools.count()
-KEPT: list[int] = []
+HISTORY: list[int] = []
 
 
-def by_chance(s: State) -> None:
+def use_random_number(s: State) -> None:
     s.n = random.randrange(1_000)
 
 
-def by_a_global_counter(s: State) -> None:
+def use_global_counter(s: State) -> None:
     s.n = next(COUNTER)
 
 
-def by_a_list_outside_the_state(s: State) -> None:
-    KEPT.append(s.n)
-    s.n = len(KEPT) % 7
+def use_global_list(s: State) -> None:
+    HISTORY.append(s.n)
+    s.n = len(HISTORY) % 7
 
 
 @needs_core
-@pytest.mark.parametrize("function", [by_chance, by_a_global_counter, by_a_list_outside_the_state])
-def test_a_transition_that_depends_on_something_else(function: Any) -> None:
-    error = complaint(made(lambda model: model.transition(name="step")(function)), "native")
-    assert "step gave two different outcomes in the same situation" in str(error)
-    assert "use choose() for nondeterminism" in error.remedy
+@pytest.mark.parametrize("function", [use_random_number, use_global_counter, use_global_list])
+def test_detects_a_nondeterministic_transition(golden: Any, function: Any) -> None:
+    error = expect_contract_error(make_model(lambda model: model.transition(name="step")(function)), "native")
+    golden(mask_line_numbers(error))
     assert error.where == f"{__file__}:{inspect.getsourcelines(function)[1]}"
 
 
 @needs_core
 @pytest.mark.parametrize("kind", ["invariant", "goal"])
-def test_a_property_that_depends_on_something_else(kind: str) -> None:
+def test_detects_a_nondeterministic_property(golden: Any, kind: str) -> None:
     answers = itertools.cycle((True, False, False))
-    model = made(count)
+    model = make_model(add_counter)
     getattr(model, kind)(name="claim")(lambda s: next(answers))
-    assert "claim gave two different outcomes in the same situation" in str(complaint(model, "native"))
+    golden(mask_line_numbers(expect_contract_error(model, "native")))
 
 
 @needs_core
-def test_dependence_that_shows_only_later() -> None:
-    """The first hundreds of evaluations agree with each other; samples of them are repeated at the end."""
+def test_detects_nondeterminism_that_starts_late(golden: Any) -> None:
+    """The first evaluations are consistent; a sample of them is repeated at the end of the search."""
     calls = itertools.count()
-    model = made(lambda _: None)
+    model = make_model(lambda _: None)
 
     @model.transition()
     def step(s: State) -> None:
@@ -616,11 +614,12 @@ def test_dependence_that_shows_only_later() -> None:
         s.n += 1
         s.value = int(next(calls) > 600)
 
-    with pytest.raises(ContractError, match="step gave two different outcomes in the same situation"):
+    with pytest.raises(ContractError) as raised:
         native(model, Scope())
+    golden(mask_line_numbers(raised.value))
 
 
-def a_function_of_a_function() -> Callable[[Any], Any]:
+def make_local_function() -> Callable[[Any], Any]:
     def local(value: Any) -> Any:
         return value
 
@@ -629,25 +628,24 @@ def a_function_of_a_function() -> Callable[[Any], Any]:
 
 @needs_core
 @pytest.mark.parametrize("where", ["view", "apply"])
-@pytest.mark.parametrize(
-    "function", [lambda value: value, a_function_of_a_function()], ids=["lambda", "local"]
-)
-def test_a_function_made_at_run_time_cannot_be_remembered(where: str, function: Any) -> None:
-    model = made(lambda _: None)
+@pytest.mark.parametrize("function", [lambda value: value, make_local_function()], ids=["lambda", "local"])
+def test_rejects_a_lambda_or_local_function_as_a_cell_operation(
+    golden: Any, where: str, function: Any
+) -> None:
+    model = make_model(lambda _: None)
     model.transition(name="step")(lambda s: ignore(getattr(s.cell, where)(function)))
-    error = complaint(model, "native")
-    assert f"{function.__qualname__} is given to view() or apply()" in str(error)
-    assert error.remedy.startswith("use a module-level function")
+    error = expect_contract_error(model, "native")
+    golden(mask_line_numbers(error))
     assert error.where.startswith(f"{__file__}:")
 
 
 def ignore(value: Any) -> None:
-    """Nothing to return."""
+    """Discard a value, so that a lambda transition returns ``None``."""
 
 
 @needs_core
-def test_a_step_property_that_does_not_allow_stuttering() -> None:
-    model = made(count)
+def test_rejects_a_step_property_that_forbids_stuttering(golden: Any) -> None:
+    model = make_model(add_counter)
 
     @model.transition()
     def other(s: State) -> None:
@@ -657,7 +655,6 @@ def test_a_step_property_that_does_not_allow_stuttering() -> None:
     def grows(before: State, after: State) -> bool:
         return after.n > before.n
 
-    error = complaint(model, "native")
-    assert "grows is false of a step that changes nothing it reads" in str(error)
-    assert "must allow stuttering" in error.remedy
+    error = expect_contract_error(model, "native")
+    golden(mask_line_numbers(error))
     assert error.where == f"{__file__}:{inspect.getsourcelines(grows)[1]}"

@@ -1,7 +1,7 @@
-"""Values that Python takes for one another are kept apart: random models that are full of them.
+"""Values that are equal in Python but differ in type, such as ``1`` and ``True``, stay distinct.
 
-Both engines are held against a search that runs the same functions on plain objects, and that knows a state by the text
-of its values, types included.
+Both engines are compared with a reference search that runs the same functions on ordinary objects and identifies
+states by their ``repr``.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from tests.checker.agreement import ENGINES, agree, needs_core
+from tests.checker.agreement import ENGINES, agree, mask_line_numbers, needs_core
 from tests.strategies import MIMICS, Ask, Pair, Tell, kind_of
 from zabcheck.checker import Channel, Limits, Model, SetOf, check, choose, option, require
 from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
@@ -22,8 +22,7 @@ from zabcheck.checker.errors import ContractError
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
 
-MOST = 250
-"""States of a random model that are looked at, at most."""
+MAX_STATES = 250
 
 
 @dataclass(frozen=True)
@@ -48,59 +47,62 @@ WRAPPED = (
 )
 
 
-def exactly(one: Any, other: Any) -> bool:
-    """True if a model can see no difference; written without a look at `zabcheck.checker.dsl.values`."""
+def is_identical(one: Any, other: Any) -> bool:
+    """Compare values including their types, independently of `zabcheck.checker.dsl.values`."""
     return repr(one) == repr(other)
 
 
 def random_model(seed: int) -> Model[Scope]:
-    """Rules that move a few values about, guarded by what a value is exactly, and a property that some violate."""
+    """Return a model whose rules move look-alike values between fields, with guards that distinguish them."""
     random = Random(seed)
     model = Model(f"mimics{seed}", "values that are equal", Scope)
-    few = random.sample(MIMICS, 5)
+    pool = random.sample(MIMICS, 5)
 
-    def place() -> tuple[Any, Any]:
-        """The functions that read and write a place of the state."""
+    def pick_field() -> tuple[Any, Any]:
+        """Return a getter and a setter for a random field."""
         name = random.choice(("x", "y", 1, 2))
         if isinstance(name, int):
             return (lambda s: s.by[name]), lambda s, value: s.by.__setitem__(name, value)
         return (lambda s: getattr(s, name)), lambda s, value: setattr(s, name, value)
 
     def rule() -> Any:
-        (read, _), (other, write), wrap = place(), place(), random.choice(WRAPPED)
-        what, asked = random.choice(("assign", "choose", "send", "receive", "copy")), random.choice(few)
-        guarded, options = random.random() < 0.4, random.sample(few, 2)
+        (read, _), (other, write), wrap = pick_field(), pick_field(), random.choice(WRAPPED)
+        action, guard_value = (
+            random.choice(("assign", "choose", "send", "receive", "copy")),
+            random.choice(pool),
+        )
+        guarded, options = random.random() < 0.4, random.sample(pool, 2)
 
         def take(s: State, given: Any) -> None:
-            require(not guarded or not exactly(read(s), asked))
-            if what == "assign":
+            require(not guarded or not is_identical(read(s), guard_value))
+            if action == "assign":
                 write(s, wrap(given))
-            elif what == "choose":
+            elif action == "choose":
                 write(s, wrap(choose(options)))
-            elif what == "copy":
+            elif action == "copy":
                 write(s, read(s))
-            elif what == "send":
+            elif action == "send":
                 require(len(s.wire.value) < 2)
                 s.wire.send(wrap(given))
             else:
                 message = s.wire.receive()
-                require(not exactly(message, other(s)))
+                require(not is_identical(message, other(s)))
                 write(s, message)
 
         return take
 
-    starts = random.sample(few, 2)
+    starts = random.sample(pool, 2)
     model.initial(lambda _: [State(x=value) for value in starts])
     for number in range(4):
-        model.transition(over=lambda _: few[:3], name=f"rule{number}")(rule())
-    read, sought = place()[0], random.choice(WRAPPED)(random.choice(few))
-    model.goal(name="seen")(lambda s: exactly(read(s), sought))
-    model.eventually(name="comes")(lambda s: exactly(read(s), sought))
+        model.transition(over=lambda _: pool[:3], name=f"rule{number}")(rule())
+    read, target = pick_field()[0], random.choice(WRAPPED)(random.choice(pool))
+    model.goal(name="seen")(lambda s: is_identical(read(s), target))
+    model.eventually(name="comes")(lambda s: is_identical(read(s), target))
     return model
 
 
-class Always:
-    """Takes the same option wherever there are several."""
+class FixedChoice:
+    """A step context that takes the same option at every choice."""
 
     def __init__(self, number: int) -> None:
         self.number = number
@@ -112,8 +114,8 @@ class Always:
         raise AssertionError(name)
 
 
-def levels_of(model: Model[Scope]) -> list[set[str]]:
-    """The states of ``model`` by level, each as text."""
+def list_levels(model: Model[Scope]) -> list[set[str]]:
+    """Return the states of ``model`` by level, each as its ``repr``."""
     scope = Scope()
 
     def text(s: State) -> str:
@@ -122,19 +124,19 @@ def levels_of(model: Model[Scope]) -> list[set[str]]:
     frontier = {text(s): s for s in model.initial_states(scope)}
     seen, levels = set(frontier), [set(frontier)]
     instances = [i for t in model.transitions.values() for i in t.instantiate(scope)]
-    while frontier and len(seen) < MOST:
-        following: dict[str, State] = {}
+    while frontier and len(seen) < MAX_STATES:
+        next_frontier: dict[str, State] = {}
         for state, instance, number in product(frontier.values(), instances, (0, 1)):
             after = copy.deepcopy(state)
-            previous = set_step_context(Always(number))
+            previous = set_step_context(FixedChoice(number))
             try:
                 instance.function(after, *instance.arguments)
             except NotEnabled:
                 continue
             finally:
                 set_step_context(previous)
-            following.setdefault(text(after), after)
-        frontier = {name: state for name, state in following.items() if name not in seen}
+            next_frontier.setdefault(text(after), after)
+        frontier = {name: state for name, state in next_frontier.items() if name not in seen}
         seen |= set(frontier)
         if frontier:
             levels.append(set(frontier))
@@ -143,13 +145,13 @@ def levels_of(model: Model[Scope]) -> list[set[str]]:
 
 @needs_core
 @pytest.mark.parametrize("seed", range(16))
-def test_no_state_is_taken_for_another(seed: int) -> None:
+def test_equal_values_of_different_types_give_distinct_states(seed: int) -> None:
     model = random_model(seed)
-    levels = levels_of(model)
-    found = agree(
+    levels = list_levels(model)
+    result = agree(
         model, Scope(), limits=Limits(depth=len(levels)), configurations=((1, "fingerprint"), (1, "exact"))
     )
-    assert found.states_by_depth == tuple(map(len, levels))
+    assert result.states_by_depth == tuple(map(len, levels))
 
 
 @dataclass
@@ -160,7 +162,9 @@ class Talk:
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("word", ["add", "discard", "__contains__"])
-def test_a_set_refuses_what_it_would_take_for_another_member(engine: str, word: str) -> None:
+def test_set_rejects_an_argument_that_equals_a_member_of_another_type(
+    golden: Any, engine: str, word: str
+) -> None:
     model = Model("talk", "two kinds of message in one set", Scope)
     model.initial(lambda _: Talk(SetOf(frozenset({(Ask.PUT, 7)}))))
 
@@ -169,19 +173,18 @@ def test_a_set_refuses_what_it_would_take_for_another_member(engine: str, word: 
         getattr(s.said, word)((Tell.PUT, 7))
         s.heard = True
 
-    with pytest.raises(
-        ContractError, match=r"test_equal_values.*Ask.PUT.*and Python takes.*Tell.PUT"
-    ) as refused:
+    with pytest.raises(ContractError) as raised:
         check(model, Scope(), engine=engine)
-    at, begin = (
-        int(where.split(":")[1]) for where in (refused.value.where, model.transitions["speak"].where)
+    golden(mask_line_numbers(raised.value))
+    error_line, first_line = (
+        int(where.split(":")[1]) for where in (raised.value.where, model.transitions["speak"].where)
     )
-    assert at - begin in range(3)
+    assert error_line - first_line in range(3)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_two_classes_of_one_name_are_refused(engine: str) -> None:
-    """Nothing that outlives a run could tell their members apart."""
+def test_rejects_two_classes_with_one_name(golden: Any, engine: str) -> None:
+    """Their members would have the same canonical encoding."""
     one, other = kind_of(__name__), kind_of(__name__)
     model = Model("kinds", "two classes of one name", Scope)
     model.initial(lambda _: State(x=one))
@@ -190,30 +193,31 @@ def test_two_classes_of_one_name_are_refused(engine: str) -> None:
     def change(s: State) -> None:
         s.x = other
 
-    with pytest.raises(ContractError, match="another class"):
+    with pytest.raises(ContractError) as raised:
         check(model, Scope(), engine=engine)
+    golden(mask_line_numbers(raised.value))
 
 
-def test_steps_and_initial_states_have_names_of_their_own() -> None:
-    """A path is kept as text, and is to be found again."""
+def test_look_alike_arguments_and_initial_states_get_distinct_names() -> None:
+    """A path that is stored as text must resolve to the same steps."""
     model = Model("names", "values that look alike", Scope)
     model.initial(lambda _: [State(x=value) for value in MIMICS])
 
     @model.transition(over=lambda _: MIMICS)
     def take(s: State, value: Any) -> None:
-        require(exactly(s.x, Tell.PUT))
+        require(is_identical(s.x, Tell.PUT))
         s.y = value
 
-    model.invariant(name="never")(lambda s: not exactly(s.y, Tell.PUT))
-    walk = Stepper(model, Scope())
-    assert len({walk.format_step(instance) for instance in walk.evaluator.selection.transitions}) == len(
-        MIMICS
-    )
-    found = check(model, Scope(), engine="interpreted").counterexample
-    assert found is not None
-    (step,), root = found.steps, walk.find_initial_index(found.initial)
-    place = next(place for place, value in enumerate(MIMICS) if value is Tell.PUT)
-    assert root == place
-    assert walk.take_step(walk.initial[root], step.name).state[1] is Tell.PUT
-    assert len(set(found.lanes)) == len(MIMICS)
-    assert build_trace_diagram(found).rows[0].lanes == (place,)
+    model.invariant(name="never")(lambda s: not is_identical(s.y, Tell.PUT))
+    stepper = Stepper(model, Scope())
+    assert len(
+        {stepper.format_step(instance) for instance in stepper.evaluator.selection.transitions}
+    ) == len(MIMICS)
+    trace = check(model, Scope(), engine="interpreted").counterexample
+    assert trace is not None
+    (step,), root = trace.steps, stepper.find_initial_index(trace.initial)
+    index = next(index for index, value in enumerate(MIMICS) if value is Tell.PUT)
+    assert root == index
+    assert stepper.take_step(stepper.initial[root], step.name).state[1] is Tell.PUT
+    assert len(set(trace.lanes)) == len(MIMICS)
+    assert build_trace_diagram(trace).rows[0].lanes == (index,)

@@ -1,4 +1,4 @@
-"""A step does to a state of the checker what it does to the same objects in ordinary Python."""
+"""A step has the same effect on state proxies as on ordinary Python objects."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker.agreement import ENGINES, needs_core
+from tests.checker.agreement import ENGINES, mask_line_numbers, needs_core
 from zabcheck.checker import Channel, ContractError, Id, Model, Options, SetOf, check, constant, require
 from zabcheck.checker.dsl.primitives import Cell
 
@@ -182,7 +182,7 @@ def classes(s: State) -> None:
     s.out = s.a.__class__ is Node, isinstance(s.a.part, Part), s.seen.__class__ is SetOf
 
 
-# -- families --
+# -- fixed-key maps --
 
 
 @step
@@ -300,8 +300,8 @@ def loop_and_change(s: State) -> None:
         s.seen.add(item)
 
 
-def model_of(function: Callable[[State], None]) -> Model[Scope]:
-    """A model with a single step, which can be taken once."""
+def make_model(function: Callable[[State], None]) -> Model[Scope]:
+    """Return a model with a single step, which can be taken once."""
     model = Model("ordinary", "ordinary Python", Scope)
     model.initial(State)
 
@@ -315,8 +315,8 @@ def model_of(function: Callable[[State], None]) -> Model[Scope]:
 
 
 def reaches(function: Callable[[State], None], expected: State, engine: str) -> bool:
-    """True if the step leads to this state."""
-    model = model_of(function)
+    """Return whether the step leads to the ``expected`` state."""
+    model = make_model(function)
     model.goal(name="expected")(lambda s: s == expected)
     result = check(model, Scope(), Options(cache=False), engine=engine)
     assert result.distinct_states == 2
@@ -325,7 +325,7 @@ def reaches(function: Callable[[State], None], expected: State, engine: str) -> 
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("function", STEPS)
-def test_a_step_does_the_same(function: Callable[[State], None], engine: str) -> None:
+def test_step_has_the_same_effect_as_in_plain_python(function: Callable[[State], None], engine: str) -> None:
     expected = State(Scope())
     function(expected)
     expected.done = True
@@ -333,8 +333,8 @@ def test_a_step_does_the_same(function: Callable[[State], None], engine: str) ->
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_assigning_copies(engine: str) -> None:
-    """The one thing that differs: a state is a tree, so nothing is in two places."""
+def test_assignment_copies_instead_of_aliasing(engine: str) -> None:
+    """This is the only difference: a state is a tree, so no object is in two places."""
 
     def share(s: State) -> None:
         node = Node()
@@ -351,8 +351,8 @@ def forget(s: State) -> None:
 
 
 @needs_core
-def test_a_step_does_not_depend_on_what_it_replaces() -> None:
-    """Each of them is run once: ``count`` gives what is replaced a hundred values."""
+def test_step_does_not_depend_on_the_values_it_overwrites() -> None:
+    """``count`` gives the overwritten fields a hundred values, which must not cause new evaluations of ``forget``."""
     model = Model("forgetful", "a step that replaces what others change", Scope)
     model.initial(State)
     runs: list[None] = []
@@ -372,82 +372,82 @@ def test_a_step_does_not_depend_on_what_it_replaces() -> None:
     assert len(runs) < 5
 
 
-REFUSED: dict[str, tuple[Callable[[Any], None], str]] = {}
+REJECTED: dict[str, Callable[[Any], None]] = {}
 
 
-def refused(message: str) -> Callable[[Callable[[Any], None]], None]:
-    """Register a step that is refused with this message."""
-    return lambda function: REFUSED.update({function.__name__: (function, message)})
+def rejected(function: Callable[[Any], None]) -> None:
+    """Register a step whose first statement is an invalid assignment."""
+    REJECTED[function.__name__] = function
 
 
-@refused("a was given a Part (assign a Node)")
+@rejected
 def another_class(s: State) -> None:
     s.a = Part()  # type: ignore[assignment]
 
 
-@refused("nodes[p] was given None (assign a Node)")
+@rejected
 def no_record(s: State) -> None:
     s.nodes[P] = None  # type: ignore[assignment]
 
 
-@refused("a.part was given a Node (assign a Part)")
+@rejected
 def another_class_inside(s: State) -> None:
     s.a = Node(part=Node())  # type: ignore[arg-type]
 
 
-@refused("a.part.inbox was given a tuple (assign a Channel, or to its value)")
+@rejected
 def value_for_a_cell(s: State) -> None:
     s.a.part.inbox = ()  # type: ignore[assignment]
 
 
-@refused("nodes was given a dict without the key q (the keys of a family are fixed by the initial state)")
+@rejected
 def key_that_is_missing(s: State) -> None:
     s.nodes = {P: Node()}
 
 
-@refused("flags was given a dict with the key 3 (the keys of a family are fixed by the initial state)")
+@rejected
 def key_too_many(s: State) -> None:
     s.flags = {1: True, 2: True, 3: True}
 
 
-@refused("flags was given a list (assign a dict with the same keys)")
+@rejected
 def list_for_a_family(s: State) -> None:
     s.flags = [True, False]  # type: ignore[assignment]
 
 
-@refused("numbered[1].number never changes, and was given 2 for 1 (assign a record with the same, or make it")
+@rejected
 def another_constant(s: State) -> None:
     s.numbered[1] = s.numbered[2]
 
 
-@refused("Numbered.number never changes (make it an ordinary field)")
+@rejected
 def constant_that_is_assigned(s: State) -> None:
     s.numbered[1].number = 2
 
 
-@refused("b.x was given a mutable list (use ints")
+@rejected
 def record_with_a_list(s: State) -> None:
     s.b = Node([])  # type: ignore[arg-type]
 
 
-@refused("x cannot be deleted")
+@rejected
 def deleted_attribute(s: State) -> None:
     del s.a.x
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("name", REFUSED)
-def test_what_has_no_place_is_refused(name: str, engine: str) -> None:
-    function, message = REFUSED[name]
+@pytest.mark.parametrize("name", REJECTED)
+def test_rejects_an_assignment_that_changes_the_schema(golden: Any, name: str, engine: str) -> None:
+    function = REJECTED[name]
     with pytest.raises(ContractError) as raised:
-        check(model_of(function), Scope(), Options(cache=False), engine=engine)
-    line = function.__code__.co_firstlineno + 2
-    assert str(raised.value).startswith(f"{__file__}:{line}: {message}")
+        check(make_model(function), Scope(), Options(cache=False), engine=engine)
+    assert raised.value.where == f"{__file__}:{function.__code__.co_firstlineno + 2}"
+    golden(mask_line_numbers(raised.value))
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_property_may_copy_and_not_assign(engine: str) -> None:
-    model = model_of(lambda s: None)
+def test_property_may_copy_the_state_but_not_assign(golden: Any, engine: str) -> None:
+    model = make_model(lambda s: None)
     model.invariant(name="copies")(lambda s: replace(s.a, x=5).x == 5 and asdict(deepcopy(s))["b"]["x"] == 3)
     result = check(model, Scope(), Options(cache=False), engine=engine)
     assert result.properties["copies"].verdict == "holds"
@@ -457,5 +457,6 @@ def test_a_property_may_copy_and_not_assign(engine: str) -> None:
         s.a = Node()
         return True
 
-    with pytest.raises(ContractError, match="a property may not change the state"):
+    with pytest.raises(ContractError) as raised:
         check(model, Scope(), Options(cache=False), engine=engine)
+    golden(mask_line_numbers(raised.value))

@@ -1,4 +1,4 @@
-"""Processes as values: equal exactly if they go on in the same way."""
+"""Suspended generators as values: equal tasks must behave identically."""
 
 from __future__ import annotations
 
@@ -9,27 +9,28 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.checker.agreement import mask_line_numbers
 from zabcheck.checker import Answer, ContractError, Process, Task
 
 if TYPE_CHECKING:
     from collections.abc import Generator
 
 
-class Lost(Exception):  # noqa: N818 - as ZooKeeper names its own
-    """The values that a process may be told."""
+class Lost(Exception):  # noqa: N818 - named like ZooKeeper's errors
+    """An error that is raised into a process."""
 
 
 def simple(limit: int) -> Generator[Any, Any, int]:
-    """Counts up to a limit; what it was told last does not matter any more."""
+    """Count up to a limit. The previous answer is a dead variable at the ``yield``."""
     seen = 0
     while seen < limit:
-        told = yield "simple"
-        seen += told == 1
+        answer = yield "simple"
+        seen += answer == 1
     return seen
 
 
 def nested(limit: int) -> Generator[Any, Any, Any]:
-    """Waits in loops, expressions, handlers and other generators."""
+    """Yield inside loops, expressions, exception handlers and nested generators."""
     kept: list[Any] = []
     for number in range(limit):
         try:
@@ -45,8 +46,8 @@ def nested(limit: int) -> Generator[Any, Any, Any]:
 ANSWERS = (Answer(0), Answer(1), Answer(error="Lost"))
 
 
-def end_of(process: Process, task: Task, answers: list[Answer]) -> list[Any]:
-    """The requests of a process that is given these answers, and its end."""
+def collect_requests(process: Process, task: Task, answers: list[Answer]) -> list[Any]:
+    """Return the requests that a task makes when it receives ``answers``."""
     seen = [task.request]
     for answer in answers:
         if task.ended:
@@ -58,44 +59,45 @@ def end_of(process: Process, task: Task, answers: list[Answer]) -> list[Any]:
 
 @pytest.mark.parametrize("function", [simple, nested])
 def test_equal_tasks_have_the_same_future(function: Any) -> None:
-    chance = random.Random(3)
+    rng = random.Random(3)
     process = Process(function, (Lost,))
     reached: dict[Task, Task] = {}
     for _ in range(100):
         task = process.begin(3)
         while not task.ended:
             other = reached.setdefault(task, task)
-            future = chance.choices(ANSWERS, k=6)
-            fresh = Process(function, (Lost,))  # remembers nothing, so that each list of answers is played
-            assert end_of(fresh, task, future) == end_of(Process(function, (Lost,)), other, future)
-            task = process.resume(task, chance.choice(ANSWERS), 3)
+            future = rng.choices(ANSWERS, k=6)
+            fresh = Process(function, (Lost,))  # has no memoized steps, so both histories are replayed
+            assert collect_requests(fresh, task, future) == collect_requests(
+                Process(function, (Lost,)), other, future
+            )
+            task = process.resume(task, rng.choice(ANSWERS), 3)
     assert len(reached) < 100
 
 
-def test_what_is_not_read_again_makes_no_difference() -> None:
+def test_dead_variables_do_not_distinguish_tasks() -> None:
     process = Process(simple, (Lost,))
     begun = process.begin(3)
     assert process.resume(begun, Answer(0), 3) == process.resume(begun, Answer(7), 3) == begun
-    assert repr(process.resume(begun, Answer(7), 3)) == repr(
-        begun
-    )  # a counterexample is compared as it is written
+    # Stored counterexamples are compared by their rendered values.
+    assert repr(process.resume(begun, Answer(7), 3)) == repr(begun)
     assert process.resume(begun, Answer(1), 3) != begun
 
 
 def with_a_closure() -> Generator[Any, Any, Any]:
-    """Keeps a function that remembers what it was told."""
-    told = yield "first"
+    """Keep a closure over the first answer."""
+    answer = yield "first"
 
-    def tell() -> Any:
-        return told
+    def get_answer() -> Any:
+        return answer
 
     yield "second"
-    yield tell()
+    yield get_answer()
 
 
-def test_a_function_that_is_kept_is_what_it_remembers() -> None:
+def test_closure_contents_distinguish_tasks() -> None:
     process = Process(with_a_closure)
-    one, other = (process.resume(process.begin(), Answer(told)) for told in "ab")
+    one, other = (process.resume(process.begin(), Answer(answer)) for answer in "ab")
     assert one != other
     assert [process.resume(task, Answer()).request for task in (one, other)] == ["a", "b"]
 
@@ -107,22 +109,20 @@ def endless() -> Generator[Any, Any, None]:
 
 
 def with_a_file() -> Generator[Any, Any, None]:
-    with open(__file__) as file:  # noqa: PTH123 - what it holds is the point
+    with open(__file__) as file:  # noqa: PTH123 - the open file is under test
         yield
         file.read()
 
 
-def test_a_process_that_never_meets_an_old_place_is_refused() -> None:
+def test_rejects_a_process_with_unbounded_state(golden: Any) -> None:
     process = Process(endless)
     task = process.begin()
-    with pytest.raises(
-        ContractError, match=r"test_process\.py:\d+: endless waits in a new place even after 400 answers"
-    ):
+    with pytest.raises(ContractError) as raised:
         reduce(process.resume, [Answer(1)] * 500, task)
+    golden(mask_line_numbers(raised.value))
 
 
-def test_a_process_that_keeps_what_is_no_value_is_refused() -> None:
-    with pytest.raises(
-        ContractError, match=r"test_process\.py:\d+: a process keeps a TextIOWrapper while it waits"
-    ):
+def test_rejects_a_process_that_holds_an_open_file(golden: Any) -> None:
+    with pytest.raises(ContractError) as raised:
         Process(with_a_file).begin()
+    golden(mask_line_numbers(raised.value))

@@ -85,10 +85,10 @@ def test_states_at_a_bound_count_as_goals(edges, goals):
 RETRY_LOOP = [(0, 1, "plain"), (1, 0, "bounded"), (0, 2, "plain")]
 
 
-def test_a_pass_says_that_runs_were_exempt():
+def test_pass_reports_that_runs_were_exempt(golden):
     result = agree(make_graph_model(RETRY_LOOP, {2}, explicit=False), Scope())
     assert result.verdict == "holds"
-    assert "not required of runs that exhaust a bound: can, will" in result.remarks
+    golden("\n".join(result.remarks))
 
 
 def test_a_dead_end_is_found_beside_an_exhausted_bound():

@@ -1,4 +1,4 @@
-"""The four functions over values: canonical form and hash, permutation, fitness, and what people see."""
+"""Canonical encoding, hashing, permutation, validation and rendering of values."""
 
 from __future__ import annotations
 
@@ -58,28 +58,28 @@ class Remark:
     author: str = dataclasses.field(default="", compare=False)
 
 
-def typed(value: Any) -> Any:
-    """``value`` with the type of each part beside it, so that ``==`` leaves out nothing."""
+def tag_with_types(value: Any) -> Any:
+    """Pair each component of ``value`` with its type, so that ``==`` is type-strict."""
     if isinstance(value, Enum):
         return type(value), id(value)
     if isinstance(value, tuple):
-        return type(value), tuple(map(typed, value))
+        return type(value), tuple(map(tag_with_types, value))
     if isinstance(value, frozenset):
-        return type(value), frozenset(map(typed, value))
+        return type(value), frozenset(map(tag_with_types, value))
     if dataclasses.is_dataclass(value):
         fields = (f.name for f in dataclasses.fields(value) if f.compare)
-        return type(value), tuple(typed(getattr(value, name)) for name in fields)
+        return type(value), tuple(tag_with_types(getattr(value, name)) for name in fields)
     return type(value), value
 
 
-def again(value: Any) -> Any:
-    """An equal value made of other objects, sets in another order of insertion."""
+def rebuild(value: Any) -> Any:
+    """Return an equal value made of new objects, with sets built in another insertion order."""
     if isinstance(value, tuple):
-        return tuple([again(item) for item in value])
+        return tuple([rebuild(item) for item in value])
     if isinstance(value, frozenset):
-        return frozenset(reversed([again(item) for item in value]))
+        return frozenset(reversed([rebuild(item) for item in value]))
     if isinstance(value, Ballot):
-        return Ballot(value.number, again(value.voter))
+        return Ballot(value.number, rebuild(value.voter))
     if isinstance(value, Id):
         return Id(str(value.name))
     return value
@@ -113,13 +113,13 @@ def again(value: Any) -> Any:
 @example(frozenset({1, (2,)}), frozenset({(2,), 1}))
 @example("s:1:a", "a")
 @example(10**30, 10**30 + 1)
-def test_values_are_one_if_they_are_equal_and_of_one_type_all_the_way_down(one: Any, other: Any) -> None:
-    expected = typed(one) == typed(other)
+def test_values_are_the_same_iff_equal_and_of_the_same_type_recursively(one: Any, other: Any) -> None:
+    expected = tag_with_types(one) == tag_with_types(other)
     assert is_same_value(one, other) == (Exact((one,)) == Exact((other,))) == expected
     assert (encode_canonical(one) == encode_canonical(other)) == expected
 
 
-def test_classes_of_one_name_in_two_modules_are_two() -> None:
+def test_classes_with_one_name_in_two_modules_are_distinct() -> None:
     one, other = map(kind_of, ("a", "b"))
     assert encode_canonical(one) != encode_canonical(other)
     assert not is_same_value((one,), (other,))
@@ -127,21 +127,21 @@ def test_classes_of_one_name_in_two_modules_are_two() -> None:
 
 @SETTINGS
 @given(values())
-def test_the_canonical_form_does_not_depend_on_how_a_value_was_made(value: Any) -> None:
-    assert encode_canonical(again(value)) == encode_canonical(value)
-    assert render(again(value)) == render(value)
+def test_encoding_does_not_depend_on_how_a_value_was_built(value: Any) -> None:
+    assert encode_canonical(rebuild(value)) == encode_canonical(value)
+    assert render(rebuild(value)) == render(value)
 
 
 @SETTINGS
 @given(st.tuples(values(), values()))
-def test_the_canonical_form_of_a_tuple_can_be_taken_apart(value: Any) -> None:
-    """A tuple's form is that of its items, each with its length: nothing can be shifted from one to the other."""
+def test_tuple_encoding_concatenates_the_item_encodings(value: Any) -> None:
+    """Each item carries its length, so the boundaries between items are unambiguous."""
     one, other = value
     assert encode_canonical(value).endswith(encode_canonical(one) + encode_canonical(other))
 
 
 def test_content_hashes_are_the_same_on_every_machine() -> None:
-    """These numbers are in checkpoints; when they change, so must the version of those."""
+    """Checkpoints store these hashes; changing them requires a new checkpoint version."""
     value = (1, "two", b"three", None, Colour.BLUE, Id("s1"), frozenset({True, ()}), Ballot(2, -5))
     path = encode_canonical(("servers", Id("s1"), "log"))
     assert hash_field(path, value) == PINNED
@@ -157,7 +157,7 @@ def test_content_hashes_do_not_depend_on_the_hash_seed() -> None:
         "from zabcheck.checker.dsl.values import hash_field\n"
         "print(hash_field(b'x', (frozenset({'a', 'b', 'c', Id('d'), Id('e')}), Id('f'))))"
     )
-    found = {
+    outputs = {
         subprocess.run(
             [sys.executable, "-c", program],
             capture_output=True,
@@ -167,7 +167,7 @@ def test_content_hashes_do_not_depend_on_the_hash_seed() -> None:
         ).stdout
         for seed in ("1", "2", "3")
     }
-    assert len(found) == 1
+    assert len(outputs) == 1
 
 
 @SETTINGS
@@ -186,7 +186,7 @@ def test_permuting_leaves_values_without_ids_alone(value: Any, names: dict[Id, I
     assert permute(value, names) == value
 
 
-def test_permuting_goes_all_the_way_down() -> None:
+def test_permuting_is_recursive() -> None:
     p, q, r = IDS
     value = (p, frozenset({p, (q, 1)}), Ballot(1, (p, Ballot(2, q))), {r: 1}.get(r), r)
     swapped = (q, frozenset({q, (p, 1)}), Ballot(1, (q, Ballot(2, p))), 1, r)
@@ -195,7 +195,7 @@ def test_permuting_goes_all_the_way_down() -> None:
 
 @SETTINGS
 @given(values())
-def test_all_values_of_the_grammar_are_fit(value: Any) -> None:
+def test_all_values_of_the_grammar_are_valid(value: Any) -> None:
     assert explain_invalid_value(value) is None
 
 
@@ -209,35 +209,34 @@ class Anonymous:
     n: int = 0
 
 
-@pytest.mark.parametrize(
-    ("value", "reason"),
-    [
-        ([], "a mutable list"),
-        (set(), "a mutable set"),
-        ({}, "a mutable dict"),
-        (bytearray(), "a mutable bytearray"),
-        (Mutable(), "a mutable Mutable"),
-        (1.5, "a float, which is not a value the checker knows"),
-        (1j, "a complex, which is not a value the checker knows"),
-        (object(), "a object, which is not a value the checker knows"),
-        (len, "a builtin_function_or_method, which is not a value the checker knows"),
-        (int, "a type, which is not a value the checker knows"),
-        (Ballot, "a type, which is not a value the checker knows"),
-        (range(3), "a range, which is not a value the checker knows"),
-        (Anonymous(), "a Anonymous, which compares by identity"),
-        ((1, (2, [])), "a mutable list"),
-        (frozenset({(1, 2.0)}), "a float, which is not a value the checker knows"),
-        (Ballot(1, []), "Ballot.voter is a mutable list"),
-        (Ballot(1, Ballot(2, (3, {}))), "Ballot.voter is Ballot.voter is a mutable dict"),
-    ],
-    ids=lambda given: given if isinstance(given, str) else type(given).__name__,
-)
-def test_what_may_not_be_held_by_a_field(value: Any, reason: str) -> None:
-    assert explain_invalid_value(value) == reason
+INVALID_VALUES = {
+    "list": [],
+    "set": set(),
+    "dict": {},
+    "bytearray": bytearray(),
+    "mutable dataclass": Mutable(),
+    "float": 1.5,
+    "complex": 1j,
+    "object": object(),
+    "function": len,
+    "builtin class": int,
+    "dataclass type": Ballot,
+    "range": range(3),
+    "identity equality": Anonymous(),
+    "list in tuple": (1, (2, [])),
+    "float in frozenset": frozenset({(1, 2.0)}),
+    "list in dataclass": Ballot(1, []),
+    "dict in nested dataclass": Ballot(1, Ballot(2, (3, {}))),
+}
+
+
+@pytest.mark.parametrize("case", INVALID_VALUES)
+def test_explains_why_a_value_is_invalid(golden: Any, case: str) -> None:
+    golden(explain_invalid_value(INVALID_VALUES[case]))
 
 
 @pytest.mark.parametrize(
-    ("value", "shown"),
+    ("value", "text"),
     [
         (None, "None"),
         (True, "True"),
@@ -254,11 +253,11 @@ def test_what_may_not_be_held_by_a_field(value: Any, reason: str) -> None:
         (Ballot(1, Id("s2")), "Ballot(number=1, voter=s2)"),
     ],
 )
-def test_what_people_see(value: Any, shown: str) -> None:
-    assert render(value) == shown
+def test_renders_values_for_display(value: Any, text: str) -> None:
+    assert render(value) == text
 
 
-def test_a_flag_without_a_name_is_shown() -> None:
+def test_renders_a_flag_without_a_name() -> None:
     assert isinstance(render(Rights(0)), str)
 
 

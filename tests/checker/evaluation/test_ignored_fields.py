@@ -1,13 +1,13 @@
-"""Fields that do not count when states are compared."""
+"""Fields marked `ignored`, which are excluded from state comparison."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker.agreement import ENGINES, agree, needs_core
+from tests.checker.agreement import ENGINES, agree, mask_line_numbers, needs_core
 from zabcheck.checker import ContractError, Model, Options, SetOf, check, ignored, narrate, require
 from zabcheck.checker.counterexample.replay import replay_trace
 
@@ -28,7 +28,7 @@ class State:
     seen: SetOf[int] = field(default_factory=SetOf)
 
 
-def wheel() -> Model[Scope]:
+def make_wheel() -> Model[Scope]:
     model = Model("wheel", "goes round for ever", Scope)
     model.initial(lambda _: [State(), State(turns=7)])
 
@@ -44,33 +44,33 @@ def wheel() -> Model[Scope]:
 
 
 @needs_core
-def test_they_make_no_new_state() -> None:
-    assert agree(wheel(), Scope()).distinct_states == 3
+def test_ignored_fields_add_no_states() -> None:
+    assert agree(make_wheel(), Scope()).distinct_states == 3
 
 
 @needs_core
-def test_a_run_shows_their_values_and_can_be_taken_again() -> None:
-    model = wheel()
+def test_trace_shows_ignored_fields_and_can_be_replayed() -> None:
+    model = make_wheel()
     model.invariant(name="early")(lambda s: s.at < 2)
-    run = agree(model, Scope()).counterexample
-    assert run is not None
-    assert {c.field: c.after for c in run.steps[-1].changes} == {
+    trace = agree(model, Scope()).counterexample
+    assert trace is not None
+    assert {c.field: c.after for c in trace.steps[-1].changes} == {
         "at": "2",
         "turns": "2",
         "last": "1",
         "seen": "{0, 1}",
     }
-    assert run.steps[-1].story == "turn 2"
-    assert replay_trace(model, Scope(), run).result.trace == run
+    assert trace.steps[-1].story == "turn 2"
+    assert replay_trace(model, Scope(), trace).result.trace == trace
 
 
 @needs_core
-def test_a_cycle_closes_although_they_grow() -> None:
-    model = wheel()
+def test_lasso_closes_although_ignored_fields_grow() -> None:
+    model = make_wheel()
     model.eventually(name="stops")(lambda s: s.at == 3)
-    run = agree(model, Scope()).counterexample
-    assert run is not None
-    assert (len(run.steps), run.cycle_from) == (3, 0)
+    trace = agree(model, Scope()).counterexample
+    assert trace is not None
+    assert (len(trace.steps), trace.cycle_from) == (3, 0)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -78,13 +78,14 @@ def test_a_cycle_closes_although_they_grow() -> None:
 @pytest.mark.parametrize(
     "reads", [lambda s: s.turns < 5, lambda s: s.last is None, lambda s: s.turns == 1, lambda s: 1 in s.seen]
 )
-def test_nothing_may_depend_on_them(reads: Callable[[State], bool], engine: str, *, is_guard: bool) -> None:
-    model = wheel()
+def test_reading_an_ignored_field_is_an_error(
+    golden: Any, reads: Callable[[State], bool], engine: str, *, is_guard: bool
+) -> None:
+    model = make_wheel()
     if is_guard:
         model.transition(name="guarded")(lambda s: require(reads(s)))
     else:
         model.invariant(name="reads")(reads)
-    with pytest.raises(
-        ContractError, match=r"test_ignored_fields.py:\d+: \w+ is ignored when states are compared"
-    ):
+    with pytest.raises(ContractError) as raised:
         check(model, Scope(), Options(cache=False), engine=engine)
+    golden(mask_line_numbers(raised.value))

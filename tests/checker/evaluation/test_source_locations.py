@@ -1,4 +1,4 @@
-"""Every transition and property says where it was declared, assertions too."""
+"""Every transition, property and assertion records the source line of its declaration."""
 
 from __future__ import annotations
 
@@ -7,22 +7,23 @@ from pathlib import Path
 import pytest
 
 from zabcheck.checker import Model
+from zabcheck.checker.dsl import primitives
 from zabcheck.model import models
 
 
-def line_at(where: str) -> str:
+def read_line(where: str) -> str:
     file, _, line = where.rpartition(":")
     return Path(file).read_text(encoding="utf-8").splitlines()[int(line) - 1]
 
 
 @pytest.mark.parametrize("model", models().values(), ids=str)
-def test_declarations_of_shipped_models(model: Model[object]) -> None:
+def test_declarations_of_shipped_models_point_into_the_model(model: Model[object]) -> None:
     for declared in (*model.transitions.values(), *model.properties.values()):
-        assert "vocabulary.py" not in declared.where, declared.name
-        assert line_at(declared.where).strip(), declared.name
+        assert Path(primitives.__file__).name not in declared.where, declared.name
+        assert read_line(declared.where).strip(), declared.name
 
 
-def test_an_assertion_is_where_it_is_declared() -> None:
+def test_assertion_is_located_at_its_declaration() -> None:
     model: Model[object] = Model("m", "a model", object)
     model.assertion("Never", "never")
-    assert line_at(model.properties["Never"].where).strip() == 'model.assertion("Never", "never")'
+    assert read_line(model.properties["Never"].where).strip() == 'model.assertion("Never", "never")'

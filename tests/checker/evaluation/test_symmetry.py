@@ -1,4 +1,4 @@
-"""Permuting ids: a smaller search with the same verdicts, and orbits that add up to the full count."""
+"""Symmetry reduction gives the same verdicts with fewer states, and its orbits add up to the full state count."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.checker.agreement import (
     needs_core,
     verdicts,
 )
-from tests.checker.brute_force import levels, orbits
+from tests.checker.orbit_oracle import compute_orbits, list_levels
 from tests.strategies import IDS, Program, Scope, build, programs
 from zabcheck.checker import CheckerError, Id, Model, Options, UsageError, check, option, require
 
@@ -35,9 +35,9 @@ pytestmark = needs_core
 def test_one_state_of_each_orbit_is_stored(rms: int) -> None:
     scope = TWO_PHASE_COMMIT.scope(rms=rms)
     ids = tuple(Id(f"rm{i + 1}") for i in range(rms))
-    full = levels(TWO_PHASE_COMMIT, scope)
+    full = list_levels(TWO_PHASE_COMMIT, scope)
     reduced = native(TWO_PHASE_COMMIT, scope, symmetry=True)
-    assert reduced.states_by_depth == tuple(len(orbits(level, ids)) for level in full)
+    assert reduced.states_by_depth == tuple(len(compute_orbits(level, ids)) for level in full)
     assert reduced.symmetric_states == sum(map(len, full))
 
 
@@ -59,9 +59,12 @@ def test_verdicts_and_depths_are_those_of_the_full_search(rms: int, variant: str
     assert reduced.verdict == full.verdict
     assert reduced.properties == full.properties
     assert (reduced.deadlocks > 0) == (full.deadlocks > 0)
-    for ours, theirs in ((reduced.counterexample, full.counterexample), (reduced.witness, full.witness)):
-        assert (ours is None) == (theirs is None)
-        assert not ours or not theirs or len(ours.steps) == len(theirs.steps)
+    for reduced_trace, full_trace in (
+        (reduced.counterexample, full.counterexample),
+        (reduced.witness, full.witness),
+    ):
+        assert (reduced_trace is None) == (full_trace is None)
+        assert not reduced_trace or not full_trace or len(reduced_trace.steps) == len(full_trace.steps)
 
 
 @dataclass
@@ -109,7 +112,7 @@ def strike(s: Clocks, name: Id, dial: int) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 2])
-def test_orbits_are_multisets_of_what_each_member_does(workers: int) -> None:
+def test_orbits_are_multisets_of_member_states(workers: int) -> None:
     """Levels are wide enough to be shared between workers; the count is plain combinatorics."""
     reduced = native(clocks, Size(3, 10), symmetry=True, workers=workers)
     assert reduced.distinct_states == comb(100 + 3 - 1, 3)
@@ -118,7 +121,7 @@ def test_orbits_are_multisets_of_what_each_member_does(workers: int) -> None:
     assert reduced.terminal_states == 1
 
 
-def test_the_collision_bound_takes_into_account_that_the_least_of_several_hashes_is_stored() -> None:
+def test_collision_bound_accounts_for_storing_the_minimum_hash() -> None:
     full = native(clocks, Size(3, 4))
     reduced = native(clocks, Size(3, 4), symmetry=True)
     pairs = reduced.distinct_states * (reduced.distinct_states - 1) / 2
@@ -127,8 +130,8 @@ def test_the_collision_bound_takes_into_account_that_the_least_of_several_hashes
     assert reduced.collision_bound >= pairs * least_of_six / 2**128
 
 
-def test_ids_of_two_kinds_change_places_with_their_own() -> None:
-    """Clocks on each of two walls, which differ in their first hour: multisets on one, and on the other."""
+def test_ids_are_permuted_only_within_their_set() -> None:
+    """Two walls of clocks start at different hours; the orbits are the product of each wall's multisets."""
     model: Model[Size] = Model("walls", "clocks of two kinds", Size)
     rooms = [tuple(Id(f"{wall}{i}") for i in range(2)) for wall in ("north", "south")]
     for wall in rooms:
@@ -153,32 +156,36 @@ def test_a_single_id_changes_nothing() -> None:
     assert reduced.symmetric_states == reduced.distinct_states == full.distinct_states
 
 
-def test_without_symmetry_nothing_is_said_of_orbits() -> None:
+def test_symmetric_states_is_none_without_symmetry() -> None:
     assert native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope()).symmetric_states is None
 
 
-def test_a_model_without_identities_has_no_symmetry() -> None:
-    with pytest.raises(UsageError, match="model philosophers declares no symmetry; leave out --symmetry"):
+def test_rejects_symmetry_for_a_model_without_identities(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         native(protocols.philosophers, protocols.Scope(), symmetry=True)
+    golden(raised.value)
 
 
-def test_orbits_have_no_exact_store() -> None:
-    with pytest.raises(UsageError, match=r"--symmetry .* leave out --store exact"):
+def test_rejects_symmetry_with_the_exact_store(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), symmetry=True, store="exact")
+    golden(raised.value)
 
 
-def test_too_many_ids_to_permute() -> None:
-    with pytest.raises(UsageError, match="--symmetry works up to 6 ids, not 7"):
+def test_rejects_too_many_ids(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=7), symmetry=True)
+    golden(raised.value)
 
 
-def test_the_interpreted_engine_has_no_symmetry() -> None:
-    with pytest.raises(UsageError, match="--symmetry needs the native engine"):
+def test_rejects_symmetry_with_the_interpreted_engine(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), Options(symmetry=True), engine="interpreted")
+    golden(raised.value)
 
 
 @pytest.mark.parametrize("culprit", ["initial", "transition", "invariant"])
-def test_a_model_that_singles_out_an_id_is_refused(culprit: str) -> None:
+def test_rejects_an_asymmetric_initial_state_or_domain(culprit: str) -> None:
     model = Model("lopsided", "clocks of which one is special", Size)
     model.identities(names)
     some = {
@@ -205,28 +212,26 @@ def test_a_model_that_singles_out_an_id_is_refused(culprit: str) -> None:
         native(model, Size(), symmetry=True)
 
 
-MOST = 5
+MAX_HOURS = 5
 
 
 def hours(s: Clocks) -> int:
     return sum(clock.hours for clock in s.clocks.values())
 
 
-FAVOURS: dict[str, Callable[[Clocks, Id], bool]] = {
-    "by name": lambda s, favourite: s.clocks[favourite].hours == 2,
-    "the first": lambda s, favourite: (
-        next((n for n in s.clocks if s.clocks[n].hours == 1), None) == favourite
-    ),
-    "late": lambda s, favourite: s.clocks[favourite].hours == 1 and hours(s) == MOST,
+# Predicates that single out one id although their arguments do not mention it.
+ASYMMETRIC_PREDICATES: dict[str, Callable[[Clocks, Id], bool]] = {
+    "by name": lambda s, special: s.clocks[special].hours == 2,
+    "the first": lambda s, special: next((n for n in s.clocks if s.clocks[n].hours == 1), None) == special,
+    "late": lambda s, special: s.clocks[special].hours == 1 and hours(s) == MAX_HOURS,
 }
-"""A claim that is true of one id only, in a function whose arguments do not show it."""
 
 
-def favouring(favour: str, favourite: Id) -> Callable[[Clocks], bool]:
-    return lambda s: FAVOURS[favour](s, favourite)
+def make_asymmetric_predicate(predicate: str, special: Id) -> Callable[[Clocks], bool]:
+    return lambda s: ASYMMETRIC_PREDICATES[predicate](s, special)
 
 
-def _step(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
+def declare_transition(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
     @m.transition()
     def stop(s: Clocks) -> None:
         require(test(s))
@@ -234,7 +239,7 @@ def _step(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
             clock.hours = 3
 
 
-def _assertion(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
+def declare_assertion(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
     fine = m.assertion("Fine", "is fine")
 
     @m.transition()
@@ -242,7 +247,7 @@ def _assertion(m: Model[Size], test: Callable[[Clocks], bool]) -> None:
         fine.check(not test(s))
 
 
-WAYS: dict[str, Callable[[Model[Size], Callable[[Clocks], bool]], Any]] = {
+DECLARATIONS: dict[str, Callable[[Model[Size], Callable[[Clocks], bool]], Any]] = {
     "invariant": lambda m, test: m.invariant(name="P")(lambda s: not test(s)),
     "goal": lambda m, test: m.goal(name="P")(test),
     "final": lambda m, test: m.final(lambda s: not test(s)),
@@ -252,26 +257,26 @@ WAYS: dict[str, Callable[[Model[Size], Callable[[Clocks], bool]], Any]] = {
     "pairs": lambda m, test: m.invariant(name="P", over=lambda scope: [names(scope)[:2], names(scope)[1:]])(
         lambda s, one, _: not test(s)
     ),
-    "transition": _step,
-    "assertion": _assertion,
+    "transition": declare_transition,
+    "assertion": declare_assertion,
 }
 
 
-@pytest.mark.parametrize("favour", FAVOURS)
-@pytest.mark.parametrize("way", WAYS)
-def test_a_function_that_favours_an_id_is_refused(way: str, favour: str) -> None:
-    """Its violation might be seen with that id only, and the search looks at one of all."""
-    for favourite in names(Size()):
+@pytest.mark.parametrize("predicate", ASYMMETRIC_PREDICATES)
+@pytest.mark.parametrize("declaration", DECLARATIONS)
+def test_rejects_an_asymmetric_function(declaration: str, predicate: str) -> None:
+    """A violation might occur only with that id, in a state that the reduced search skips."""
+    for special in names(Size()):
         model = Model("favours", "clocks of which one is special", Size)
         model.identities(names)
         model.initial(lambda scope: Clocks({name: Clock() for name in names(scope)}))
 
         @model.transition(over=names)
         def strike(s: Clocks, name: Id) -> None:
-            require(s.clocks[name].hours < 2 and hours(s) < MOST)
+            require(s.clocks[name].hours < 2 and hours(s) < MAX_HOURS)
             s.clocks[name].hours += 1
 
-        WAYS[way](model, favouring(favour, favourite))
+        DECLARATIONS[declaration](model, make_asymmetric_predicate(predicate, special))
         with pytest.raises(UsageError, match="is not the same for all ids, so --symmetry would be wrong"):
             native(model, Size(), symmetry=True)
 
@@ -285,7 +290,7 @@ def compare(program: Program, states: int) -> None:
     reduced = native(model, scope, limits=limits, witness=goal, symmetry=True)
     assert reduced.symmetric_states == full.distinct_states
     assert reduced.states_by_depth == tuple(
-        len(orbits(level, IDS[: program.nodes])) for level in levels(model, scope, limits)
+        len(compute_orbits(level, IDS[: program.nodes])) for level in list_levels(model, scope, limits)
     )
     assert (reduced.verdict, reduced.reason) == (full.verdict, full.reason)
     assert verdicts(reduced) == verdicts(full)
@@ -295,12 +300,12 @@ def compare(program: Program, states: int) -> None:
 @pytest.mark.slow
 @settings(max_examples=60, derandomize=True, database=None)
 @given(programs())
-def test_random_protocols(program: Program) -> None:
+def test_reduced_search_matches_the_full_search_on_random_models(program: Program) -> None:
     compare(program, 150)
 
 
 @pytest.mark.slow
 @settings(max_examples=200)
 @given(programs())
-def test_many_random_protocols(program: Program) -> None:
+def test_reduced_search_matches_the_full_search_on_larger_random_models(program: Program) -> None:
     compare(program, 1_500)

@@ -1,4 +1,4 @@
-"""The search that goes on after a violation: each property that is violated has its own shortest run."""
+"""With ``all_violations``, the search continues after a violation and finds a shortest trace to each."""
 
 from __future__ import annotations
 
@@ -12,8 +12,9 @@ from tests.checker.agreement import agree, bounded, needs_core, verdicts
 from tests.strategies import Program, build, programs
 from tests.strategies import Scope as Nodes
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, option, require, simulate
+from zabcheck.checker.diagnostics import StopCause, StopReason
 
-ONCE = ((1, "fingerprint"), (2, "exact"))
+CONFIGURATIONS = ((1, "fingerprint"), (2, "exact"))
 
 
 @dataclass(frozen=True)
@@ -28,7 +29,7 @@ class State:
     b: int = 0
 
 
-def counters() -> Model[Scope]:
+def make_counters() -> Model[Scope]:
     model = Model("counters", "counts in two places", Scope)
     model.initial(State)
     checked = model.assertion("Checked", "a is never 4")
@@ -54,11 +55,11 @@ def counters() -> Model[Scope]:
 
 
 @needs_core
-def test_each_violation_has_its_shortest_run() -> None:
-    found = agree(counters(), Scope(), configurations=ONCE, all_violations=True)
-    assert found.counterexample is not None
-    runs = (found.counterexample, *found.other_violations)
-    assert [(run.property, len(run.steps)) for run in runs] == [
+def test_each_violation_has_its_shortest_trace() -> None:
+    result = agree(make_counters(), Scope(), configurations=CONFIGURATIONS, all_violations=True)
+    assert result.counterexample is not None
+    traces = (result.counterexample, *result.other_violations)
+    assert [(trace.property, len(trace.steps)) for trace in traces] == [
         ("Early", 3),
         ("Checked", 4),
         ("Step", 7),
@@ -66,18 +67,22 @@ def test_each_violation_has_its_shortest_run() -> None:
         ("Deadlock", 18),
         ("Never", 18),
     ]
-    assert verdicts(found)["Kept"] == "holds"
-    twice = 2 * 9  # a is 4 or 7 since the last step, which failed, or since an earlier one
-    assert found.distinct_states == 10 * 10 + twice
+    assert verdicts(result)["Kept"] == "holds"
+    twice = 2 * 9  # states with a = 4 or 7 exist both with and without a failure in the last step
+    assert result.distinct_states == 10 * 10 + twice
 
 
 @needs_core
 def test_a_limit_leaves_the_rest_undecided() -> None:
     limits = Limits(depth=6)
-    found = agree(counters(), Scope(), configurations=ONCE, all_violations=True, limits=limits)
-    assert [run.property for run in found.other_violations] == ["Checked"]
-    assert {(name, p.verdict, p.note) for name, p in found.properties.items() if p.verdict != "violated"} == {
-        (name, "incomplete", "the depth limit of 6 was reached")
+    result = agree(
+        make_counters(), Scope(), configurations=CONFIGURATIONS, all_violations=True, limits=limits
+    )
+    assert [trace.property for trace in result.other_violations] == ["Checked"]
+    assert {
+        (name, p.verdict, p.note) for name, p in result.properties.items() if p.verdict != "violated"
+    } == {
+        (name, "incomplete", str(StopReason(StopCause.DEPTH_LIMIT, 6)))
         for name in ("Late", "Kept", "Step", "Deadlock", "Never")
     }
 
@@ -86,12 +91,13 @@ def test_a_limit_leaves_the_rest_undecided() -> None:
 @needs_core
 @settings(max_examples=25, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 @given(programs())
-def test_random_protocols(program: Program) -> None:
+def test_engines_agree_on_random_models(program: Program) -> None:
     model: Model[Any] = build(program)
     scope = Nodes(program.nodes)
-    agree(model, scope, configurations=ONCE, limits=bounded(model, scope, 200), all_violations=True)
+    agree(model, scope, configurations=CONFIGURATIONS, limits=bounded(model, scope, 200), all_violations=True)
 
 
-def test_random_walks_end_at_the_first() -> None:
-    with pytest.raises(UsageError, match="random walks end at the first violation"):
-        simulate(counters(), Scope(), Simulation(), Options(all_violations=True))
+def test_simulation_rejects_all_violations(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
+        simulate(make_counters(), Scope(), Simulation(), Options(all_violations=True))
+    golden(raised.value)

@@ -1,4 +1,4 @@
-"""Constraints end a search at states that are judged all the same, and leave liveness open where it may lie behind."""
+"""State constraints: violating states are checked but not expanded, and liveness beyond them stays undecided."""
 
 from __future__ import annotations
 
@@ -8,14 +8,24 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
-from tests.checker.agreement import agree, facts, interpreted, native, needs_core, verdicts
-from tests.strategies import Program, build, living_programs
+from tests.checker.agreement import (
+    agree,
+    facts,
+    get_stop_reason,
+    interpreted,
+    mask_line_numbers,
+    native,
+    needs_core,
+    verdicts,
+)
+from tests.strategies import Program, build, liveness_programs
 from tests.strategies import Scope as Nodes
-from tests.strategies import State as Nodal
+from tests.strategies import State as ProgramState
 from zabcheck.checker import ContractError, Limits, Model, Options, Simulation, option, require, simulate
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.stepping.stepper import StepNotEnabled, Stepper
 
-ONCE = ((1, "fingerprint"), (2, "exact"))
+CONFIGURATIONS = ((1, "fingerprint"), (2, "exact"))
 
 
 @dataclass(frozen=True)
@@ -31,8 +41,8 @@ class State:
     done: bool = False
 
 
-def retries(*, fair: bool = True) -> Model[Scope]:
-    """Tries without end: only the constraint makes it finite."""
+def make_retry_model(*, fair: bool = True) -> Model[Scope]:
+    """Return a model that retries forever; only the constraint makes it finite."""
     model = Model("retries", "tries until it works", Scope)
     model.initial(State)
 
@@ -55,92 +65,95 @@ def retries(*, fair: bool = True) -> Model[Scope]:
 
 
 @needs_core
-def test_states_beyond_are_judged_and_not_gone_on_from() -> None:
-    model = retries()
+def test_states_outside_the_constraint_are_checked_but_not_expanded(golden: Any) -> None:
+    model = make_retry_model()
     model.final(lambda s: False)
     model.invariant(name="Few")(lambda s: s.tries <= 4)
-    found = agree(model, Scope(), configurations=ONCE)
-    assert (found.verdict, found.cut_states, found.terminal_states) == ("holds", 2, 0)
-    assert found.remarks == ("constraint few is false in 2 states, which were judged, but not gone on from",)
-    assert set(found.transitions) == {"flap", "finish"}
+    result = agree(model, Scope(), configurations=CONFIGURATIONS)
+    assert (result.verdict, result.cut_states, result.terminal_states) == ("holds", 2, 0)
+    golden(result.remarks)
+    assert set(result.transitions) == {"flap", "finish"}
     model.invariant(name="Fewer")(lambda s: s.tries <= 3)
-    assert agree(model, Scope(), configurations=ONCE).properties["Fewer"].depth == 5
+    assert agree(model, Scope(), configurations=CONFIGURATIONS).properties["Fewer"].depth == 5
 
 
 @needs_core
-def test_a_constraint_makes_no_liveness_true_or_false() -> None:
-    model = retries()
+def test_liveness_cut_off_by_a_constraint_is_undecided() -> None:
+    model = make_retry_model()
     model.eventually(name="Done")(lambda s: s.done)
     model.eventually(name="Begun")(lambda s: s.tries > 0)
     model.recoverable(name="Can")(lambda s: s.done)
     model.recoverable(name="Late")(lambda s: s.tries > 9)
-    found = agree(model, Scope(), configurations=ONCE)
-    assert found.verdict == "incomplete"
-    assert verdicts(found) == {
+    result = agree(model, Scope(), configurations=CONFIGURATIONS)
+    assert result.verdict == "incomplete"
+    assert verdicts(result) == {
         "Done": "incomplete",
         "Begun": "holds",
         "Can": "incomplete",
         "Late": "incomplete",
     }
-    assert found.properties["Late"].note == "few, a constraint, ends runs on which Late is still false"
-    assert agree(model, Scope(), configurations=ONCE, properties=("Begun",)).verdict == "holds"
+    assert result.properties["Late"].note == str(StopReason(StopCause.CONSTRAINT, None, ("Late",), ("few",)))
+    assert get_stop_reason(result) == StopReason(StopCause.CONSTRAINT, None, ("Done",), ("few",))
+    assert agree(model, Scope(), configurations=CONFIGURATIONS, properties=("Begun",)).verdict == "holds"
 
 
 @needs_core
-def test_a_run_that_stays_within_violates_liveness() -> None:
-    model = retries(fair=False)
+def test_run_within_the_constraint_can_violate_liveness() -> None:
+    model = make_retry_model(fair=False)
     model.eventually(name="Done")(lambda s: s.done)
-    found = agree(model, Scope(), configurations=ONCE)
-    assert found.verdict == "violated"
-    assert found.counterexample
-    assert not found.counterexample.steps
+    result = agree(model, Scope(), configurations=CONFIGURATIONS)
+    assert result.verdict == "violated"
+    assert result.counterexample
+    assert not result.counterexample.steps
 
 
 @pytest.mark.slow
 @needs_core
 @settings(max_examples=15, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
-@given(living_programs())
-def test_what_is_violated_within_is_violated(program: Program) -> None:
+@given(liveness_programs())
+def test_violation_under_a_constraint_is_also_one_without_it(program: Program) -> None:
     model, scope = build(program), Nodes(program.nodes)
-    whole = native(model, scope, all_violations=True, limits=Limits(states=300))
-    assume(whole.distinct_states < 300)
+    unconstrained = native(model, scope, all_violations=True, limits=Limits(states=300))
+    assume(unconstrained.distinct_states < 300)
 
     @model.constraint
-    def low(s: Nodal) -> bool:
+    def low(s: ProgramState) -> bool:
         return sum(node.x for node in s.nodes.values()) <= 1
 
-    part: Any = agree(model, scope, configurations=ONCE, all_violations=True)
-    assert part.distinct_states <= whole.distinct_states
-    for name, verdict in verdicts(part).items():
+    constrained: Any = agree(model, scope, configurations=CONFIGURATIONS, all_violations=True)
+    assert constrained.distinct_states <= unconstrained.distinct_states
+    for name, verdict in verdicts(constrained).items():
         if verdict == "violated":
-            assert verdicts(whole)[name] == "violated"
+            assert verdicts(unconstrained)[name] == "violated"
 
 
-def test_a_constraint_without_an_answer_is_refused() -> None:
-    model = retries()
+def test_rejects_a_constraint_that_returns_none(golden: Any) -> None:
+    model = make_retry_model()
     model.constraint(lambda s: None)
-    with pytest.raises(ContractError, match="returned nothing"):
+    with pytest.raises(ContractError) as raised:
         interpreted(model, Scope())
+    golden(mask_line_numbers(raised.value))
 
 
-def test_who_goes_through_the_model_is_told() -> None:
-    walk = Stepper(retries(), Scope(0))
-    beyond = walk.take_step(walk.initial[0], "flap()").state
-    assert [move.name for move in walk.list_successors(beyond)] == ["few()"]
-    with pytest.raises(StepNotEnabled, match="constraint few is false there"):
-        walk.take_step(beyond, "flap()")
+def test_stepper_reports_the_false_constraint(golden: Any) -> None:
+    stepper = Stepper(make_retry_model(), Scope(0))
+    beyond = stepper.take_step(stepper.initial[0], "flap()").state
+    assert [successor.name for successor in stepper.list_successors(beyond)] == ["few()"]
+    with pytest.raises(StepNotEnabled) as raised:
+        stepper.take_step(beyond, "flap()")
+    golden(mask_line_numbers(raised.value))
 
 
 @needs_core
-def test_walks_end_there() -> None:
-    model = retries()
+def test_random_walks_end_at_a_false_constraint(golden: Any) -> None:
+    model = make_retry_model()
     model.final(lambda s: False)
     walks = Simulation(walks=20, length=12)
-    found = [
+    result = [
         simulate(model, Scope(), walks, Options(cache=False), engine=engine)
         for engine in ("interpreted", "native")
     ]
-    assert facts(found[0]) == facts(found[1])
-    assert found[0].remarks == ("walks end where constraint few is false",)
-    assert found[0].generated_states == sum(step.fired for step in found[0].transitions.values())
-    assert f"with {found[0].generated_states} steps" in found[0].reason
+    assert facts(result[0]) == facts(result[1])
+    golden(result[0].remarks)
+    assert result[0].generated_states == sum(step.fired for step in result[0].transitions.values())
+    assert get_stop_reason(result[0]).steps == result[0].generated_states

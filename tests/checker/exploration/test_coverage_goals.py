@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.checker.agreement import agree
+from tests.checker.agreement import agree, mask_line_numbers
 from zabcheck.checker import (
     ContractError,
     Model,
@@ -44,12 +44,12 @@ def make_counter(*, wraps=False, goal="overflows"):
     return model
 
 
-def test_a_default_check_keeps_its_bounds_and_marks_the_property():
+def test_a_default_check_keeps_its_bounds_and_marks_the_property(golden):
     result = agree(make_counter(wraps=True), {})
     outcome = result.properties["saturates"]
     assert (result.verdict, result.bounds, result.vacuous) == ("holds", {"limit": 2}, ())
     assert (outcome.vacuous, outcome.coverage_goal.unmet) == (True, {"limit": 4})
-    assert "vacuous (its coverage goal overflows was not reached; try --limit 4): saturates" in result.remarks
+    golden("\n".join(result.remarks))
     assert not result.properties["positive"].vacuous
 
 
@@ -78,9 +78,10 @@ def test_another_selected_property_widens_nothing():
 
 @pytest.mark.parametrize("goal", ["positive", "missing"])
 @pytest.mark.parametrize("properties", [(), ("saturates",)])
-def test_the_coverage_goal_must_be_a_goal(goal, properties):
-    with pytest.raises(ContractError, match=f"exercised by {goal}, which is not a goal"):
+def test_the_coverage_goal_must_be_a_goal(golden, goal, properties):
+    with pytest.raises(ContractError) as raised:
         check(make_counter(goal=goal), {}, Options(properties=properties))
+    golden(mask_line_numbers(raised.value))
 
 
 def test_a_preset_has_its_own_defaults_and_properties():
@@ -96,9 +97,10 @@ def test_a_preset_has_its_own_defaults_and_properties():
 
 
 @pytest.mark.parametrize("properties", [(), ("bounded",)])
-def test_a_mistyped_option_of_a_coverage_goal_is_named(properties):
+def test_a_mistyped_option_of_a_coverage_goal_is_named(golden, properties):
     model = make_counter()
     model.invariant(name="bounded", exercised_by="moves")(lambda state: state.count < 9)
     model.goal(name="moves", reached_with={"limt": 1})(lambda state: state.count > 0)
-    with pytest.raises(UsageError, match="no scope option limt, did you mean limit"):
+    with pytest.raises(UsageError) as raised:
         check(model, {}, Options(properties=properties))
+    golden(raised.value)

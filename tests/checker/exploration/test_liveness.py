@@ -1,4 +1,4 @@
-"""Liveness: known answers, both engines alike, and both like an oracle. Sanitizers run this file too."""
+"""Liveness on known cases, across engines and against an oracle. The sanitizer builds run this file too."""
 
 from __future__ import annotations
 
@@ -13,28 +13,29 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
-from tests.checker import living_protocols as living
-from tests.checker import protocols
+from tests.checker import liveness_protocols, protocols
 from tests.checker.agreement import (
     ENGINES,
     TWO_PHASE_COMMIT,
     agree,
     bounded,
     facts,
+    get_stop_reason,
     interpreted,
     native,
     needs_core,
     verdicts,
 )
-from tests.checker.fair_runs import Runs
+from tests.checker.liveness_oracle import LivenessOracle
 from tests.checker.protocols import Scope
 from tests.model.two_phase_commit import managers
-from tests.strategies import Program, build, living_programs
+from tests.strategies import Program, build, liveness_programs
 from tests.strategies import Scope as Nodes
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, check, require, simulate
 from zabcheck.checker.counterexample.builder import LivenessViolation, replay_path
 from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
-from zabcheck.checker.dsl.model import LIVENESS_KINDS
+from zabcheck.checker.diagnostics import INTERRUPTED
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Problem, StopSearch, read_current_memory
@@ -46,24 +47,26 @@ if TYPE_CHECKING:
 
 KNOWN: list[tuple[Model[Any], int, str | None, dict[str, int]]] = [
     # model, size, variant: the level of each violation
-    (living.lock, 2, None, {"visited": 1}),
-    (living.lock, 3, None, {"visited": 1}),
-    (living.lock, 2, "unordered", {"visited": 1, "served": 2}),
-    (living.lock, 1, "unordered", {"visited": 1}),
-    (living.peterson, 2, None, {}),
-    (living.ring, 3, None, {}),
-    (living.ring, 3, "lost", {"can_come": 2, "comes_round": 2}),
-    (living.wire, 3, None, {}),
-    (living.wire, 3, "bad", {"all_arrived": 1}),
-    (living.commitment, 3, None, {}),
-    (living.commitment, 3, "blocking", {"can_finish": 2, "finishes": 2}),
+    (liveness_protocols.lock, 2, None, {"visited": 1}),
+    (liveness_protocols.lock, 3, None, {"visited": 1}),
+    (liveness_protocols.lock, 2, "unordered", {"visited": 1, "served": 2}),
+    (liveness_protocols.lock, 1, "unordered", {"visited": 1}),
+    (liveness_protocols.peterson, 2, None, {}),
+    (liveness_protocols.ring, 3, None, {}),
+    (liveness_protocols.ring, 3, "lost", {"can_come": 2, "comes_round": 2}),
+    (liveness_protocols.wire, 3, None, {}),
+    (liveness_protocols.wire, 3, "bad", {"all_arrived": 1}),
+    (liveness_protocols.commitment, 3, None, {}),
+    (liveness_protocols.commitment, 3, "blocking", {"can_finish": 2, "finishes": 2}),
 ]
 NAMES = [f"{model.name} {size} {variant or ''}".strip() for model, size, variant, _ in KNOWN]
 
 
 @needs_core
 @pytest.mark.parametrize(("model", "size", "variant", "violated"), KNOWN, ids=NAMES)
-def test_known_answers(model: Model[Any], size: int, variant: str | None, violated: dict[str, int]) -> None:
+def test_known_cases_have_the_expected_verdicts(
+    model: Model[Any], size: int, variant: str | None, violated: dict[str, int]
+) -> None:
     result = agree(model, Scope(size), variant=variant)
     assert result.verdict == ("violated" if violated else "holds")
     assert {name: p.depth for name, p in result.properties.items() if p.verdict == "violated"} == violated
@@ -72,27 +75,27 @@ def test_known_answers(model: Model[Any], size: int, variant: str | None, violat
 
 @needs_core
 @pytest.mark.parametrize(("model", "size", "variant", "violated"), KNOWN, ids=NAMES)
-def test_each_counterexample_is_shown_and_is_one(
+def test_each_counterexample_is_a_valid_lasso(
     model: Model[Any], size: int, variant: str | None, violated: dict[str, int]
 ) -> None:
     for name, depth in violated.items():
         result = agree(model, Scope(size), variant=variant, properties=(name,))
-        trace = shown(result)
+        trace = get_counterexample(result)
         assert (trace.property, trace.since) == (name, depth - 1)
-        examine(model, Scope(size, bug=variant is not None), trace)
+        assert_valid_lasso(model, Scope(size, bug=variant is not None), trace)
 
 
-def shown(result: CheckResult) -> Trace:
+def get_counterexample(result: CheckResult) -> Trace:
     assert result.counterexample is not None
     return result.counterexample
 
 
-def examine(model: Model[Any], scope: Any, trace: Trace) -> None:
-    """Run a counterexample again, and look whether it is fair, with nothing but the successors of states."""
+def assert_valid_lasso(model: Model[Any], scope: Any, trace: Trace) -> None:
+    """Replay a liveness counterexample and check its fairness, using only the successor relation."""
     problem = Problem(model, scope, Options())
     evaluator, transitions = problem.evaluator, problem.selection.transitions
 
-    def moves(state: Any, i: Any) -> list[Any]:
+    def list_successors(state: Any, i: Any) -> list[Any]:
         return [after for _, after in evaluator.successors(state, i) if after != state]
 
     def text(state: Any) -> list[str]:
@@ -108,17 +111,17 @@ def examine(model: Model[Any], scope: Any, trace: Trace) -> None:
         )
         taken.append(instance)
         states.append(dict(evaluator.successors(states[-1], instance))[step.choices])
-    demand = next(
+    liveness = next(
         d
         for d in problem.selection.liveness_instances
         if d.prop.name == trace.property
         and [render(a) for a in d.instance.arguments] == list(trace.arguments.values())
     )
     assert trace.since is not None
-    goal = problem.selection.predicates[demand.goal]
+    goal = problem.selection.predicates[liveness.goal]
     assert not any(evaluator.evaluate(state, *goal) for state in states[trace.since :])
-    if demand.when is not None:
-        assert evaluator.evaluate(states[trace.since], *problem.selection.predicates[demand.when])
+    if liveness.when is not None:
+        assert evaluator.evaluate(states[trace.since], *problem.selection.predicates[liveness.when])
     if trace.cycle_from is None:
         assert trace.since == len(trace.steps)
         return
@@ -128,8 +131,8 @@ def examine(model: Model[Any], scope: Any, trace: Trace) -> None:
     for instance in transitions:
         declared = model.transitions[instance.name]
         if declared.fair and not declared.fault and instance not in taken[trace.cycle_from :]:
-            left_out = any if declared.fair == "strongly" else all
-            assert not left_out(moves(state, instance) for state in cycle), instance
+            is_starved = any if declared.fair == "strongly" else all
+            assert not is_starved(list_successors(state, instance) for state in cycle), instance
 
 
 # -- stopping, stuttering, fairness --
@@ -141,8 +144,8 @@ class Number:
     m: int = 0
 
 
-def small(*, fair: bool = True, fault: bool = False) -> Model[Any]:
-    """Counts to three, and in one transition that may be unfair or a fault, on to four; a third does nothing."""
+def make_counter(*, fair: bool = True, fault: bool = False) -> Model[Any]:
+    """Return a counter that goes to 3, and then to 4 by a step that may be unfair or a fault. It also has a no-op."""
     model: Model[Any] = Model("small", "counts", Scope)
 
     @model.initial
@@ -186,29 +189,29 @@ HOLDS = {"three": "holds", "four": "holds", "can_four": "holds", "still_four": "
 
 
 @needs_core
-def test_a_step_that_changes_nothing_is_no_step() -> None:
-    assert verdicts(agree(small(), Scope())) == HOLDS
+def test_stuttering_step_does_not_form_a_cycle() -> None:
+    assert verdicts(agree(make_counter(), Scope())) == HOLDS
 
 
 @needs_core
 def test_a_run_may_stop_where_only_unfair_steps_are_left() -> None:
-    result = agree(small(fair=False), Scope())
+    result = agree(make_counter(fair=False), Scope())
     assert verdicts(result) == {**HOLDS, "four": "violated"}
-    trace = shown(result)
+    trace = get_counterexample(result)
     assert (trace.since, trace.cycle_from, len(trace.steps)) == (0, 3, 3)
 
 
 @needs_core
-def test_a_run_does_not_wait_for_a_fault() -> None:
-    result = agree(small(fault=True), Scope())
+def test_liveness_cannot_rely_on_a_fault() -> None:
+    result = agree(make_counter(fault=True), Scope())
     assert verdicts(result) == {**HOLDS, "four": "violated", "can_four": "violated"}
     assert result.properties["can_four"].depth == 1
 
 
 def test_a_cycle_must_be_fair_to_each_instance_not_just_to_each_transition() -> None:
-    """Two counters: a run that turns only one of them takes the transition again and again."""
-    result = interpreted(living.lock, Scope(2), variant="unordered", properties=("served",))
-    trace = shown(result)
+    """A cycle that serves only one process takes every transition, but not every instance."""
+    result = interpreted(liveness_protocols.lock, Scope(2), variant="unordered", properties=("served",))
+    trace = get_counterexample(result)
     cycle = trace.steps[trace.cycle_from :]
     assert {step.arguments["i"] for step in cycle} == {"1"} or {step.arguments["i"] for step in cycle} == {
         "0"
@@ -216,8 +219,8 @@ def test_a_cycle_must_be_fair_to_each_instance_not_just_to_each_transition() -> 
 
 
 @needs_core
-def test_a_run_that_may_stop_does_not_go_round() -> None:
-    """The lift may stay above for ever; below, whoever waits gets in."""
+def test_prefers_a_stopping_run_to_a_cycle() -> None:
+    """The lift may stay upstairs forever; downstairs, the waiting passenger gets in."""
     model: Model[Any] = Model("lift", "goes up and down as it likes", Scope)
     model.initial(lambda scope: Number())
 
@@ -235,58 +238,57 @@ def test_a_run_that_may_stop_does_not_go_round() -> None:
     def inside(s: Number) -> bool:
         return s.m == 1
 
-    trace = shown(agree(model, Scope()))
+    trace = get_counterexample(agree(model, Scope()))
     assert [step.transition for step in trace.steps] == ["move"]
     assert (trace.since, trace.cycle_from) == (0, 1)
 
 
-# -- runs that show nothing are not shown --
+# -- validation of lassos --
 
 
 @pytest.fixture
 def starved() -> tuple[Problem, list[Any], list[PathStep], LivenessViolation]:
-    """A waits; b comes, goes in, leaves, for ever."""
-    problem = Problem(living.lock, Scope(2, bug=True), Options(properties=("served",)))
+    """Return a lasso in which process 0 waits while process 1 enters and leaves forever."""
+    problem = Problem(liveness_protocols.lock, Scope(2, bug=True), Options(properties=("served",)))
     find = {str(i): i for i in problem.selection.transitions}
     path = [PathStep(find[name]) for name in ("come(0)", "come(1)", "go_in(1)", "leave(1)")]
     states = replay_path(problem.evaluator, problem.evaluator.initial[0], path)
     return problem, states, path, LivenessViolation(problem.selection.liveness_instances[0], 1, 1)
 
 
-def test_the_examiner_of_lassos(
+def test_invalid_lassos_are_explained(
+    golden: Any,
     starved: tuple[Problem, list[Any], list[PathStep], LivenessViolation],
 ) -> None:
     problem, states, path, right = starved
 
-    def judged(wrong: LivenessViolation, steps: int = 4) -> str:
+    def explain(wrong: LivenessViolation, steps: int = 4) -> str:
         return explain_invalid_lasso(problem.evaluator, wrong, states[: steps + 1], path[:steps])
 
     other = problem.selection.liveness_instances[1]
-    assert judged(right) == ""
-    assert judged(replace(right, since=0)) == "it is not demanded after step 0"
-    assert judged(replace(right, cycle_from=2)) == "the cycle does not close"
-    assert judged(replace(right, cycle_from=1), steps=1) == "go_in(0) is always enabled and never taken"
-    assert judged(replace(right, liveness=other, since=2)) == "it becomes true"
+    assert explain(right) == ""
+    golden(explain(replace(right, since=0)))
+    golden(explain(replace(right, cycle_from=2)))
+    golden(explain(replace(right, cycle_from=1), steps=1))
+    golden(explain(replace(right, liveness=other, since=2)))
 
 
-def test_a_lasso_has_no_faults() -> None:
-    problem = Problem(living.wire, Scope(1), Options(properties=("all_arrived",)))
+def test_lasso_with_a_fault_is_invalid(golden: Any) -> None:
+    problem = Problem(liveness_protocols.wire, Scope(1), Options(properties=("all_arrived",)))
     find = {str(i): i for i in problem.selection.transitions}
     path = [PathStep(find[name]) for name in ("send()", "drop()", "send()", "drop()")]
     states = replay_path(problem.evaluator, problem.evaluator.initial[0], path)
-    unfulfilled = LivenessViolation(problem.selection.liveness_instances[0], 0, 0)
-    assert (
-        explain_invalid_lasso(problem.evaluator, unfulfilled, states, path) == "there is a fault after step 0"
-    )
+    violation = LivenessViolation(problem.selection.liveness_instances[0], 0, 0)
+    golden(explain_invalid_lasso(problem.evaluator, violation, states, path))
 
 
-# -- what keeps from deciding --
+# -- undecided liveness --
 
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("limits", [Limits(depth=3), Limits(states=5)])
-def test_a_search_that_left_something_out_decides_no_liveness(engine: str, limits: Limits) -> None:
-    result = check(living.ring, Scope(300), Options(limits=limits, cache=False), engine=engine)
+def test_partial_search_leaves_liveness_undecided(engine: str, limits: Limits) -> None:
+    result = check(liveness_protocols.ring, Scope(300), Options(limits=limits, cache=False), engine=engine)
     assert result.verdict == "incomplete"
     assert set(verdicts(result).values()) == {"incomplete"}
 
@@ -294,31 +296,33 @@ def test_a_search_that_left_something_out_decides_no_liveness(engine: str, limit
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("megabytes", [28, 45, 60])
-def test_memory_that_is_enough_for_the_search_but_not_for_the_graph(megabytes: int) -> None:
-    """Too little for the states, for the steps, and for what is noted of each state."""
-    asks = f"from {__name__} import turn_within; turn_within({megabytes})"
-    found_in = ":".join([str(Path(__file__).parents[3]), *sys.path])
-    said = subprocess.run(  # a process of its own: what other tests have freed would be used again
-        [sys.executable, "-c", asks],
+def test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit(megabytes: int) -> None:
+    """The three limits are exceeded by the graph's states, its edges and its per-state marks."""
+    program = f"from {__name__} import turn_within; turn_within({megabytes})"
+    python_path = ":".join([str(Path(__file__).parents[3]), *sys.path])
+    process = subprocess.run(  # a fresh process, so that memory freed by other tests is not reused
+        [sys.executable, "-c", program],
         stdout=subprocess.PIPE,
         check=True,
-        env=os.environ | {"PYTHONPATH": found_in},
+        env=os.environ | {"PYTHONPATH": python_path},
     )
-    verdict, states, reason, found = json.loads(said.stdout)
+    verdict, states, cause, has_limit, property_verdicts = json.loads(process.stdout)
     assert (verdict, states) == ("incomplete", 10**6)
-    assert reason.startswith("the graph that liveness is decided on does not fit into the limit of ")
-    assert found == {"few_digits": "holds", "again": "incomplete"}
+    assert (cause, has_limit) == ("GRAPH_TOO_LARGE", True)
+    assert property_verdicts == {"few_digits": "holds", "again": "incomplete"}
 
 
 def turn_within(megabytes: int) -> None:
-    """Turn all wheels with so much memory to spare, and print the result."""
+    """Check the odometer with this much spare memory, and print the result as JSON."""
     limits = Limits(memory=read_current_memory() + RESERVE_BYTES + (megabytes << 20))
-    result = native(odometer_with_demand(), protocols.Scope(6), limits=limits)
-    print(json.dumps([result.verdict, result.distinct_states, result.reason, verdicts(result)]))  # noqa: T201
+    result = native(make_odometer(), protocols.Scope(6), limits=limits)
+    reason = get_stop_reason(result)
+    stop = [reason.cause.name, reason.limit == limits.memory]
+    print(json.dumps([result.verdict, result.distinct_states, *stop, verdicts(result)]))  # noqa: T201
 
 
-def odometer_with_demand() -> Model[Any]:
-    """Wheels that do not turn back."""
+def make_odometer() -> Model[Any]:
+    """Return an odometer that cannot wrap around, with a recovery property that it violates."""
     model: Model[Any] = Model("turning", "wheels", protocols.Scope)
     model.initial(protocols.zeros)
     model.transition(over=protocols.people, name="turn")(protocols.turn)
@@ -336,52 +340,50 @@ def odometer_with_demand() -> Model[Any]:
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_interrupted_while_the_graph_is_built(engine: str) -> None:
+def test_interrupt_while_building_the_graph_leaves_liveness_undecided(engine: str) -> None:
     def listen(progress: Progress) -> None:
         if progress.phase:
             raise StopSearch
 
-    model, size = (odometer_with_demand(), 5) if engine == "native" else (living.ring, 20)
+    model, size = (make_odometer(), 5) if engine == "native" else (liveness_protocols.ring, 20)
     options = Options(on_progress=listen, cache=False)
     result = check(model, protocols.Scope(size), options, engine=engine)
-    assert (result.verdict, result.reason) == ("incomplete", "interrupted")
-    assert {p.verdict for p in result.properties.values() if p.note == "interrupted"} == {"incomplete"}
+    assert (result.verdict, get_stop_reason(result)) == ("incomplete", INTERRUPTED)
+    assert {p.verdict for p in result.properties.values() if p.note == str(INTERRUPTED)} == {"incomplete"}
     assert "few_digits" not in result.properties or result.properties["few_digits"].verdict == "holds"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_liveness_can_be_left_out(engine: str) -> None:
+def test_liveness_can_be_skipped(golden: Any, engine: str) -> None:
     options = Options(liveness=False, cache=False)
-    result = check(living.ring, Scope(bug=True), options, engine=engine)
+    result = check(liveness_protocols.ring, Scope(bug=True), options, engine=engine)
     assert result.verdict == "holds"
-    assert {(p.verdict, p.note) for p in result.properties.values()} == {
-        ("not checked", "--no-liveness leaves it out")
-    }
-    with pytest.raises(
-        UsageError, match=r"^property can_come cannot be decided: --no-liveness leaves it out$"
-    ):
-        check(living.ring, Scope(), replace(options, properties=("can_come",)), engine=engine)
+    golden({(p.verdict, p.note) for p in result.properties.values()})
+    with pytest.raises(UsageError) as raised:
+        check(liveness_protocols.ring, Scope(), replace(options, properties=("can_come",)), engine=engine)
+    golden(raised.value)
 
 
-def test_random_walks_decide_no_liveness() -> None:
-    result = simulate(living.ring, Scope(bug=True), Simulation(walks=3))
+def test_simulation_does_not_check_liveness(golden: Any) -> None:
+    result = simulate(liveness_protocols.ring, Scope(bug=True), Simulation(walks=3))
     assert result.verdict == "incomplete"
     assert set(verdicts(result).values()) == {"not checked"}
-    with pytest.raises(UsageError, match="random walks say nothing about all runs"):
-        simulate(living.ring, Scope(), Simulation(walks=3), Options(properties=("can_come",)))
+    with pytest.raises(UsageError) as raised:
+        simulate(liveness_protocols.ring, Scope(), Simulation(walks=3), Options(properties=("can_come",)))
+    golden(raised.value)
 
 
 @needs_core
-def test_a_violation_of_another_kind_comes_first() -> None:
-    result = agree(living.peterson, Scope(bug=True))
+def test_safety_violation_preempts_liveness() -> None:
+    result = agree(liveness_protocols.peterson, Scope(bug=True))
     assert verdicts(result) == {"exclusive": "violated", "comes_in": "incomplete"}
 
 
 # -- symmetry --
 
 
-def symmetric() -> Model[Any]:
-    """Two-phase commit, with a demand of each kind."""
+def make_symmetric_model() -> Model[Any]:
+    """Return two-phase commit with each kind of liveness property."""
     model: Model[Any] = Model("demanding", "two-phase commit", TWO_PHASE_COMMIT.scope)
     model.identities(managers)
     model.initial(lambda scope: next(TWO_PHASE_COMMIT.initial_states(scope)))
@@ -404,8 +406,8 @@ def symmetric() -> Model[Any]:
 @needs_core
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("rms", [2, 4, 5])
-def test_recovery_is_decided_with_symmetry(rms: int, workers: int) -> None:
-    model, scope = symmetric(), TWO_PHASE_COMMIT.scope(rms=rms)
+def test_recovery_is_decided_with_symmetry(golden: Any, rms: int, workers: int) -> None:
+    model, scope = make_symmetric_model(), TWO_PHASE_COMMIT.scope(rms=rms)
     full = native(model, scope)
     assert verdicts(full) == {
         "decided": "holds",
@@ -416,33 +418,35 @@ def test_recovery_is_decided_with_symmetry(rms: int, workers: int) -> None:
     reduced = native(model, scope, symmetry=True, workers=workers)
     assert reduced.properties["decided"] == full.properties["decided"]
     assert reduced.properties["committed"] == full.properties["committed"]
-    assert len(shown(reduced).steps) == len(shown(full).steps)
+    assert len(get_counterexample(reduced).steps) == len(get_counterexample(full).steps)
     assert reduced.properties["mine"].verdict == reduced.properties["sometime"].verdict == "incomplete"
-    with pytest.raises(UsageError, match=r"^property sometime cannot be decided: with --symmetry"):
+    with pytest.raises(UsageError) as raised:
         native(model, scope, symmetry=True, properties=("sometime",))
+    golden(raised.value)
 
 
-# -- what is kept between runs --
+# -- cache and checkpoints --
 
 
 @needs_core
-def test_tables_and_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cached_tables_and_checkpoints_give_the_same_liveness_result(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     runs = [check(shipped("peterson"), None, Options(), engine="native") for _ in range(2)]
     assert facts(runs[0]) == facts(runs[1])
     assert runs[0].evaluations > 0
     assert runs[1].evaluations == 0
     path, scope = tmp_path / "checkpoint", Scope(3, bug=True)
-    whole = native(living.lock, scope)
+    whole = native(liveness_protocols.lock, scope)
     for limits in (Limits(depth=4), Limits(states=whole.distinct_states // 2)):
-        native(living.lock, scope, checkpoint=path, limits=limits)
-        assert facts(native(living.lock, scope, resume=path)) == facts(whole)
+        native(liveness_protocols.lock, scope, checkpoint=path, limits=limits)
+        assert facts(native(liveness_protocols.lock, scope, resume=path)) == facts(whole)
 
 
-# -- random protocols --
+# -- random models --
 
-NOWHERE = 10**9
-"""A level that no state has."""
+NO_LEVEL = 10**9
 
 
 def compare(program: Program, states: int, configurations: tuple[tuple[int, str], ...]) -> None:
@@ -450,7 +454,7 @@ def compare(program: Program, states: int, configurations: tuple[tuple[int, str]
     limits = bounded(model, scope, states)
     result = agree(model, scope, configurations=configurations, limits=limits)
     if result.counterexample and result.counterexample.since is not None:
-        examine(model, scope, result.counterexample)
+        assert_valid_lasso(model, scope, result.counterexample)
 
 
 @pytest.mark.slow
@@ -461,8 +465,8 @@ def compare(program: Program, states: int, configurations: tuple[tuple[int, str]
     database=None,
     suppress_health_check=list(HealthCheck),
 )
-@given(living_programs())
-def test_random_protocols(program: Program) -> None:
+@given(liveness_programs())
+def test_engines_agree_on_random_models(program: Program) -> None:
     compare(program, 300, ((1, "fingerprint"), (2, "exact")))
 
 
@@ -474,8 +478,8 @@ def test_random_protocols(program: Program) -> None:
     database=None,
     suppress_health_check=list(HealthCheck),
 )
-@given(living_programs())
-def test_random_protocols_recover_alike_with_symmetry(program: Program) -> None:
+@given(liveness_programs())
+def test_symmetry_preserves_recovery_on_random_models(program: Program) -> None:
     assume(program.nodes > 1)
     model, scope = build(program), Nodes(program.nodes)
     limits = bounded(model, scope, 300)
@@ -492,23 +496,25 @@ def test_random_protocols_recover_alike_with_symmetry(program: Program) -> None:
     database=None,
     suppress_health_check=list(HealthCheck),
 )
-@given(living_programs())
-def test_random_protocols_are_judged_as_by_the_oracle(program: Program) -> None:
+@given(liveness_programs())
+def test_interpreter_matches_the_oracle_on_random_models(program: Program) -> None:
     model, scope = build(program), Nodes(program.nodes)
     result = interpreted(model, scope, limits=Limits(states=100))
     if result.reason or result.properties["Checked"].verdict != "holds":
         return
-    runs = Runs(model, scope)
-    assume(len(runs.strong) < 7)
-    expected = dict.fromkeys((p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS), NOWHERE)
-    for demand in runs.demands.liveness_instances:
-        expected[demand.prop.name] = min(expected[demand.prop.name], runs.depth(demand) or NOWHERE)
-    assert {name: result.properties[name].depth or NOWHERE for name in expected} == expected
+    oracle = LivenessOracle(model, scope)
+    assume(len(oracle.strong) < 7)
+    expected = dict.fromkeys(
+        (p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS), NO_LEVEL
+    )
+    for liveness in oracle.selection.liveness_instances:
+        expected[liveness.prop.name] = min(expected[liveness.prop.name], oracle.depth(liveness) or NO_LEVEL)
+    assert {name: result.properties[name].depth or NO_LEVEL for name in expected} == expected
 
 
 @needs_core
 @pytest.mark.slow
 @settings(max_examples=150, suppress_health_check=list(HealthCheck))
-@given(living_programs())
-def test_many_random_protocols(program: Program) -> None:
+@given(liveness_programs())
+def test_engines_agree_on_larger_random_models(program: Program) -> None:
     compare(program, 3_000, ((1, "fingerprint"), (2, "exact")))

@@ -1,4 +1,4 @@
-"""Questions must make sense, in both engines alike."""
+"""Both engines validate options and scopes in the same way."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from tests.checker import protocols
-from tests.checker.agreement import ENGINES, TWO_PHASE_COMMIT, verdicts
+from tests.checker.agreement import ENGINES, TWO_PHASE_COMMIT, mask_line_numbers, verdicts
 from zabcheck.checker import (
     ContractError,
     Limits,
@@ -22,66 +22,67 @@ from zabcheck.checker import (
     require,
 )
 
-SENSELESS: dict[str, tuple[dict[str, Any], str]] = {
-    "no workers": ({"workers": 0}, "worker"),
-    "negative workers": ({"workers": -1}, "worker"),
-    "unknown store": ({"store": "memory"}, "unknown store memory: choose fingerprint or exact"),
-    "negative depth": ({"limits": Limits(depth=-1)}, "depth"),
-    "negative states": ({"limits": Limits(states=-1)}, "states"),
-    "negative seconds": ({"limits": Limits(seconds=-1)}, "seconds"),
-    "negative memory": ({"limits": Limits(memory=-1)}, "memory"),
-    "unknown property": (
-        {"properties": ("loud",)},
-        "has no property loud; it has: consistent, all_committed",
-    ),
-    "unknown witness": ({"witness": "loud"}, "all_committed"),
-    "witness of an invariant": ({"witness": "consistent"}, "all_committed"),
+INVALID_OPTIONS: dict[str, dict[str, Any]] = {
+    "no workers": {"workers": 0},
+    "negative workers": {"workers": -1},
+    "unknown store": {"store": "memory"},
+    "negative depth": {"limits": Limits(depth=-1)},
+    "negative states": {"limits": Limits(states=-1)},
+    "negative seconds": {"limits": Limits(seconds=-1)},
+    "negative memory": {"limits": Limits(memory=-1)},
+    "unknown property": {"properties": ("loud",)},
+    "unknown witness": {"witness": "loud"},
+    "witness of an invariant": {"witness": "consistent"},
 }
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("case", SENSELESS)
-def test_options_that_make_no_sense(case: str, engine: str) -> None:
-    options, message = SENSELESS[case]
-    with pytest.raises(UsageError, match=message) as refused:
-        check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), Options(**options, cache=False), engine=engine)
-    assert "\n" not in str(refused.value)
+@pytest.mark.parametrize("case", INVALID_OPTIONS)
+def test_rejects_invalid_options(golden: Any, case: str, engine: str) -> None:
+    options = Options(**INVALID_OPTIONS[case], cache=False)
+    with pytest.raises(UsageError) as raised:
+        check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), options, engine=engine)
+    golden(raised.value)
+    assert "\n" not in str(raised.value)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_no_states_at_all_is_not_a_whole_space(engine: str) -> None:
+def test_state_limit_of_zero_is_incomplete(engine: str) -> None:
     options = Options(limits=Limits(states=0), cache=False)
     result = check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), options, engine=engine)
     assert result.verdict == "incomplete"
 
 
 @pytest.mark.parametrize("rms", [0, -1, "3", 2.0, None])
-def test_numbers_of_a_scope_that_make_no_sense(rms: Any) -> None:
-    with pytest.raises(UsageError, match="rms must be a whole number, at least 1, not "):
+def test_rejects_an_invalid_scope_value(golden: Any, rms: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=rms), engine="interpreted")
+    golden(raised.value)
 
 
-def test_unknown_variant() -> None:
-    with pytest.raises(UsageError, match="model two-phase-commit has no variant lazy; it has: hasty"):
+def test_rejects_an_unknown_variant(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), variant="lazy")
+    golden(raised.value)
 
 
-def test_unknown_engine() -> None:
-    with pytest.raises(UsageError, match="unknown engine steam: choose native or interpreted"):
+def test_rejects_an_unknown_engine(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), engine="steam")
+    golden(raised.value)
 
 
 @pytest.mark.parametrize(
     "option", [{"symmetry": True}, {"checkpoint": Path("x")}, {"resume": Path("x")}], ids=str
 )
-def test_options_of_the_native_engine_only(option: dict[str, Any]) -> None:
-    (name,) = option
-    with pytest.raises(UsageError, match=f"--{name} needs the native engine"):
+def test_interpreted_engine_rejects_native_options(golden: Any, option: dict[str, Any]) -> None:
+    with pytest.raises(UsageError) as raised:
         check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), Options(**option), engine="interpreted")
+    golden(raised.value)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_only_what_was_asked_for_is_checked(engine: str) -> None:
+def test_only_selected_properties_are_checked(engine: str) -> None:
     options = Options(properties=("all_committed",), cache=False)
     result = check(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), options, engine=engine, variant="hasty")
     assert verdicts(result) == {"all_committed": "reached"}
@@ -90,9 +91,7 @@ def test_only_what_was_asked_for_is_checked(engine: str) -> None:
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("asked", "verdict"), [((), "holds"), (("reversed_order",), "violated")])
-def test_a_goal_that_is_not_reached_is_a_failure_if_it_was_asked_for(
-    engine: str, asked: tuple[str, ...], verdict: str
-) -> None:
+def test_unreached_goal_fails_only_if_selected(engine: str, asked: tuple[str, ...], verdict: str) -> None:
     options = Options(properties=asked, cache=False)
     result = check(protocols.lottery, protocols.Scope(2), options, engine=engine)
     assert result.verdict == verdict
@@ -101,7 +100,7 @@ def test_a_goal_that_is_not_reached_is_a_failure_if_it_was_asked_for(
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_property_that_the_scope_cannot_evaluate_is_not_checked(engine: str) -> None:
+def test_property_with_unmet_needs_is_not_checked(engine: str) -> None:
     model = Model("needy", "has a property that needs a ghost variable", protocols.Scope)
     model.initial(protocols.zeros)
     model.transition(over=protocols.people)(protocols.turn)
@@ -117,8 +116,8 @@ def test_a_property_that_the_scope_cannot_evaluate_is_not_checked(engine: str) -
 
 
 @dataclass(frozen=True)
-class Worded:
-    """A scope with an option that is a word."""
+class ChoiceScope:
+    """A scope whose option has named choices."""
 
     speed: str = option("slow", "how fast", choices=("slow", "fast"))
 
@@ -131,15 +130,15 @@ class Runner:
 
 @dataclass
 class Race:
-    scope: Worded
+    scope: ChoiceScope
     runners: dict[int, Runner]
 
 
-race = Model("race", "two runners", Worded)
+race = Model("race", "two runners", ChoiceScope)
 
 
 @race.initial
-def start(scope: Worded) -> Race:
+def start(scope: ChoiceScope) -> Race:
     return Race(scope, {n: Runner(n) for n in (1, 2)})
 
 
@@ -157,33 +156,38 @@ def jumped(s: Race) -> bool:
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("speed", "states", "verdict"), [("slow", 6, "not checked"), ("fast", 4, "reached")])
-def test_words_and_constants(engine: str, speed: str, states: int, verdict: str) -> None:
-    result = check(race, Worded(speed), engine=engine)
+def test_supports_choice_options_and_constant_fields(
+    engine: str, speed: str, states: int, verdict: str
+) -> None:
+    result = check(race, ChoiceScope(speed), engine=engine)
     assert (result.distinct_states, result.properties["jumped"].verdict) == (states, verdict)
     assert result.scope == {"speed": speed}
 
 
-def test_a_word_that_is_not_among_the_choices() -> None:
-    with pytest.raises(UsageError, match="speed must be one of slow, fast, not middling"):
-        check(race, Worded("middling"))
+def test_rejects_a_value_outside_the_choices(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
+        check(race, ChoiceScope("middling"))
+    golden(raised.value)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_constant_cannot_be_assigned(engine: str) -> None:
-    broken = Model("broken", "assigns to a constant", Worded)
+def test_a_constant_cannot_be_assigned(golden: Any, engine: str) -> None:
+    broken = Model("broken", "assigns to a constant", ChoiceScope)
     broken.initial(start)
 
     @broken.transition()
     def renumber(s: Race) -> None:
         s.runners[1].number = 7
 
-    with pytest.raises(ContractError, match="number never changes"):
-        check(broken, Worded(), engine=engine)
+    with pytest.raises(ContractError) as raised:
+        check(broken, ChoiceScope(), engine=engine)
+    golden(mask_line_numbers(raised.value))
 
 
-def test_initial_states_must_agree_on_a_constant() -> None:
-    broken = Model("broken", "two initial states that differ in a constant", Worded)
+def test_initial_states_must_agree_on_a_constant(golden: Any) -> None:
+    broken = Model("broken", "two initial states that differ in a constant", ChoiceScope)
     broken.initial(lambda scope: [Race(scope, {1: Runner(n)}) for n in (1, 2)])
     broken.transition()(lambda s: None)
-    with pytest.raises(ContractError, match="is constant, but initial states differ in it"):
-        check(broken, Worded())
+    with pytest.raises(ContractError) as raised:
+        check(broken, ChoiceScope())
+    golden(mask_line_numbers(raised.value))

@@ -1,4 +1,4 @@
-"""Refinement between two models: a clock with minutes is a clock with hours."""
+"""Refinement between two models: a clock with minutes implements a clock with hours."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.checker.agreement import agree, needs_core, verdicts
+from tests.checker.agreement import agree, mask_line_numbers, needs_core, verdicts
 from zabcheck.checker import ContractError, Model, Options, Simulation, option, simulate
 
 pytestmark = needs_core
@@ -48,7 +48,7 @@ def shown(s: Minutes, scope: Scope) -> Hours:
     return Hours(scope, s.hands)
 
 
-def clock(first: int = 0, mapping: Any = shown, **how: Any) -> Model[Scope]:
+def make_clock(first: int = 0, mapping: Any = shown, **refines_options: Any) -> Model[Scope]:
     model = Model("minutes", "two hands", Scope)
     model.initial(lambda scope: Minutes(scope, {"hour": Hand(first)}))
     punctual = model.assertion("punctual", "It strikes on the hour.")
@@ -60,41 +60,44 @@ def clock(first: int = 0, mapping: Any = shown, **how: Any) -> Model[Scope]:
             punctual.check(True)
             strike(s)
 
-    model.refines(hours, **how)(mapping)
+    model.refines(hours, **refines_options)(mapping)
     return model
 
 
-def test_steps_that_change_nothing_there_are_allowed() -> None:
-    result = agree(clock(), Scope(3))
+def test_stuttering_steps_are_allowed() -> None:
+    result = agree(make_clock(), Scope(3))
     assert verdicts(result) == dict.fromkeys(("punctual", "shown_initially", "shown"), "holds")
     assert (result.distinct_states, result.remarks) == (6, ())
 
 
-def test_a_forbidden_step_is_named() -> None:
-    run = agree(clock(scope=lambda _: Scope(4)), Scope(3)).counterexample
-    assert run is not None
-    assert (len(run.steps), run.clause) == (6, "here no step of hours takes hands.hour.at from 2 to 0")
+def test_forbidden_step_is_described(golden: Any) -> None:
+    trace = agree(make_clock(scope=lambda _: Scope(4)), Scope(3)).counterexample
+    assert trace is not None
+    assert len(trace.steps) == 6
+    golden(trace.clause)
 
 
-def test_a_forbidden_beginning_is_named() -> None:
-    run = agree(clock(first=1), Scope(3)).counterexample
-    assert run is not None
-    assert (run.steps, run.clause) == ((), "hours does not begin with hands.hour.at = 1")
+def test_forbidden_initial_state_is_described(golden: Any) -> None:
+    trace = agree(make_clock(first=1), Scope(3)).counterexample
+    assert trace is not None
+    assert trace.steps == ()
+    golden(trace.clause)
 
 
-def test_a_mapping_that_forgets_everything_is_remarked() -> None:
-    result = agree(clock(mapping=lambda s, scope: Hours(scope, {"hour": Hand()})), Scope(3))
-    assert "no step changes the fields that it reads" in result.remarks[0]
+def test_constant_mapping_is_reported_as_vacuous(golden: Any) -> None:
+    result = agree(make_clock(mapping=lambda s, scope: Hours(scope, {"hour": Hand()})), Scope(3))
+    golden(result.remarks[0])
 
 
 @pytest.mark.parametrize("result", [None, 3, Hand()])
-def test_a_mapping_to_something_else_is_refused(result: object) -> None:
-    with pytest.raises(ContractError, match="the result of <lambda> has another shape"):
-        agree(clock(mapping=lambda s, scope: result), Scope(3))
+def test_rejects_a_mapping_that_returns_another_type(golden: Any, result: object) -> None:
+    with pytest.raises(ContractError) as raised:
+        agree(make_clock(mapping=lambda s, scope: result), Scope(3))
+    golden(mask_line_numbers(raised.value))
 
 
-def test_a_step_property_is_shown_the_fields_that_it_reads_only_later() -> None:
-    """At first it reads the minute alone, so the hour hand's first steps seem to be of no concern to it."""
+def test_step_property_sees_fields_that_it_reads_only_in_later_states() -> None:
+    """At first the property reads only the minute, so the hour hand's early steps seem irrelevant to it."""
     model = Model("late", "two hands that move apart", Scope)
     model.initial(lambda scope: Minutes(scope, {"hour": Hand()}))
     model.transition()(strike)

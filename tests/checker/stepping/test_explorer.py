@@ -1,13 +1,15 @@
-"""Places of a model: where a path leads, what can be done there, and how to get somewhere."""
+"""The explorer's model side: following paths, random walks and shortest-path searches."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
 import pytest
 
 from tests.model.two_phase_commit import Scope, model
 from zabcheck.checker import Model, require
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.stepping.explorer import Explorer
 
@@ -17,7 +19,13 @@ class Counter:
     n: int = 0
 
 
-BAD = ("prepare(rm1)", "choose_to_abort(rm2)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
+VIOLATING_PATH = (
+    "prepare(rm1)",
+    "choose_to_abort(rm2)",
+    "hear_prepared(rm1)",
+    "decide_commit()",
+    "hear_commit(rm1)",
+)
 
 
 @pytest.fixture
@@ -25,52 +33,50 @@ def explorer() -> Explorer:
     return Explorer(model, Scope(), variants=["hasty"])
 
 
-def test_a_place(explorer: Explorer) -> None:
-    place = explorer.describe_state(0, BAD[:1])
-    assert place.taken == BAD[:1]
-    assert dict(place.fields)["managers[rm1].state"] == "PREPARED"
-    assert [change.field for change in place.changed] == ["managers[rm1].state", "messages"]
-    assert "hear_prepared(rm1)" in [step.name for step in place.enabled]
-    (step,) = (step for step in place.enabled if step.name == "decide_abort()")
+def test_describes_the_fields_changes_and_enabled_steps_of_a_state(explorer: Explorer) -> None:
+    state = explorer.describe_state(0, VIOLATING_PATH[:1])
+    assert state.taken == VIOLATING_PATH[:1]
+    assert dict(state.fields)["managers[rm1].state"] == "PREPARED"
+    assert [change.field for change in state.changed] == ["managers[rm1].state", "messages"]
+    assert "hear_prepared(rm1)" in [step.name for step in state.enabled]
+    (step,) = (step for step in state.enabled if step.name == "decide_abort()")
     assert ("decision", "init", "abort") in [(c.field, c.before, c.after) for c in step.changes]
 
 
-def test_a_path_is_followed_as_far_as_it_goes(explorer: Explorer) -> None:
-    place = explorer.describe_state(0, (*BAD[:2], "prepare(rm2)", "prepare(rm3)"))
-    assert place.taken == BAD[:2]
-    assert place.stopped.startswith("step 3, prepare(rm2), is not possible: require(")
-    assert explorer.describe_state(0, ("nonsense()",)).stopped.endswith(
-        "has no step nonsense() in this scope"
-    )
+def test_path_is_followed_up_to_its_first_disabled_step(golden: Any, explorer: Explorer) -> None:
+    state = explorer.describe_state(0, (*VIOLATING_PATH[:2], "prepare(rm2)", "prepare(rm3)"))
+    assert state.taken == VIOLATING_PATH[:2]
+    assert state.stopped.startswith("step 3, prepare(rm2), is not possible: require(")
+    golden(explorer.describe_state(0, ("nonsense()",)).stopped)
 
 
-def test_random_steps_can_be_taken_and_end_at_a_violation(explorer: Explorer) -> None:
+def test_random_walk_is_reproducible_and_stops_at_a_violation(explorer: Explorer) -> None:
     for seed in range(20):
-        steps = explorer.walk_randomly(0, BAD[:1], 30, seed)
-        assert steps == explorer.walk_randomly(0, BAD[:1], 30, seed)
-        place = explorer.describe_state(0, (*BAD[:1], *steps))
-        assert not place.stopped
-        assert len(steps) == 30 or not place.enabled or any(j.violated for j in place.statuses)
+        steps = explorer.walk_randomly(0, VIOLATING_PATH[:1], 30, seed)
+        assert steps == explorer.walk_randomly(0, VIOLATING_PATH[:1], 30, seed)
+        state = explorer.describe_state(0, (*VIOLATING_PATH[:1], *steps))
+        assert not state.stopped
+        assert len(steps) == 30 or not state.enabled or any(status.violated for status in state.statuses)
 
 
-def test_a_violation_is_found_from_a_place_on(explorer: Explorer) -> None:
-    for begin in ((), BAD[:2]):
-        sought = explorer.find_shortest_path(0, begin, "consistent", 60)
-        assert sought.steps is not None
-        assert len(sought.steps) == len(BAD) - len(begin)
-        place = explorer.describe_state(0, (*begin, *sought.steps))
-        assert [j.prop.name for j in place.statuses if j.violated] == ["consistent"]
+def test_finds_a_shortest_path_to_a_violation(explorer: Explorer) -> None:
+    for prefix in ((), VIOLATING_PATH[:2]):
+        result = explorer.find_shortest_path(0, prefix, "consistent", 60)
+        assert result.steps is not None
+        assert len(result.steps) == len(VIOLATING_PATH) - len(prefix)
+        state = explorer.describe_state(0, (*prefix, *result.steps))
+        assert [status.prop.name for status in state.statuses if status.violated] == ["consistent"]
 
 
-def test_a_goal_is_found_from_a_place_on(explorer: Explorer) -> None:
-    sought = explorer.find_shortest_path(0, ("prepare(rm1)",), "all_committed", 60)
-    assert sought.steps is not None
-    place = explorer.describe_state(0, ("prepare(rm1)", *sought.steps))
-    assert next(j for j in place.statuses if j.prop.name == "all_committed").holds
-    assert explorer.find_shortest_path(0, ("prepare(rm1)", *sought.steps), "all_committed", 60).steps == ()
+def test_finds_a_path_to_a_goal(explorer: Explorer) -> None:
+    result = explorer.find_shortest_path(0, ("prepare(rm1)",), "all_committed", 60)
+    assert result.steps is not None
+    state = explorer.describe_state(0, ("prepare(rm1)", *result.steps))
+    assert next(status for status in state.statuses if status.prop.name == "all_committed").holds
+    assert explorer.find_shortest_path(0, ("prepare(rm1)", *result.steps), "all_committed", 60).steps == ()
 
 
-def test_a_goal_with_a_guard_is_not_there_where_the_guard_is_false() -> None:
+def test_goal_is_not_reached_while_its_guard_is_false() -> None:
     guarded = Model("guarded", "a guard in a goal", Scope)
     guarded.initial(lambda _: Counter())
 
@@ -87,19 +93,21 @@ def test_a_goal_with_a_guard_is_not_there_where_the_guard_is_false() -> None:
     assert Explorer(guarded, Scope()).find_shortest_path(0, (), "third", 60).steps == ("count()",) * 3
 
 
-def test_what_is_not_there_is_not_found(explorer: Explorer) -> None:
-    sought = explorer.find_shortest_path(0, ("decide_abort()",), "all_committed", 60)
-    assert sought.steps is None
-    assert sought.reason == "there is no such state from here on within this scope"
+def test_unreachable_goal_gives_a_reason_and_no_steps(golden: Any, explorer: Explorer) -> None:
+    result = explorer.find_shortest_path(0, ("decide_abort()",), "all_committed", 60)
+    assert result.steps is None
+    golden(result.reason)
 
 
-def test_a_search_that_is_given_up_says_so() -> None:
+def test_search_reports_its_time_limit() -> None:
     large = Explorer(model, Scope(rms=12))
-    assert "limit of 0 seconds" in large.find_shortest_path(0, (), "consistent", 0).reason
+    assert large.find_shortest_path(0, (), "consistent", 0).reason == str(StopReason(StopCause.TIME_LIMIT, 0))
 
 
-def test_what_makes_no_sense_is_refused(explorer: Explorer) -> None:
-    with pytest.raises(UsageError, match="no property nonsense"):
+def test_rejects_an_unknown_property_or_initial_state(golden: Any, explorer: Explorer) -> None:
+    with pytest.raises(UsageError) as raised:
         explorer.find_shortest_path(0, (), "nonsense", 1)
-    with pytest.raises(UsageError, match="no initial state 1"):
+    golden(raised.value)
+    with pytest.raises(UsageError) as raised:
         explorer.describe_state(1, ())
+    golden(raised.value)

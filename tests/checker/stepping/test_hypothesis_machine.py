@@ -1,4 +1,4 @@
-"""Models as state machines of Hypothesis."""
+"""Models as Hypothesis state machines."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ def test_a_correct_model_passes() -> None:
 
 
 @pytest.mark.slow
-def test_a_run_that_fails_is_short() -> None:
+def test_failing_run_is_shrunk() -> None:
     many = settings(BRIEF, max_examples=300)
     with pytest.raises(AssertionError, match=r"has committed, .* has aborted") as caught:
         run(state_machine(two_phase_commit, variant="hasty", properties=["consistent"]), many)
     steps = [note for note in caught.value.__notes__ if ".take(" in note]
-    assert 1 <= len(steps) <= BRIEF.stateful_step_count // 2  # five suffice; not every shrinking gets there
+    assert 1 <= len(steps) <= BRIEF.stateful_step_count // 2  # five suffice, but shrinking may stop earlier
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class State:
 
 
 def counter(*, deadlock: bool) -> Model[Scope]:
-    """A counter with two initial states that chooses by how much it grows, and that stops at 4 or beyond."""
+    """Return a counter with two initial states that grows by 1 or 2 until it is at least 4."""
     model = Model("counter", "counts", Scope)
     model.initial(lambda _: [State(0), State(1)])
 
@@ -70,23 +70,27 @@ def counter(*, deadlock: bool) -> Model[Scope]:
     return model
 
 
-def test_choices_initial_states_and_ends() -> None:
+def test_handles_choices_several_initial_states_and_terminal_states() -> None:
     run(state_machine(counter(deadlock=False)))
 
 
-def test_a_deadlock_is_found() -> None:
-    with pytest.raises(AssertionError, match="Deadlock is false"):
+def test_a_deadlock_is_found(golden: Any) -> None:
+    with pytest.raises(AssertionError) as raised:
         run(state_machine(counter(deadlock=True)))
+    golden(raised.value)
 
 
-def test_without_hypothesis(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_hypothesis_is_a_usage_error(golden: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "hypothesis", None)
-    with pytest.raises(UsageError, match="pip install hypothesis"):
+    with pytest.raises(UsageError) as raised:
         state_machine(two_phase_commit)
+    golden(raised.value)
 
 
-def test_what_makes_no_sense_is_refused() -> None:
-    with pytest.raises(UsageError, match="no property Nonsense"):
+def test_rejects_an_unknown_property_or_variant(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
         state_machine(two_phase_commit, properties=["Nonsense"])
-    with pytest.raises(UsageError, match="no variant nonsense"):
+    golden(raised.value)
+    with pytest.raises(UsageError) as raised:
         state_machine(two_phase_commit, variant="nonsense")
+    golden(raised.value)

@@ -1,4 +1,4 @@
-"""Scripts: steps that are named, steps that happen by themselves, and what ends a script early."""
+"""Scenarios: named steps (`Do`), running to quiescence (`Let`), and early termination."""
 
 from __future__ import annotations
 
@@ -59,8 +59,8 @@ def never(state: State) -> bool:
     return state.coins[0] > 3
 
 
-def script(*moves: Do | Let) -> Script:
-    """A script of one act, from a coin in the first jar, that claims to end with three there."""
+def make_script(*moves: Do | Let) -> Script:
+    """Return a one-act script that starts with one coin in the first jar and claims to end with three."""
 
     def prepare(state: State) -> None:
         state.coins[0] = 1
@@ -72,10 +72,10 @@ def script(*moves: Do | Let) -> Script:
 
 
 def test_named_steps_are_taken_from_the_prepared_state() -> None:
-    performance = play(model, script(Do("put", (0,)), Do("put", (0,))))
-    assert performance.holds
-    assert dict(performance.initial) == {"coins[0]": "1", "coins[1]": "0"}
-    first, later = performance.acts
+    result = play(model, make_script(Do("put", (0,)), Do("put", (0,))))
+    assert result.holds
+    assert dict(result.initial) == {"coins[0]": "1", "coins[1]": "0"}
+    first, later = result.acts
     assert [(step.transition, step.arguments) for step in first.steps] == [("put", {"jar": "0"})] * 2
     assert [(change.before, change.after) for step in first.steps for change in step.changes] == [
         ("1", "2"),
@@ -84,36 +84,36 @@ def test_named_steps_are_taken_from_the_prepared_state() -> None:
     assert (later.remark, later.steps) == ("Later.", ())
 
 
-def test_what_happens_by_itself_happens_until_nothing_can() -> None:
-    performance = play(model, script(Let(frozenset({0}), frozenset({"take"}))))
-    assert performance.holds
-    assert [step.transition for step in performance.acts[0].steps] == ["put", "put"]
+def test_let_takes_steps_until_none_is_enabled() -> None:
+    result = play(model, make_script(Let(frozenset({0}), frozenset({"take"}))))
+    assert result.holds
+    assert [step.transition for step in result.acts[0].steps] == ["put", "put"]
 
 
-def test_a_claim_that_is_false() -> None:
-    performance = play(model, script(Do("put", (1,))))
-    assert not performance.stopped
-    assert not performance.claims[0].holds
-    assert not performance.holds
+def test_false_claim_fails_a_completed_scenario() -> None:
+    result = play(model, make_script(Do("put", (1,))))
+    assert not result.stopped
+    assert not result.claims[0].holds
+    assert not result.holds
 
 
-@pytest.mark.parametrize(
-    ("moves", "stopped"),
-    [
-        ((Do("put", (0,)),) * 3, "put(0) is not possible after step 2"),
-        ((Do("put", (7,)),), "there is no put(7)"),
-        ((Do("pit", (0,)),), "there is no pit(0)"),
-        ((Do("take", (1,)),), "Robbed is false in step 1"),
-        ((Do("put", (0,)), Do("put", (0,)), Do("put", (1,)), Do("put", (1,))), "Few is false after step 4"),
-        ((Let(frozenset({0}), frozenset()),), "it does not come to rest in 1,000 steps"),
-    ],
-)
-def test_what_ends_a_script(moves: tuple[Do | Let, ...], stopped: str) -> None:
-    performance = play(model, script(*moves))
-    assert performance.stopped == stopped
-    assert [act.remark for act in performance.acts] == ["Once."]
-    assert not performance.holds
+STOPPING_MOVES = {
+    "disabled step": (Do("put", (0,)),) * 3,
+    "unknown argument": (Do("put", (7,)),),
+    "unknown transition": (Do("pit", (0,)),),
+    "failed assertion": (Do("take", (1,)),),
+    "false invariant": (Do("put", (0,)), Do("put", (0,)), Do("put", (1,)), Do("put", (1,))),
+    "no quiescence": (Let(frozenset({0}), frozenset()),),
+}
 
 
-def test_a_script_in_another_scope() -> None:
-    assert play(model, script(Do("put", (2,))), Scope(jars=3)).stopped == ""
+@pytest.mark.parametrize("case", STOPPING_MOVES)
+def test_scenario_stops_early_with_a_reason(golden, case):
+    result = play(model, make_script(*STOPPING_MOVES[case]))
+    golden(result.stopped)
+    assert [act.remark for act in result.acts] == ["Once."]
+    assert not result.holds
+
+
+def test_scenario_runs_in_a_given_scope() -> None:
+    assert play(model, make_script(Do("put", (2,))), Scope(jars=3)).stopped == ""

@@ -1,8 +1,8 @@
-"""Steps by their names, and what is true in the states that they lead to."""
+"""Taking steps by name, and evaluating properties on the resulting states."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -13,53 +13,60 @@ from zabcheck.checker.stepping.stepper import PropertyStatus, StepNotEnabled, St
 if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
 
-BAD = ("prepare(rm1)", "choose_to_abort(rm2)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
+VIOLATING_PATH = (
+    "prepare(rm1)",
+    "choose_to_abort(rm2)",
+    "hear_prepared(rm1)",
+    "decide_commit()",
+    "hear_commit(rm1)",
+)
 
 
-def follow(walk: Stepper, *names: str) -> State:
-    state = walk.initial[0]
+def follow(stepper: Stepper, *names: str) -> State:
+    state = stepper.initial[0]
     for name in names:
-        state = walk.take_step(state, name).state
+        state = stepper.take_step(state, name).state
     return state
 
 
-def judged(walk: Stepper, state: State) -> dict[str, PropertyStatus]:
-    return {judgement.prop.name: judgement for judgement in walk.evaluate_properties(state)}
+def get_statuses(stepper: Stepper, state: State) -> dict[str, PropertyStatus]:
+    return {status.prop.name: status for status in stepper.evaluate_properties(state)}
 
 
-def test_moves_are_found_by_the_names_that_they_have() -> None:
-    walk = Stepper(model, Scope())
-    state = follow(walk, *BAD[:3])
-    names = [move.name for move in walk.list_successors(state)]
+def test_every_listed_step_can_be_taken_by_name() -> None:
+    stepper = Stepper(model, Scope())
+    state = follow(stepper, *VIOLATING_PATH[:3])
+    names = [successor.name for successor in stepper.list_successors(state)]
     assert "prepare(rm3)" in names
     assert "decide_commit()" not in names
-    for move in walk.list_successors(state):
-        assert walk.take_step(state, move.name) == move
+    for successor in stepper.list_successors(state):
+        assert stepper.take_step(state, successor.name) == successor
 
 
-def test_a_violation_says_for_whom() -> None:
-    walk = Stepper(model, Scope(), variants=["hasty"])
-    consistent = judged(walk, follow(walk, *BAD))["consistent"]
+def test_violation_names_its_arguments(golden: Any) -> None:
+    stepper = Stepper(model, Scope(), variants=["hasty"])
+    consistent = get_statuses(stepper, follow(stepper, *VIOLATING_PATH))["consistent"]
     assert consistent.violated
-    assert str(consistent) == "consistent is false for a = rm1, b = rm2: rm1 has committed, rm2 has aborted"
-    assert not judged(walk, follow(walk, *BAD[:4]))["consistent"].violated
+    golden(consistent)
+    assert not get_statuses(stepper, follow(stepper, *VIOLATING_PATH[:4]))["consistent"].violated
 
 
-def test_a_goal_is_no_demand() -> None:
-    walk = Stepper(model, Scope(rms=1))
-    assert not judged(walk, walk.initial[0])["all_committed"].holds
-    assert not judged(walk, walk.initial[0])["all_committed"].violated
-    done = follow(walk, "prepare(rm1)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
-    assert judged(walk, done)["all_committed"].holds
+def test_unreached_goal_is_not_a_violation() -> None:
+    stepper = Stepper(model, Scope(rms=1))
+    assert not get_statuses(stepper, stepper.initial[0])["all_committed"].holds
+    assert not get_statuses(stepper, stepper.initial[0])["all_committed"].violated
+    done = follow(stepper, "prepare(rm1)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
+    assert get_statuses(stepper, done)["all_committed"].holds
 
 
-def test_a_step_that_is_not_possible_says_which_guard_is_false() -> None:
-    walk = Stepper(model, Scope())
+def test_disabled_step_reports_the_false_guard() -> None:
+    stepper = Stepper(model, Scope())
     with pytest.raises(StepNotEnabled, match=r"promised == len\(s.managers\)"):
-        follow(walk, *BAD)
+        follow(stepper, *VIOLATING_PATH)
 
 
-def test_a_step_that_the_model_does_not_have() -> None:
-    walk = Stepper(model, Scope())
-    with pytest.raises(UsageError, match="has no step prepare\\(rm9\\) in this scope"):
-        follow(walk, "prepare(rm9)")
+def test_unknown_step_is_a_usage_error(golden: Any) -> None:
+    stepper = Stepper(model, Scope())
+    with pytest.raises(UsageError) as raised:
+        follow(stepper, "prepare(rm9)")
+    golden(raised.value)

@@ -1,4 +1,4 @@
-"""Code for kazoo, unchanged, as clients of the model: what holds of kazoo's own recipes, and what is known to fail."""
+"""Model checking of unmodified kazoo code: kazoo's own recipes, their known failures, and invalid client code."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ import pytest
 
 import zabcheck
 from zabcheck import ContractError, Limits, Options, UsageError
+from zabcheck.checker.diagnostics import StopCause
 from zabcheck.model_loader import load_model
 from zabcheck.testing import exclusive
 from zabcheck.testing.kazoo.model import build_kazoo_model
@@ -49,7 +50,7 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         pytest.param("tree_cache", 1, 0, marks=pytest.mark.slow),
     ],
 )
-def test_holds(file: str, losses: int, expiries: int) -> None:
+def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
     result = zabcheck.check(FILES / f"{file}.py", {"losses": losses, "expiries": expiries})
     assert (result.verdict, result.properties["AllReturn"].verdict) == ("holds", "reached")
 
@@ -58,32 +59,28 @@ def test_holds(file: str, losses: int, expiries: int) -> None:
 @pytest.mark.parametrize(
     ("file", "losses", "expiries", "violated", "steps"),
     [
-        (
-            "lock",
-            1,
-            0,
-            "Deadlock",
-            15,
-        ),  # after a lost connection it does not find its node, and waits for itself
-        ("double_barrier", 0, 0, "Deadlock", 22),  # it watches for "ready" after others can count it
-        ("barrier", 1, 0, "Deadlock", 3),  # the watch is gone with the connection
-        ("locking_queue", 1, 0, "Deadlock", 19),  # as above: it waits beside an item
-        (
-            "locking_queue",
-            0,
-            1,
-            "NoFailure",
-            13,
-        ),  # consume() raises where it should say that the item is lost
-        ("plain_queue", 1, 0, "AsExpected", 12),  # a delete that had happened is tried again: an item is lost
-        ("counter", 1, 0, "AsExpected", 13),  # a write that had happened is done again
-        ("party", 0, 1, "NoFailure", 8),  # nobody joins again after the end of a session
-        pytest.param(
-            "semaphore", 0, 1, "MutualExclusion", 33, marks=pytest.mark.slow
-        ),  # a lease of an ended session
+        # After a lost connection, the client does not find its own node and waits behind it.
+        ("lock", 1, 0, "Deadlock", 15),
+        # The client sets its watch on "ready" after others can already count it.
+        ("double_barrier", 0, 0, "Deadlock", 22),
+        # The watch is lost with the connection.
+        ("barrier", 1, 0, "Deadlock", 3),
+        ("locking_queue", 1, 0, "Deadlock", 19),
+        # consume() raises instead of reporting that the item is lost.
+        ("locking_queue", 0, 1, "NoFailure", 13),
+        # A delete that succeeded is retried, which loses an item.
+        ("plain_queue", 1, 0, "AsExpected", 12),
+        # A write that succeeded is applied again.
+        ("counter", 1, 0, "AsExpected", 13),
+        # The client does not rejoin after its session expires.
+        ("party", 0, 1, "NoFailure", 8),
+        # The client uses a lease of an expired session.
+        pytest.param("semaphore", 0, 1, "MutualExclusion", 33, marks=pytest.mark.slow),
     ],
 )
-def test_known_to_fail(file: str, losses: int, expiries: int, violated: str, steps: int) -> None:
+def test_kazoo_recipe_has_its_known_violation(
+    file: str, losses: int, expiries: int, violated: str, steps: int
+) -> None:
     result = zabcheck.check(FILES / f"{file}.py", {"losses": losses, "expiries": expiries})
     assert result.counterexample
     assert (result.counterexample.property, len(result.counterexample.steps)) == (violated, steps)
@@ -100,7 +97,7 @@ def readers(client: Any, me: str) -> None:
 
 
 def lost_wakeup(client: Any, me: str) -> None:
-    """An event is cleared after the watch is set that sets it."""
+    """Clear the event after registering the watch that sets it."""
     if me == "c1":
         client.create("/go")
         return
@@ -111,7 +108,7 @@ def lost_wakeup(client: Any, me: str) -> None:
 
 
 def two_threads(client: Any, me: str) -> None:
-    """Two threads of a client read a number and write it, without a lock."""
+    """Increment a number from two threads without a lock."""
 
     def add() -> None:
         number = int(client.get(f"/{me}")[0])
@@ -126,7 +123,7 @@ def two_threads(client: Any, me: str) -> None:
 
 
 def two_writes_at_once(client: Any, me: str) -> None:
-    """Of two writes under way when a connection breaks, the second may still happen."""
+    """Pipeline two writes; the second may still be applied after the connection breaks."""
     if me == "c1":
         writes = [client.create_async("/a"), client.create_async("/b")]
         for write in writes:
@@ -143,14 +140,14 @@ def asserts_in_a_callback(client: Any, me: str) -> None:
 
 
 def polls(client: Any, me: str) -> None:
-    """A loop that ends when another client has done something."""
+    """Poll until another client has created a node."""
     if me == "c1":
         client.create("/x")
     while not client.exists("/x"):
         client.handler.sleep_func(1)
 
 
-def impatient(client: Any, me: str) -> None:
+def lock_with_timeout(client: Any, me: str) -> None:
     lock = client.Lock("/lock", me)
     if lock.acquire(timeout=3):
         with exclusive("the printer"):
@@ -167,23 +164,23 @@ def impatient(client: Any, me: str) -> None:
         (two_threads, "NoFailure"),
         (asserts_in_a_callback, "NoFailure"),
         (polls, ""),
-        (impatient, ""),
+        (lock_with_timeout, ""),
     ],
 )
-def test_functions(work: Any, violated: str) -> None:
+def test_client_function_has_the_expected_verdict_in_both_engines(work: Any, violated: str) -> None:
     result = zabcheck.check(work, {"losses": 0, "expiries": 0})
     assert (result.counterexample.property if result.counterexample else "") == violated
-    plain = zabcheck.check(work, {"losses": 0, "expiries": 0}, engine="interpreted")
-    assert (plain.verdict, plain.distinct_states) == (result.verdict, result.distinct_states)
+    interpreted = zabcheck.check(work, {"losses": 0, "expiries": 0}, engine="interpreted")
+    assert (interpreted.verdict, interpreted.distinct_states) == (result.verdict, result.distinct_states)
 
 
-def test_what_was_under_way_may_still_happen() -> None:
-    whole = zabcheck.check(two_writes_at_once, {"losses": 0, "expiries": 0})
-    broken = zabcheck.check(two_writes_at_once, {"losses": 1, "expiries": 0})
-    assert (whole.verdict, broken.properties["NoFailure"].verdict) == ("holds", "violated")
+def test_outstanding_write_may_be_applied_after_connection_loss() -> None:
+    without_loss = zabcheck.check(two_writes_at_once, {"losses": 0, "expiries": 0})
+    with_loss = zabcheck.check(two_writes_at_once, {"losses": 1, "expiries": 0})
+    assert (without_loss.verdict, with_loss.properties["NoFailure"].verdict) == ("holds", "violated")
 
 
-MISTAKES = {
+INVALID_CLIENTS = {
     "import random\ndef work(client, me):\n    client.create(str(random.random()))": ":3: random.random",
     "import time\ndef work(client, me):\n    return time.time()": ":3: time.time",
     "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.urandom(9).hex())\n"
@@ -207,17 +204,17 @@ MISTAKES = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("source", MISTAKES)
-def test_mistakes_have_a_line(source: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("source", INVALID_CLIENTS)
+def test_invalid_client_code_is_reported_with_its_line(source: str, tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(source)
     with pytest.raises((ContractError, UsageError)) as error:
         zabcheck.check(file)
-    assert str(error.value).startswith(f"{file}{MISTAKES[source]}")
+    assert str(error.value).startswith(f"{file}{INVALID_CLIENTS[source]}")
     assert "\n" not in str(error.value)
 
 
-def test_a_block_that_nobody_enters_is_not_decided(tmp_path: Path) -> None:
+def test_mutual_exclusion_is_undecided_if_no_client_enters(golden: Any, tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
         "from zabcheck.testing import exclusive\ndef work(client, me):\n"
@@ -226,7 +223,11 @@ def test_a_block_that_nobody_enters_is_not_decided(tmp_path: Path) -> None:
     for options in (Options(), Options(properties=("MutualExclusion",))):
         result = zabcheck.check(file, {"losses": 0, "expiries": 0}, options)
         assert result.verdict == "incomplete"
-        assert result.reason.startswith("MutualExclusion is not decided: no client ever gets into")
+        assert (result.stop_reason.cause, result.stop_reason.properties) == (
+            StopCause.VACUOUS,
+            ("MutualExclusion",),
+        )
+        golden(result.reason)
 
 
 def test_an_error_in_a_thread_is_a_failure(tmp_path: Path) -> None:
@@ -240,7 +241,7 @@ def test_an_error_in_a_thread_is_a_failure(tmp_path: Path) -> None:
     assert result.counterexample.property == "NoFailure"
 
 
-def test_after_is_given_whatever_data_was_returned(tmp_path: Path) -> None:
+def test_after_receives_the_returned_values(tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
         "def work(client, me):\n    client.exists('/x')\n    return [{me: {1}}]\n"
@@ -249,7 +250,7 @@ def test_after_is_given_whatever_data_was_returned(tmp_path: Path) -> None:
     assert zabcheck.check(file, {"losses": 0, "expiries": 0}).verdict == "holds"
 
 
-def test_one_function_of_several(tmp_path: Path) -> None:
+def test_selects_one_of_several_functions_by_name(tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text("def one(client, me):\n    pass\ndef two(client, me):\n    client.create('/x')\n")
     assert load_model(f"{file}:two").name == "two"
@@ -258,49 +259,49 @@ def test_one_function_of_several(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) -> None:
-    """However a client has got somewhere, what it does next depends on the picture of it alone."""
-    ways: dict[Any, dict[Any, Task]] = defaultdict(dict)
+def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch: pytest.MonkeyPatch) -> None:
+    """State merging is sound: a client's next step depends on its state hash, not on its history."""
+    tasks_by_hash: dict[Any, dict[Any, Task]] = defaultdict(dict)
     answers: dict[Any, set[Answer]] = defaultdict(set)
     resume = KazooProcess.resume
 
-    def noted(self: KazooProcess, task: Task, answer: Answer, *arguments: Id) -> Task:
+    def recording_resume(self: KazooProcess, task: Task, answer: Answer, *arguments: Id) -> Task:
         after = resume(self, task, answer, *arguments)
         if not after.ended:
-            ways[self, arguments, after.place][after.answers] = after
+            tasks_by_hash[self, arguments, after.place][after.answers] = after
         answers[self, arguments, task.place].add(answer)
         return after
 
-    monkeypatch.setattr(KazooProcess, "resume", noted)
+    monkeypatch.setattr(KazooProcess, "resume", recording_resume)
     for file in ("locking_queue", "double_barrier", "data_watch"):
         scope = {"losses": 1, "expiries": 1}
         zabcheck.check(FILES / f"{file}.py", scope, Options(limits=Limits(states=1500)))
-    chance = random.Random(1)
-    several = [key for key, tasks in ways.items() if len(tasks) > 1 and answers[key]]
-    for code, arguments, place in chance.sample(several, 60):
-        answer = min(answers[code, arguments, place], key=repr)
-        tasks = chance.sample(list(ways[code, arguments, place].values()), 2)
-        play = code._replay  # noqa: SLF001 - resume() would know the answer
-        nexts = [play(arguments, (*task.answers, answer), task.request) for task in tasks]
-        assert nexts[0] == nexts[1]
+    rng = random.Random(1)
+    merged = [key for key, tasks in tasks_by_hash.items() if len(tasks) > 1 and answers[key]]
+    for process, arguments, state_hash in rng.sample(merged, 60):
+        answer = min(answers[process, arguments, state_hash], key=repr)
+        tasks = rng.sample(list(tasks_by_hash[process, arguments, state_hash].values()), 2)
+        replay = process._replay  # noqa: SLF001 - resume() would return the memoized step
+        successors = [replay(arguments, (*task.answers, answer), task.request) for task in tasks]
+        assert successors[0] == successors[1]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("work", [lost_wakeup, two_threads, impatient])
-def test_without_pictures_there_are_only_more_states(work: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("work", [lost_wakeup, two_threads, lock_with_timeout])
+def test_disabling_state_hashing_only_adds_states(work: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     scope = {"losses": 0, "expiries": 0}
-    seen = zabcheck.check(build_kazoo_model(work), scope)
+    hashed = zabcheck.check(build_kazoo_model(work), scope)
     monkeypatch.setattr("zabcheck.testing.kazoo.state_hash.CAN_READ_FRAMES", False)
-    unseen = zabcheck.check(build_kazoo_model(work), scope)
-    assert unseen.verdict == seen.verdict
-    assert unseen.distinct_states >= seen.distinct_states
-    if seen.counterexample and unseen.counterexample:
-        assert len(unseen.counterexample.steps) == len(seen.counterexample.steps)
+    unhashed = zabcheck.check(build_kazoo_model(work), scope)
+    assert unhashed.verdict == hashed.verdict
+    assert unhashed.distinct_states >= hashed.distinct_states
+    if hashed.counterexample and unhashed.counterexample:
+        assert len(unhashed.counterexample.steps) == len(hashed.counterexample.steps)
 
 
-def test_exclusive_does_nothing_elsewhere_and_needs_nothing() -> None:
-    loads = "import sys; from zabcheck.testing import exclusive\nwith exclusive('x'): pass\n"
-    loads += (
+def test_exclusive_is_a_no_op_without_dependencies_outside_a_check() -> None:
+    program = "import sys; from zabcheck.testing import exclusive\nwith exclusive('x'): pass\n"
+    program += (
         "sys.exit(any(name in sys.modules for name in ('kazoo', 'greenlet', 'pytest', 'zabcheck.checker')))"
     )
-    assert subprocess.run([sys.executable, "-c", loads], check=False).returncode == 0
+    assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

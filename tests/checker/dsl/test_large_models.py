@@ -1,4 +1,4 @@
-"""Models just beyond what 16 bits can number: nothing wraps, and what is too much is refused in one line."""
+"""Models that exceed 16-bit indices: nothing wraps around, and exceeding a capacity is a one-line error."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import subprocess
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -16,10 +16,9 @@ from zabcheck.checker import Model, Options, UsageError, check, choose, option, 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-MANY = 70_000
-"""More than 16 bits can tell apart."""
+MANY = 70_000  # more than 2**16
 
-ONCE = ((1, "fingerprint"), (2, "exact"))
+CONFIGURATIONS = ((1, "fingerprint"), (2, "exact"))
 
 
 @dataclass(frozen=True)
@@ -33,8 +32,8 @@ class State:
     y: int = 0
 
 
-def a_model(name: str) -> Model[Scope]:
-    """A model with one initial state, in which ``y`` becomes 1 after ``x`` has a value, which nobody looks at."""
+def make_model(name: str) -> Model[Scope]:
+    """Return a model with one initial state and one transition, which sets ``y`` to 1."""
     model = Model(name, "more than 16 bits can number", Scope)
 
     @model.initial
@@ -55,38 +54,38 @@ def numbers(scope: Scope) -> range:
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize(("workers", "store"), ONCE)
-def test_initial_states(workers: int, store: str) -> None:
-    model = a_model("beginnings")
+@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
+def test_supports_many_initial_states(workers: int, store: str) -> None:
+    model = make_model("beginnings")
 
     @model.initial
     def initial(scope: Scope) -> Iterator[State]:
         return (State(x) for x in numbers(scope))
 
-    found = native(model, Scope(), workers=workers, store=store)
-    assert found.states_by_depth == (MANY, MANY)
+    result = native(model, Scope(), workers=workers, store=store)
+    assert result.states_by_depth == (MANY, MANY)
 
 
 @pytest.mark.slow
 @needs_core
-def test_options_of_one_choice() -> None:
-    """And so successors of one state."""
-    model = a_model("choices")
+def test_supports_many_options_in_one_choice() -> None:
+    """This also gives one state that many successors."""
+    model = make_model("choices")
 
     @model.transition()
     def begin(s: State) -> None:
         require(not s.x)
         s.x = choose(range(1, MANY + 1))
 
-    found = native(model, Scope())
-    assert found.states_by_depth == (1, MANY + 1, MANY)
-    assert found.transitions["begin"].fired == 2 * MANY
+    result = native(model, Scope())
+    assert result.states_by_depth == (1, MANY + 1, MANY)
+    assert result.transitions["begin"].fired == 2 * MANY
 
 
 @needs_core
 @pytest.mark.slow
-def test_states_with_very_many_successors_among_several_workers() -> None:
-    """A worker leaves them to one that is alone, who can make room for them."""
+def test_supports_many_successors_with_several_workers() -> None:
+    """A worker defers such states to an exclusive phase, in which tables may be resized."""
     model = Model("fans", "from each of many states to each of many others", Scope)
     states, options = 4_300, 4_200
 
@@ -106,15 +105,15 @@ def test_states_with_very_many_successors_among_several_workers() -> None:
         s.x = 0
         s.y = choose(range(2, options + 2))
 
-    found = native(model, Scope(), workers=2)
-    assert found.states_by_depth == (1, states, options)
-    assert found.transitions["meet"].fired == states * options
+    result = native(model, Scope(), workers=2)
+    assert result.states_by_depth == (1, states, options)
+    assert result.transitions["meet"].fired == states * options
 
 
 @needs_core
 @pytest.mark.slow
-def test_instances_of_a_transition() -> None:
-    model = a_model("instances")
+def test_supports_many_instances_of_a_transition() -> None:
+    model = make_model("instances")
 
     @model.transition(over=numbers, fair=False)
     def begin(s: State, i: int) -> None:
@@ -127,7 +126,7 @@ def test_instances_of_a_transition() -> None:
 
     @model.transition()
     def finish(s: State) -> None:
-        """Be fair to this one, whose number is beyond those of the others."""
+        """A fair transition whose instance index exceeds 16 bits."""
         require(s.y == 1)
         s.y = 2
 
@@ -135,17 +134,17 @@ def test_instances_of_a_transition() -> None:
     def finished(s: State) -> bool:
         return s.y == 2
 
-    found = agree(model, Scope(), configurations=ONCE)
-    assert found.counterexample is not None
-    assert found.counterexample.steps[-1].arguments == {"i": str(MANY - 1)}
-    assert agree(model, Scope(), configurations=ONCE, properties=("finished",)).verdict == "holds"
+    result = agree(model, Scope(), configurations=CONFIGURATIONS)
+    assert result.counterexample is not None
+    assert result.counterexample.steps[-1].arguments == {"i": str(MANY - 1)}
+    assert agree(model, Scope(), configurations=CONFIGURATIONS, properties=("finished",)).verdict == "holds"
 
 
 @pytest.mark.slow
 @needs_core
-def test_sets_of_assertions_that_failed() -> None:
-    """Each of eleven assertions fails or not: the last fails only in sets beyond the first 1,024."""
-    model = a_model("assertions")
+def test_supports_many_sets_of_failed_assertions() -> None:
+    """Eleven assertions fail independently; the last fails only in sets beyond the first 1,024."""
+    model = make_model("assertions")
     assertions = [model.assertion(f"bit{bit}", "is never set") for bit in range(11)]
 
     @model.transition()
@@ -155,8 +154,8 @@ def test_sets_of_assertions_that_failed() -> None:
         for bit, assertion in enumerate(assertions):
             assertion.check(not s.x >> bit & 1)
 
-    found = agree(model, Scope(), configurations=ONCE)
-    assert {p.verdict for p in found.properties.values()} == {"violated"}
+    result = agree(model, Scope(), configurations=CONFIGURATIONS)
+    assert {p.verdict for p in result.properties.values()} == {"violated"}
 
 
 @dataclass
@@ -173,7 +172,7 @@ class Wide:
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("nested", [False, True])
-def test_fields(nested: bool) -> None:  # noqa: FBT001
+def test_native_engine_rejects_too_many_fields(nested: bool) -> None:  # noqa: FBT001
     model = Model("wide", "more fields than 16 bits can number", Scope)
 
     @model.initial
@@ -195,9 +194,10 @@ def test_fields(nested: bool) -> None:  # noqa: FBT001
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_workers(engine: str) -> None:
-    with pytest.raises(UsageError, match=r"^there may be at most 1024 workers, not 1025$"):
-        check(a_model("workers"), Scope(), Options(workers=1025), engine=engine)
+def test_rejects_too_many_workers(golden: Any, engine: str) -> None:
+    with pytest.raises(UsageError) as raised:
+        check(make_model("workers"), Scope(), Options(workers=1025), engine=engine)
+    golden(raised.value)
 
 
 NARROWED = """
@@ -212,16 +212,16 @@ sys.exit(main(["check", sys.argv[2], "--rms", "5", "--no-cache", "--json", "-", 
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("bits", [0, 16, 20, 22, 24, 27])
-def test_what_is_learned(bits: int) -> None:
-    """With fewer bits for the numbers of nodes, leaves, rows and values: a right answer, or one line and status 2."""
+def test_narrow_indices_give_the_right_result_or_a_one_line_error(bits: int) -> None:
+    """The indices of nodes, leaves, rows and values are narrowed; an overflow must exit with status 2."""
     model = Path(__file__).parents[2] / "model/two_phase_commit.py"
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-c", NARROWED, str(bits), model], capture_output=True, text=True, check=False
     )
-    if done.returncode == 0:
-        assert f'"distinct_states": {TWO_PHASE_COUNTS[5]},' in done.stdout
+    if process.returncode == 0:
+        assert f'"distinct_states": {TWO_PHASE_COUNTS[5]},' in process.stdout
     else:
-        assert (done.returncode, done.stdout) == (2, "")
-        assert done.stderr.startswith("zabcheck: the native core cannot hold more than ")
-        assert done.stderr.count("\n") == 1
-    assert (done.returncode == 0) == (bits < 24)
+        assert (process.returncode, process.stdout) == (2, "")
+        assert process.stderr.startswith("zabcheck: the native core cannot hold more than ")
+        assert process.stderr.count("\n") == 1
+    assert (process.returncode == 0) == (bits < 24)

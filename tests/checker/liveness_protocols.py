@@ -1,4 +1,4 @@
-"""Small protocols of which liveness is demanded, each with the bug or the fault that takes it away."""
+"""Small models with liveness properties, most with a variant that violates them."""
 
 from __future__ import annotations
 
@@ -9,92 +9,92 @@ from tests.checker.protocols import Scope, break_it
 from zabcheck.checker import Channel, Model, SetOf, choose, require
 
 
-def places(scope: Scope) -> range:
+def indices(scope: Scope) -> range:
     return range(scope.size)
 
 
-# -- a lock: whoever waits may be overtaken for ever, unless there is a queue --
+# -- a lock: without a queue, a waiting process can starve --
 
 
-class At(Enum):
+class Location(Enum):
     HOME = 0
     WAITING = 1
     INSIDE = 2
 
 
 @dataclass
-class Door:
+class LockState:
     scope: Scope
-    at: dict[int, At]
+    at: dict[int, Location]
     queue: Channel[int] = field(default_factory=Channel)
 
 
-lock = Model("lock", "some go through a door one at a time, in the order in which they came", Scope)
+lock = Model("lock", "processes enter a critical section in FIFO order", Scope)
 
 
 @lock.initial
-def at_home(scope: Scope) -> Door:
-    return Door(scope, dict.fromkeys(places(scope), At.HOME))
+def at_home(scope: Scope) -> LockState:
+    return LockState(scope, dict.fromkeys(indices(scope), Location.HOME))
 
 
-@lock.transition(over=places, fair=False)
-def come(s: Door, i: int) -> None:
-    """Nobody has to come."""
-    require(s.at[i] is At.HOME)
-    s.at[i] = At.WAITING
+@lock.transition(over=indices, fair=False)
+def come(s: LockState, i: int) -> None:
+    """A process requests the lock. This step is not fair: a process may stay away."""
+    require(s.at[i] is Location.HOME)
+    s.at[i] = Location.WAITING
     s.queue.send(i)
 
 
-@lock.transition(over=places)
-def go_in(s: Door, i: int) -> None:
-    require(s.at[i] is At.WAITING)
+@lock.transition(over=indices)
+def go_in(s: LockState, i: int) -> None:
+    require(s.at[i] is Location.WAITING)
     require(s.scope.bug or s.queue.head == i)
-    require(At.INSIDE not in s.at.values())
-    s.at[i] = At.INSIDE
+    require(Location.INSIDE not in s.at.values())
+    s.at[i] = Location.INSIDE
     s.queue.value = tuple(j for j in s.queue.value if j != i)
 
 
-@lock.transition(over=places)
-def leave(s: Door, i: int) -> None:
-    require(s.at[i] is At.INSIDE)
-    s.at[i] = At.HOME
+@lock.transition(over=indices)
+def leave(s: LockState, i: int) -> None:
+    require(s.at[i] is Location.INSIDE)
+    s.at[i] = Location.HOME
 
 
-def is_waiting(s: Door, i: int) -> bool:
-    return s.at[i] is At.WAITING
+def is_waiting(s: LockState, i: int) -> bool:
+    return s.at[i] is Location.WAITING
 
 
-@lock.eventually(over=places, when=is_waiting)
-def served(s: Door, i: int) -> bool:
-    """Whoever waits gets in."""
-    return s.at[i] is At.INSIDE
+@lock.eventually(over=indices, when=is_waiting)
+def served(s: LockState, i: int) -> bool:
+    """Every waiting process enters."""
+    return s.at[i] is Location.INSIDE
 
 
-@lock.eventually(when=lambda s: At.WAITING in s.at.values())
-def somebody_served(s: Door) -> bool:
-    """When somebody waits, somebody gets in."""
-    return At.INSIDE in s.at.values()
+@lock.eventually(when=lambda s: Location.WAITING in s.at.values())
+def somebody_served(s: LockState) -> bool:
+    """If some process waits, some process enters."""
+    return Location.INSIDE in s.at.values()
 
 
-@lock.eventually(over=places)
-def visited(s: Door, i: int) -> bool:
-    """Everybody gets in again and again. Nobody has to come, so that is not so."""
-    return s.at[i] is At.INSIDE
+@lock.eventually(over=indices)
+def visited(s: LockState, i: int) -> bool:
+    """Every process enters infinitely often. This is false, since requesting is not fair."""
+    return s.at[i] is Location.INSIDE
 
 
-@lock.recoverable(over=places)
-def can_be_served(s: Door, i: int) -> bool:
-    """Everybody can get in again and again."""
-    return s.at[i] is At.INSIDE
+@lock.recoverable(over=indices)
+def can_be_served(s: LockState, i: int) -> bool:
+    """Every process can always enter again."""
+    return s.at[i] is Location.INSIDE
 
 
 lock.variant("unordered", "there is no queue", caught_by=("served",))(break_it)
 
-# -- Peterson: each looks at the other's flag and at whose turn it is --
+# -- Peterson's algorithm --
 
 
 @dataclass
-class Two:
+class PetersonState:
     scope: Scope
     line: dict[int, int]
     wants: dict[int, bool]
@@ -109,50 +109,50 @@ def both(scope: Scope) -> tuple[int, int]:
 
 
 @peterson.initial
-def nobody(scope: Scope) -> Two:
-    return Two(scope, {0: 0, 1: 0}, {0: False, 1: False})
+def nobody(scope: Scope) -> PetersonState:
+    return PetersonState(scope, {0: 0, 1: 0}, {0: False, 1: False})
 
 
 @peterson.transition(over=both, fair=False)
-def want(s: Two, i: int) -> None:
+def want(s: PetersonState, i: int) -> None:
     require(s.line[i] == 0)
     s.wants[i] = True
     s.line[i] = 1
 
 
 @peterson.transition(over=both)
-def yield_turn(s: Two, i: int) -> None:
+def yield_turn(s: PetersonState, i: int) -> None:
     require(s.line[i] == 1)
     s.turn = i if s.scope.bug else 1 - i
     s.line[i] = 2
 
 
 @peterson.transition(over=both)
-def enter(s: Two, i: int) -> None:
+def enter(s: PetersonState, i: int) -> None:
     require(s.line[i] == 2)
     require(not s.wants[1 - i] or s.turn == i)
     s.line[i] = 3
 
 
 @peterson.transition(over=both)
-def exit_(s: Two, i: int) -> None:
+def exit_(s: PetersonState, i: int) -> None:
     require(s.line[i] == 3)
     s.wants[i] = False
     s.line[i] = 0
 
 
 @peterson.invariant()
-def exclusive(s: Two) -> bool:
+def exclusive(s: PetersonState) -> bool:
     return (s.line[0], s.line[1]) != (3, 3)
 
 
 @peterson.eventually(over=both, when=lambda s, i: s.wants[i])
-def comes_in(s: Two, i: int) -> bool:
-    """Everybody who wants to comes in."""
+def comes_in(s: PetersonState, i: int) -> bool:
+    """Every process that wants to enter does so."""
     return s.line[i] == 3
 
 
-# -- a token on a ring; when it is lost, somebody must notice --
+# -- a token ring that must regenerate a lost token --
 
 
 @dataclass
@@ -169,7 +169,7 @@ def first(scope: Scope) -> Ring:
     return Ring(scope)
 
 
-@ring.transition(over=places)
+@ring.transition(over=indices)
 def pass_on(s: Ring, i: int) -> None:
     require(s.at == i)
     s.at = (i + 1) % s.scope.size
@@ -186,21 +186,21 @@ def make_another(s: Ring) -> None:
     s.at = 0
 
 
-@ring.recoverable(over=places)
+@ring.recoverable(over=indices)
 def can_come(s: Ring, i: int) -> bool:
-    """The token can come to everybody."""
+    """The token can reach every node."""
     return s.at == i
 
 
-@ring.eventually(over=places)
+@ring.eventually(over=indices)
 def comes_round(s: Ring, i: int) -> bool:
-    """The token comes to everybody."""
+    """The token reaches every node."""
     return s.at == i
 
 
-ring.variant("lost", "a lost token is not made anew", caught_by=("can_come", "comes_round"))(break_it)
+ring.variant("lost", "a lost token is not regenerated", caught_by=("can_come", "comes_round"))(break_it)
 
-# -- sending until it arrives: losing is a fault, or what may always happen --
+# -- retransmission: message loss is a fault or, in the variant, an ordinary choice --
 
 
 @dataclass
@@ -251,9 +251,9 @@ def all_can_arrive(s: Wire) -> bool:
     return s.arrived == s.scope.size
 
 
-wire.variant("bad", "what is sent may be lost at once, every time", caught_by=("all_arrived",))(break_it)
+wire.variant("bad", "every transmission may be lost", caught_by=("all_arrived",))(break_it)
 
-# -- two-phase commit: blocked for ever when the manager of the transaction crashes --
+# -- two-phase commit, which blocks if the coordinator does not recover --
 
 
 @dataclass
@@ -270,10 +270,10 @@ commitment = Model("commitment", "a transaction manager decides what the others 
 
 @commitment.initial
 def undecided(scope: Scope) -> Commitment:
-    return Commitment(scope, dict.fromkeys(places(scope), ""))
+    return Commitment(scope, dict.fromkeys(indices(scope), ""))
 
 
-@commitment.transition(over=places)
+@commitment.transition(over=indices)
 def promise(s: Commitment, i: int) -> None:
     require(not s.votes[i])
     s.votes[i] = "promised"
@@ -287,7 +287,7 @@ def decide(s: Commitment) -> None:
     s.decided = "commit"
 
 
-@commitment.transition(over=places)
+@commitment.transition(over=indices)
 def obey(s: Commitment, i: int) -> None:
     require(s.votes[i] == "promised")
     require(s.decided and not s.crashed)
@@ -308,13 +308,13 @@ def restart(s: Commitment) -> None:
 
 @commitment.recoverable()
 def can_finish(s: Commitment) -> bool:
-    """Everybody can learn the decision."""
+    """Every participant can learn the decision."""
     return all(vote == "commit" for vote in s.votes.values())
 
 
 @commitment.eventually()
 def finishes(s: Commitment) -> bool:
-    """Everybody learns the decision."""
+    """Every participant learns the decision."""
     return all(vote == "commit" for vote in s.votes.values())
 
 
