@@ -195,8 +195,8 @@ public class Recipes {
     static void barriers(String path) throws Exception {
         DistributedDoubleBarrier mine = new DistributedDoubleBarrier(one, path + "/double", 2);
         DistributedDoubleBarrier yours = new DistributedDoubleBarrier(other, path + "/double", 2);
-        Future<Boolean> through = threads.submit(() -> yours.enter(TIMEOUT, TimeUnit.SECONDS) && yours.leave(PATIENCE, TimeUnit.SECONDS));
-        check(mine.enter(TIMEOUT, TimeUnit.SECONDS) && mine.leave(PATIENCE, TimeUnit.SECONDS) && through.get(), "both pass");
+        Future<Boolean> through = threads.submit(() -> yours.enter(TIMEOUT, TimeUnit.SECONDS) && yours.leave(TIMEOUT, TimeUnit.SECONDS));
+        check(mine.enter(TIMEOUT, TimeUnit.SECONDS) && mine.leave(TIMEOUT, TimeUnit.SECONDS) && through.get(), "both pass");
         DistributedBarrier barrier = new DistributedBarrier(one, path + "/single");
         barrier.setBarrier();
         Future<Boolean> waiting = threads.submit(() -> new DistributedBarrier(other, path + "/single").waitOnBarrier(TIMEOUT, TimeUnit.SECONDS));
