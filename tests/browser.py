@@ -1,8 +1,7 @@
-"""A headless browser for tests of pages: the page, and everything it complained of or asked for.
+"""Headless browser fixtures for testing HTML pages.
 
-A test takes the fixture ``page``, opens something with `Page.open`, and is failed in the end if the page wrote an
-error to the console, raised one, or asked for anything but itself. `axe` says what is wrong for people who use
-assistive technology.
+A test takes the ``page`` fixture and calls `Page.open`. It fails at teardown if the page logged an error or warning,
+threw an exception, or made a request to another host. `Page.axe` lists accessibility violations.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Page as Tab
 
 CHROMIUM = shutil.which("chromium")
-QUIET = (
+CHROMIUM_ARGUMENTS = (
     "--no-sandbox",
     "--disable-gpu",
     "--disable-background-networking",
@@ -34,11 +33,10 @@ QUIET = (
 
 @dataclass
 class Page:
-    """One tab, and what went wrong in it."""
+    """A browser tab, and the problems observed in it."""
 
     tab: Tab
-    complaints: list[str] = field(default_factory=list)
-    """errors on the console, errors that were raised, and requests to elsewhere"""
+    complaints: list[str] = field(default_factory=list)  # console errors, exceptions and external requests
 
     def __post_init__(self) -> None:
         self.tab.on("console", self._on_console)
@@ -50,28 +48,28 @@ class Page:
             self.complaints.append(message.text)
 
     def _on_request(self, request: Request) -> None:
-        asked = urlsplit(request.url)
-        if asked.scheme != "file" and asked.hostname != "127.0.0.1":
+        url = urlsplit(request.url)
+        if url.scheme != "file" and url.hostname != "127.0.0.1":
             self.complaints.append(f"a request to {request.url}")
 
     def open(self, address: str) -> Tab:
-        """Load a page: a ``file://`` one, or one that is served on 127.0.0.1."""
+        """Load a ``file://`` URL or a page served on 127.0.0.1."""
         self.tab.goto(address)
         return self.tab
 
     def axe(self) -> list[str]:
-        """The faults of the page in accessibility (axe-core): a line for each rule and element."""
+        """Run axe-core, and return a line for each violated accessibility rule and element."""
         from axe_playwright_python.sync_playwright import Axe  # noqa: PLC0415 - reads a large script when imported
 
-        found = Axe().run(self.tab).response["violations"]
-        return [f"{rule['id']}: {node['html'][:200]}" for rule in found for node in rule["nodes"]]
+        violations = Axe().run(self.tab).response["violations"]
+        return [f"{rule['id']}: {node['html'][:200]}" for rule in violations for node in rule["nodes"]]
 
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    """Chromium; a test without it is skipped, unless ``ZABCHECK_BROWSER=required``.
+    """Launch Chromium. Without it, tests are skipped unless ``ZABCHECK_BROWSER=required``.
 
-    While it lives, an event loop runs in this thread, and tests with one of their own cannot: it ends with its module.
+    The scope is one module, because Playwright runs an event loop in this thread and would block asyncio tests.
     """
     if CHROMIUM is None:
         reason = "chromium is not installed"
@@ -81,22 +79,22 @@ def browser() -> Iterator[Browser]:
     from playwright.sync_api import sync_playwright  # noqa: PLC0415 - starts a process of its own
 
     with sync_playwright() as playwright:
-        launched = playwright.chromium.launch(executable_path=CHROMIUM, args=list(QUIET))
+        launched = playwright.chromium.launch(executable_path=CHROMIUM, args=list(CHROMIUM_ARGUMENTS))
         yield launched
         launched.close()
 
 
 @pytest.fixture
 def page_options() -> dict[str, Any]:
-    """The options of the tab: parametrise or override for another width, or for ``color_scheme="dark"``."""
+    """Return the browser context's options. Parametrize or override this for another viewport or colour scheme."""
     return {"viewport": {"width": 1280, "height": 900}}
 
 
 @pytest.fixture
 def page(browser: Browser, page_options: dict[str, Any]) -> Iterator[Page]:
-    """A fresh tab that must not complain."""
+    """Yield a new tab, and assert at teardown that it recorded no problems."""
     context = browser.new_context(**page_options)
-    made = Page(context.new_page())
-    yield made
+    page = Page(context.new_page())
+    yield page
     context.close()
-    assert made.complaints == []
+    assert page.complaints == []

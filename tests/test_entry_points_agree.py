@@ -1,4 +1,4 @@
-"""The same questions through every door: the Python API, the command line, the gate, and the fixtures of pytest."""
+"""The Python API, the command line, the gate and the pytest fixtures give the same results for the same queries."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
 HERE = Path(__file__).parent
 RECORDING = HERE / "data/recordings/zxid-rollover.tar.gz"
-TOOK = {
+# Keys of a result that depend on how the search ran.
+VOLATILE_KEYS = {
     "seconds",
     "peak_memory_bytes",
     "bytes_per_state",
@@ -32,12 +33,11 @@ TOOK = {
     "coverage",
     "workers",
 }
-"""The keys of a result that say how the search went."""
 
 
 @dataclass(frozen=True)
-class Row:
-    """A question, and what must be answered."""
+class Query:
+    """A query with its expected verdict."""
 
     model: str
     verdict: str
@@ -47,36 +47,36 @@ class Row:
     states: int | None = None
 
     @property
-    def words(self) -> dict[str, Any]:
-        """The question in the words of the command line."""
+    def options(self) -> dict[str, Any]:
+        """The query as command-line options, by name."""
         options = {"variant": self.variant, "property": self.properties, "max-states": self.states}
         return self.scope | {name: value for name, value in options.items() if value}
 
 
-ROWS = [
-    Row("zab", "holds", {"servers": 2}),
-    Row("zab", "holds", {"servers": 2}, properties=("P1s",)),
-    Row(
+QUERIES = [
+    Query("zab", "holds", {"servers": 2}),
+    Query("zab", "holds", {"servers": 2}, properties=("P1s",)),
+    Query(
         "zab",
         "violated",
         {"servers": 2, "epochs": 2},
         variant=("commitld-forgotten",),
         properties=("LeaderInBroadcast",),
     ),
-    Row("zookeeper", "violated", {"servers": 2}, variant=("ZOOKEEPER-3769",), properties=("Join",)),
-    Row("zookeeper", "violated", variant=("ZOOKEEPER-2307",), properties=("EpochFiles",)),
-    Row("zookeeper", "holds", {"quorum": "zoo.cfg", "phases": "election", "release": "3.8.0"}),
-    Row("zookeeper", "incomplete", {"servers": 2, "release": "3.8.0"}, states=10),
-    Row("two_phase_commit.py", "violated", variant=("hasty",)),
+    Query("zookeeper", "violated", {"servers": 2}, variant=("ZOOKEEPER-3769",), properties=("Join",)),
+    Query("zookeeper", "violated", variant=("ZOOKEEPER-2307",), properties=("EpochFiles",)),
+    Query("zookeeper", "holds", {"quorum": "zoo.cfg", "phases": "election", "release": "3.8.0"}),
+    Query("zookeeper", "incomplete", {"servers": 2, "release": "3.8.0"}, states=10),
+    Query("two_phase_commit.py", "violated", variant=("hasty",)),
 ]
 
 
-OF_THE_FRONT_DOOR = ("counterexample", "subject", "chosen")
-"""Parts of an answer that say more than the checker alone: the turning point, and what was typed."""
+# Keys in which `zabcheck.check` adds to `zabcheck.checker.check`: the root cause, and the bounds that the caller set.
+API_ONLY_KEYS = ("counterexample", "subject", "chosen")
 
 
 @pytest.fixture(autouse=True)
-def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.chdir(tmp_path)
     Path("zoo.cfg").write_text("".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 5)))
@@ -84,50 +84,58 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def said(result: CheckResult | dict[str, Any]) -> dict[str, Any]:
-    """The answer, without how long it took; the file of a quorum by its name, which may have a folder."""
-    found = result if isinstance(result, dict) else json.loads(json.dumps(serialize_check_result(result)))
-    answer = {key: value for key, value in found.items() if key not in TOOK}
-    without_folder: dict[str, Any] = json.loads(json.dumps(answer).replace(f"{Path.cwd()}/", ""))
+def normalize(result: CheckResult | dict[str, Any]) -> dict[str, Any]:
+    """Return a result as JSON, without the volatile keys and with paths relative to the working directory."""
+    document = result if isinstance(result, dict) else json.loads(json.dumps(serialize_check_result(result)))
+    stable = {key: value for key, value in document.items() if key not in VOLATILE_KEYS}
+    without_folder: dict[str, Any] = json.loads(json.dumps(stable).replace(f"{Path.cwd()}/", ""))
     return without_folder
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: f"{row.model}-{'-'.join(row.variant) or row.verdict}")
-def test_a_question(row: Row, here: Path, request: pytest.FixtureRequest) -> None:
-    options = zabcheck.Options(row.properties, zabcheck.Limits(states=row.states), workers=2)
-    expected = said(zabcheck.check(row.model, row.scope, options, variant=row.variant))
-    assert expected["verdict"] == row.verdict
+@pytest.mark.parametrize(
+    "query", QUERIES, ids=lambda query: f"{query.model}-{'-'.join(query.variant) or query.verdict}"
+)
+def test_api_cli_and_fixture_agree_on_check(
+    query: Query, project: Path, request: pytest.FixtureRequest
+) -> None:
+    options = zabcheck.Options(query.properties, zabcheck.Limits(states=query.states), workers=2)
+    expected = normalize(zabcheck.check(query.model, query.scope, options, variant=query.variant))
+    assert expected["verdict"] == query.verdict
 
-    words = [
-        f"--{name}={each}"
-        for name, value in row.words.items()
-        for each in (value if isinstance(value, tuple) else [value])
+    arguments = [
+        f"--{name}={item}"
+        for name, value in query.options.items()
+        for item in (value if isinstance(value, tuple) else [value])
     ]
-    assert main(["check", row.model, *words, "--json", "result.json", "--quiet"]) in (0, 1, 3)
-    assert said(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields
+    assert main(["check", query.model, *arguments, "--json", "result.json", "--quiet"]) in (0, 1, 3)
+    assert normalize(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields
 
-    claims = CheckFixture(here, request.node)(
-        row.model, **{name.replace("-", "_"): v for name, v in row.words.items()}
+    claims = CheckFixture(project, request.node)(
+        query.model, **{name.replace("-", "_"): v for name, v in query.options.items()}
     )
-    assert said(claims._run_query()[1]) == expected  # noqa: SLF001 - a claim shows its result only when it is met
+    assert normalize(claims._run_query()[1]) == expected  # noqa: SLF001 - the public methods would raise on a mismatch
 
-    if "quorum" not in row.scope:
-        model = load_model(row.model)
-        plain = said(check(model, model.scope(**row.scope), options, variant=row.variant))
-        assert {**plain, **{name: expected[name] for name in OF_THE_FRONT_DOOR}} == expected
-        assert (plain["counterexample"] or {}).get("steps") == (expected["counterexample"] or {}).get("steps")
+    if "quorum" not in query.scope:
+        model = load_model(query.model)
+        from_checker = normalize(check(model, model.scope(**query.scope), options, variant=query.variant))
+        assert {**from_checker, **{name: expected[name] for name in API_ONLY_KEYS}} == expected
+        assert (from_checker["counterexample"] or {}).get("steps") == (expected["counterexample"] or {}).get(
+            "steps"
+        )
 
 
 @pytest.mark.slow
-def test_the_gate() -> None:
-    """Each cell has the same answer; a violation is named by a property that the API finds violated."""
+def test_gate_agrees_with_api() -> None:
+    """The gate agrees with the API on every verdict, and on the violated property."""
     tables = []
-    for row in ROWS:
-        options = zabcheck.Options(row.properties, zabcheck.Limits(states=row.states))
-        found = zabcheck.check(row.model, row.scope, options, variant=row.variant).properties
-        violated = next((name for name, p in found.items() if p.verdict in ("violated", "unreached")), "")
-        expect = "holds" if row.verdict != "violated" else f"violated by {violated}"
-        values = row.words | {"model": row.model, "expect": expect}
+    for query in QUERIES:
+        options = zabcheck.Options(query.properties, zabcheck.Limits(states=query.states))
+        properties = zabcheck.check(query.model, query.scope, options, variant=query.variant).properties
+        violated = next(
+            (name for name, p in properties.items() if p.verdict in ("violated", "unreached")), ""
+        )
+        expect = "holds" if query.verdict != "violated" else f"violated by {violated}"
+        values = query.options | {"model": query.model, "expect": expect}
         values.pop("property", None)
         tables.append("[[check]]\n" + "".join(f"{name} = {json.dumps(v)}\n" for name, v in values.items()))
     tables.append(f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"\n')
@@ -135,21 +143,28 @@ def test_the_gate() -> None:
     status = main(["gate", "--json", "gate.json", "--quiet"])
     cells = json.loads(Path("gate.json").read_bytes())["cells"]
     assert [cell["status"] for cell in cells] == [
-        *("undecided" if row.verdict == "incomplete" else "passed" for row in ROWS),
+        *("undecided" if query.verdict == "incomplete" else "passed" for query in QUERIES),
         "passed",
     ]
     assert status == 3
 
 
 @pytest.mark.slow
-def test_a_recording() -> None:
+def test_api_cli_and_fixture_agree_on_validation() -> None:
     outcome = zabcheck.validate(RECORDING)
     assert outcome.verdict == "conforms"
     assert main(["validate", str(RECORDING), "--json", "result.json", "--quiet"]) == 0
-    written = json.loads(Path("result.json").read_bytes())
-    again = RecordingFixture(RECORDING, {}).conforms()
-    for one in (outcome, again):
-        aliases = {name: alias.verdict for j in one.properties for name, alias in j.derive_aliases().items()}
-        assert written["properties"] == {j.property.name: j.verdict for j in one.properties} | aliases
-        assert (written["remarks"], written["notes"]) == (list(one.remarks), list(one.notes))
-        assert (written["events"], written["reason"]) == (one.events, one.reason)
+    from_cli = json.loads(Path("result.json").read_bytes())
+    from_fixture = RecordingFixture(RECORDING, {}).conforms()
+    for result in (outcome, from_fixture):
+        aliases = {
+            name: alias.verdict
+            for checked in result.properties
+            for name, alias in checked.derive_aliases().items()
+        }
+        assert (
+            from_cli["properties"]
+            == {checked.property.name: checked.verdict for checked in result.properties} | aliases
+        )
+        assert (from_cli["remarks"], from_cli["notes"]) == (list(result.remarks), list(result.notes))
+        assert (from_cli["events"], from_cli["reason"]) == (result.events, result.reason)

@@ -1,4 +1,4 @@
-"""An explorer that is being served."""
+"""Fixtures and helpers that run an explorer server and send requests to it."""
 
 from __future__ import annotations
 
@@ -24,20 +24,25 @@ if TYPE_CHECKING:
     from zabcheck.checker import Model
     from zabcheck.explorer.endpoints import Endpoints
 
-BAD = ("prepare(rm1)", "choose_to_abort(rm2)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
+COUNTEREXAMPLE = (
+    "prepare(rm1)",
+    "choose_to_abort(rm2)",
+    "hear_prepared(rm1)",
+    "decide_commit()",
+    "hear_commit(rm1)",
+)
 
 
-def serving(
+def serve_model(
     model: Model[Any], start: tuple[str, ...] = (), variants: tuple[str, ...] = ()
 ) -> AbstractContextManager[PageServer]:
-    """A server for a model."""
-    return served(ModelEndpoints(Explorer(model, model.scope(), variants=variants), model.name, start))
+    return serve(ModelEndpoints(Explorer(model, model.scope(), variants=variants), model.name, start))
 
 
 @contextmanager
-def served(answers: Endpoints) -> Iterator[PageServer]:
-    """A server that runs in a thread."""
-    with PageServer(answers, 0) as server:
+def serve(endpoints: Endpoints) -> Iterator[PageServer]:
+    """Serve ``endpoints`` from a background thread."""
+    with PageServer(endpoints, 0) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
         try:
@@ -49,8 +54,8 @@ def served(answers: Endpoints) -> Iterator[PageServer]:
 
 @pytest.fixture
 def server() -> Iterator[PageServer]:
-    """Two-phase commit with a defect, and a run that shows it."""
-    with serving(two_phase_commit.model, BAD, ("hasty",)) as server:
+    """Serve two-phase commit with a defect, opened at a counterexample."""
+    with serve_model(two_phase_commit.model, COUNTEREXAMPLE, ("hasty",)) as server:
         yield server
 
 
@@ -64,22 +69,22 @@ def send(
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> tuple[http.client.HTTPResponse, bytes]:
-    """Put a request, and read the answer."""
+    """Send an HTTP request, and return the response and its body."""
     connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=60)
     try:
         connection.request(method, path, body, dict(headers or {}))
-        answer = connection.getresponse()
-        return answer, answer.read()
+        response = connection.getresponse()
+        return response, response.read()
     finally:
         connection.close()
 
 
-def ask(server: PageServer, question: str, **given: Any) -> tuple[int, Any]:
-    """Ask what the page would ask."""
-    answer, body = send(server, "POST", f"/api/{question}", json.dumps(given).encode(), JSON)
-    return answer.status, json.loads(body)
+def call_api(server: PageServer, endpoint: str, **request: Any) -> tuple[int, Any]:
+    """Call an endpoint as the page does, and return the status and the decoded response."""
+    response, body = send(server, "POST", f"/api/{endpoint}", json.dumps(request).encode(), JSON)
+    return response.status, json.loads(body)
 
 
-def position(tab: Tab, text: str) -> None:
-    """Wait until the page says that it is there."""
+def wait_for_position(tab: Tab, text: str) -> None:
+    """Wait until the page's position indicator shows ``text``."""
     tab.wait_for_function("text => document.getElementById('position').textContent === text", arg=text)

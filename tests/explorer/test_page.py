@@ -1,4 +1,4 @@
-"""The page in a browser: what one clicks, what the address says, and what it never does."""
+"""The explorer's model page in a browser."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.explorer.conftest import BAD, position, served, serving
+from tests.explorer.conftest import COUNTEREXAMPLE, serve, serve_model, wait_for_position
 from tests.model import two_phase_commit
 from zabcheck.checker import Model, because, require
 from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
@@ -24,139 +24,138 @@ if TYPE_CHECKING:
     from zabcheck.explorer.server import PageServer
 
 
-def opened(page: Page, server: PageServer, where: str = "") -> Tab:
-    tab = page.open(server.address + where)
+def open_explorer(page: Page, server: PageServer, fragment: str = "") -> Tab:
+    tab = page.open(server.address + fragment)
     tab.wait_for_selector("#run > svg")
     return tab
 
 
 def test_clicking_through_a_counterexample_reaches_its_last_state(page: Page, server: PageServer) -> None:
-    tab = opened(page, server)
-    position(tab, "step 0 of 5")
+    tab = open_explorer(page, server)
+    wait_for_position(tab, "step 0 of 5")
     assert tab.locator("#violated li").count() == 0
     for number in range(1, 6):
         tab.click("#forward")
-        position(tab, f"step {number} of 5")
+        wait_for_position(tab, f"step {number} of 5")
     assert tab.is_disabled("#forward")
     assert "rm1 has committed, rm2 has aborted" in tab.inner_text("#violated")
     state = tab.locator("#state tr", has=tab.locator("th[title='managers[rm1].state']"))
     assert "COMMITTED" in state.inner_text()
     tab.go_back()
-    position(tab, "step 4 of 5")
+    wait_for_position(tab, "step 4 of 5")
 
 
-def test_the_story_comes_first(page: Page) -> None:
-    """The story says what is wrong, and its moments lead to their steps."""
+def test_summary_describes_violation_and_links_to_root_cause(page: Page) -> None:
     explorer = Explorer(two_phase_commit.model, two_phase_commit.model.scope(), variants=("hasty",))
-    moments = (
+    events = (
         LifecycleEvent(0, "", (Standing("waits"),)),
         LifecycleEvent(4, "", (Standing("commits", active=True),)),
     )
-    followed = Lifecycle("", ("tm",), moments, turning_point=4, reason="nobody asked rm2")
-    story = serialize_violation_summary("it <b>can</b> disagree", followed)
-    with served(ModelEndpoints(explorer, "", BAD, story=story)) as server:
-        tab = opened(page, server)
+    lifecycle = Lifecycle("", ("tm",), events, turning_point=4, reason="nobody asked rm2")
+    summary = serialize_violation_summary("it <b>can</b> disagree", lifecycle)
+    with serve(ModelEndpoints(explorer, "", COUNTEREXAMPLE, story=summary)) as server:
+        tab = open_explorer(page, server)
         assert tab.inner_text("#story .wrong") == "it <b>can</b> disagree"
         assert "nobody asked rm2" in tab.inner_text("#story .mistake")
         tab.click("#story .mistake a")
-        position(tab, "step 4 of 5")
+        wait_for_position(tab, "step 4 of 5")
         assert page.axe() == []
 
 
-def test_the_diagram_is_of_the_run(page: Page) -> None:
+def test_diagram_matches_trace_and_navigates_on_click(page: Page) -> None:
     zab = models()["zab"]
     explorer = Explorer(zab, zab.scope())
     path = explorer.walk_randomly(0, (), 16, seed=1)
-    run = explorer.build_trace(0, path)
-    assert len(run.messages) > 4
-    with serving(zab, path) as server:
-        tab = opened(page, server)
+    trace = explorer.build_trace(0, path)
+    assert len(trace.messages) > 4
+    with serve_model(zab, path) as server:
+        tab = open_explorer(page, server)
         assert tab.locator("#run > svg .row").count() == tab.locator("#taken li").count() == len(path)
         drawn = tab.eval_on_selector_all(
             "#run > svg .message", "all => all.map(m => [m.dataset.sent, m.dataset.ended])"
         )
-        assert drawn == [[str(m.sent), "" if m.ended is None else str(m.ended)] for m in run.messages]
-        assert tab.locator("#heads .title").all_text_contents() == list(run.lanes)
+        assert drawn == [[str(m.sent), "" if m.ended is None else str(m.ended)] for m in trace.messages]
+        assert tab.locator("#heads .title").all_text_contents() == list(trace.lanes)
         tab.locator("#run > svg .row .hit").nth(2).click()
-        position(tab, f"step 3 of {len(path)}")
+        wait_for_position(tab, f"step 3 of {len(path)}")
         assert tab.locator("#run > svg .row.chosen").get_attribute("data-row") == "3"
         assert tab.locator("#run > svg .row.other").count() == len(path) - 3
         tab.click("#root")
-        position(tab, f"step 0 of {len(path)}")
+        wait_for_position(tab, f"step 0 of {len(path)}")
 
 
-def test_the_diagram_grows_with_the_run(page: Page, server: PageServer) -> None:
-    tab = opened(page, server, "#0:")
+def test_diagram_grows_with_trace(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server, "#0:")
     assert tab.locator("#run > svg .row").count() == 0
     for number in (1, 2, 3):
         tab.click("#steps button")
-        position(tab, f"step {number} of {number}")
+        wait_for_position(tab, f"step {number} of {number}")
         tab.wait_for_function("n => document.querySelectorAll('#run > svg .row').length === n", arg=number)
     tab.click("#back")
-    position(tab, "step 2 of 3")
+    wait_for_position(tab, "step 2 of 3")
     assert tab.locator("#run > svg .row").count() == 3
 
 
-def test_the_address_names_the_place(page: Page, server: PageServer) -> None:
-    tab = opened(page, server)
+def test_url_restores_position(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server)
     tab.keyboard.press("End")
-    position(tab, "step 5 of 5")
+    wait_for_position(tab, "step 5 of 5")
     shared = tab.url
-    tab = opened(page, server)
-    tab = opened(page, server, "#0:")
+    tab = open_explorer(page, server)
+    tab = open_explorer(page, server, "#0:")
     tab.goto("about:blank")
     tab.goto(shared)
-    position(tab, "step 5 of 5")
-    assert tab.inner_text("#taken [aria-current] code") == BAD[-1]
+    wait_for_position(tab, "step 5 of 5")
+    assert tab.inner_text("#taken [aria-current] code") == COUNTEREXAMPLE[-1]
 
 
-def test_an_address_of_another_model_goes_as_far_as_it_can(page: Page, server: PageServer) -> None:
-    tab = opened(page, server, "#3:prepare(rm1)/prepare(rm9)/prepare(rm2)")
-    position(tab, "step 1 of 1")
+def test_url_with_unknown_step_replays_valid_prefix(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server, "#3:prepare(rm1)/prepare(rm9)/prepare(rm2)")
+    wait_for_position(tab, "step 1 of 1")
     assert "has no step prepare(rm9)" in tab.inner_text("#status")
 
 
 def test_steps_are_taken_by_clicking(page: Page, server: PageServer) -> None:
-    tab = opened(page, server, "#0:")
-    position(tab, "step 0 of 0")
+    tab = open_explorer(page, server, "#0:")
+    wait_for_position(tab, "step 0 of 0")
     tab.fill("#filter", "abort(rm2)")
     tab.click("#steps button")
-    position(tab, "step 1 of 1")
+    wait_for_position(tab, "step 1 of 1")
     assert tab.inner_text("#taken [aria-current] code") == "choose_to_abort(rm2)"
     tab.check("#changed")
     assert tab.locator("#state tr.changed").count() == 1
     tab.click("#back")
-    position(tab, "step 0 of 1")
+    wait_for_position(tab, "step 0 of 1")
     assert "changed no such field" in tab.inner_text("#state")
 
 
-def test_goals_and_random_steps(page: Page, server: PageServer) -> None:
-    tab = opened(page, server, "#1:decide_abort()")
-    position(tab, "step 1 of 1")
+def test_search_and_random_walk_extend_trace(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server, "#1:decide_abort()")
+    wait_for_position(tab, "step 1 of 1")
     tab.select_option("#goal", "all_committed")
     tab.click("#seek")
     tab.wait_for_function("() => document.getElementById('status').textContent.includes('no such state')")
     tab.keyboard.press("Home")
     tab.select_option("#goal", "consistent")
     tab.click("#seek")
-    position(tab, "step 5 of 5")
+    wait_for_position(tab, "step 5 of 5")
     assert "consistent" in tab.inner_text("#violated")
     tab.click("#first")
-    position(tab, "step 0 of 5")
+    wait_for_position(tab, "step 0 of 5")
     tab.fill("#count", "1")
     tab.click("#wander")
-    position(tab, "step 1 of 1")
+    wait_for_position(tab, "step 1 of 1")
 
 
-def test_bookmarks(page: Page, server: PageServer) -> None:
-    tab = opened(page, server, "#2:prepare(rm1)/prepare(rm2)")
-    position(tab, "step 2 of 2")
+def test_bookmark_can_be_added_followed_and_removed(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server, "#2:prepare(rm1)/prepare(rm2)")
+    wait_for_position(tab, "step 2 of 2")
     tab.keyboard.press("b")
     assert tab.inner_text("#marks a") == "2: prepare(rm2)"
     tab.click("#first")
-    position(tab, "step 0 of 2")
+    wait_for_position(tab, "step 0 of 2")
     tab.click("#marks a")
-    position(tab, "step 2 of 2")
+    wait_for_position(tab, "step 2 of 2")
     tab.click("#marks button")
     assert tab.locator("#marks a").count() == 0
 
@@ -168,10 +167,10 @@ def test_bookmarks(page: Page, server: PageServer) -> None:
         {"viewport": {"width": 375, "height": 800}, "color_scheme": "dark"},
     ],
 )
-def test_it_is_accessible_and_fits(page: Page, server: PageServer) -> None:
-    tab = opened(page, server)
+def test_page_is_accessible_and_fits_viewport(page: Page, server: PageServer) -> None:
+    tab = open_explorer(page, server)
     tab.keyboard.press("End")
-    position(tab, "step 5 of 5")
+    wait_for_position(tab, "step 5 of 5")
     tab.keyboard.press("b")
     assert page.axe() == []
     assert tab.evaluate("document.documentElement.scrollWidth <= window.innerWidth")
@@ -190,7 +189,7 @@ class State:
     text: str = HOSTILE
 
 
-def hostile() -> Model[Any]:
+def build_hostile_model() -> Model[Any]:
     model = Model(HOSTILE, HOSTILE, Scope)
     model.initial(lambda _: State())
 
@@ -206,18 +205,18 @@ def hostile() -> Model[Any]:
     return model
 
 
-def test_hostile_names_stay_text(page: Page) -> None:
-    with serving(hostile()) as server:
-        tab = opened(page, server)
+def test_markup_in_names_is_shown_as_text(page: Page) -> None:
+    with serve_model(build_hostile_model()) as server:
+        tab = open_explorer(page, server)
         tab.click("#steps button")
-        position(tab, "step 1 of 1")
+        wait_for_position(tab, "step 1 of 1")
         tab.keyboard.press("b")
         assert replace_controls(HOSTILE) in (tab.text_content("#state") or "")
         assert replace_controls(HOSTILE) in (tab.text_content("#violated") or "")
         tab.wait_for_selector("#run > svg .row")
         assert "<script>" in (tab.text_content("#heads") or "")
         tab.reload()
-        position(tab, "step 1 of 1")
+        wait_for_position(tab, "step 1 of 1")
         assert tab.title().startswith("<script>")
         assert tab.locator("script").count() == 4
         assert tab.locator("img").count() == 0

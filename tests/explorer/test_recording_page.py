@@ -1,4 +1,4 @@
-"""A recording, gone through event by event, in a browser and over HTTP."""
+"""The explorer's recording page, in a browser and over HTTP."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from tests.explorer.conftest import ask, position, served
+from tests.explorer.conftest import call_api, serve, wait_for_position
 from tests.traces.story import legal
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.traces import jsonl
@@ -26,14 +26,14 @@ RECORDING = str(Path(__file__).parents[1] / "data/recordings/zxid-rollover.tar.g
 HOSTILE = "<img src=x onerror=alert(1)>"
 
 
-def questions(*paths: str) -> RecordingEndpoints:
-    whole = open_recording(paths)
-    return RecordingEndpoints(HOSTILE, whole, validate_recording(whole))
+def build_endpoints(*paths: str) -> RecordingEndpoints:
+    recording = open_recording(paths)
+    return RecordingEndpoints(HOSTILE, recording, validate_recording(recording))
 
 
 @pytest.fixture
 def rejected(tmp_path: Path) -> Iterator[PageServer]:
-    """A recording in which server 1 goes over to a vote that is not better."""
+    """Serve a recording in which server 1 adopts a vote that is not better than its own."""
     story = legal()
     story.find("s1/log", Notified, 2)["leader"] = 2
     path = tmp_path / "events.jsonl"
@@ -41,60 +41,63 @@ def rejected(tmp_path: Path) -> Iterator[PageServer]:
         jsonl.write(
             [Recording(track="recording", seq=0, voters=(1, 2, 3), release="3.8.0"), *story.events()], stream
         )
-    with served(questions(str(path))) as server:
+    with serve(build_endpoints(str(path))) as server:
         yield server
 
 
 @pytest.mark.slow
-def test_questions() -> None:
-    with served(questions(RECORDING)) as server:
-        _, about = ask(server, "about")
+def test_endpoints_list_filter_and_validate_events() -> None:
+    with serve(build_endpoints(RECORDING)) as server:
+        _, about = call_api(server, "about")
         assert about["count"] > 100
-        _, window = ask(server, "events", at=50, track="", text="")
+        _, window = call_api(server, "events", at=50, track="", text="")
         assert [event["index"] for event in window["events"]][:51] == list(range(51))
         track = next(iter(about["tracks"]))
-        _, window = ask(server, "events", at=50, track=track, text="")
+        _, window = call_api(server, "events", at=50, track=track, text="")
         assert {event["track"] for event in window["events"]} == {track}
-        assert ask(server, "events", at=0, track="", text="there is no such text")[1] == {"events": []}
-        assert ask(server, "event", at=50)[1]["fields"]["track"] in about["tracks"].values()
-        _, judged = ask(server, "judge", at=about["count"] - 1)
-        assert {p["name"] for p in judged["properties"]} == set(about["properties"])
-        assert sum(p["checked"] for p in judged["properties"]) > 0
-        _, judged = ask(server, "judge", at=0)
-        assert sum(p["checked"] for p in judged["properties"]) == 0
-        for question, given in (
+        assert call_api(server, "events", at=0, track="", text="there is no such text")[1] == {"events": []}
+        assert call_api(server, "event", at=50)[1]["fields"]["track"] in about["tracks"].values()
+        _, validated = call_api(server, "judge", at=about["count"] - 1)
+        assert {p["name"] for p in validated["properties"]} == set(about["properties"])
+        assert sum(p["checked"] for p in validated["properties"]) > 0
+        _, validated = call_api(server, "judge", at=0)
+        assert sum(p["checked"] for p in validated["properties"]) == 0
+        for endpoint, request in (
             ("event", {"at": about["count"]}),
             ("judge", {"at": -1}),
             ("events", {"at": 0, "text": 1}),
         ):
-            status, said = ask(server, question, **given)
-            assert (status, list(said)) == (400, ["error"])
+            status, response = call_api(server, endpoint, **request)
+            assert (status, list(response)) == (400, ["error"])
 
 
-def test_a_finding_in_another_log_of_the_server(tmp_path: Path) -> None:
-    """Both logs number their events alike. What is shown is what `validate` names, event by event."""
+def test_finding_links_to_second_log_of_server(tmp_path: Path) -> None:
+    """Both logs of server 1 use the same sequence numbers. The links must lead to the events that `validate` reports."""
     plain, detailed = legal(), legal()
     detailed.find("s1/log", Notified, 2)["leader"] = 2
     header = Recording(track="recording", seq=0, voters=(1, 2, 3), release="3.8.0", logs={1: 2})
     second = [replace(event, track="s1/2/log") for event in detailed.events() if event.track == "s1/log"]
     path = tmp_path / "events.jsonl"
     path.write_bytes(jsonl.lines([header, *plain.events(), *second]))
-    whole = open_recording([str(path)])
-    outcome = validate_recording(whole)
+    recording = open_recording([str(path)])
+    outcome = validate_recording(recording)
     assert outcome.first
-    with served(RecordingEndpoints("", whole, outcome)) as server:
-        _, about = ask(server, "about")
+    with serve(RecordingEndpoints("", recording, outcome)) as server:
+        _, about = call_api(server, "about")
         shown = [
-            ask(server, "event", at=place["index"])[1]["fields"] for place in about["findings"][0]["places"]
+            call_api(server, "event", at=link["index"])[1]["fields"]
+            for link in about["findings"][0]["places"]
         ]
         assert [(fields["track"], fields["seq"]) for fields in shown] == [
             ("server 1, log 2", str(event.seq)) for event in outcome.first.events
         ]
-        _, window = ask(server, "events", at=about["findings"][0]["places"][0]["index"], track="", text="")
+        _, window = call_api(
+            server, "events", at=about["findings"][0]["places"][0]["index"], track="", text=""
+        )
         assert "s1/log" not in {event["track"] for event in window["events"]}
 
 
-def test_a_finding_is_gone_to(page: Page, rejected: PageServer) -> None:
+def test_opens_at_finding_and_validates_up_to_current_event(page: Page, rejected: PageServer) -> None:
     tab = page.open(rejected.address)
     tab.wait_for_selector("#events .marked[aria-current]")
     assert "VoteOrder is violated" in tab.inner_text("#findings")
@@ -108,7 +111,7 @@ def test_a_finding_is_gone_to(page: Page, rejected: PageServer) -> None:
     tab.wait_for_selector("#properties li")
     assert tab.locator("#properties .violated").count() == 0
     tab.click("#findings li:has-text('VoteOrder') a >> nth=-1")
-    position(tab, at)
+    wait_for_position(tab, at)
     tab.click("#judge")
     tab.wait_for_selector("#properties .violated")
     assert "VoteOrder" in tab.inner_text("#properties")
@@ -116,7 +119,7 @@ def test_a_finding_is_gone_to(page: Page, rejected: PageServer) -> None:
     tab.wait_for_function("() => document.getElementById('position').textContent.startsWith('event 2 of')")
 
 
-def test_events_are_filtered(page: Page, rejected: PageServer) -> None:
+def test_filters_events_by_track_and_text(page: Page, rejected: PageServer) -> None:
     tab = page.open(rejected.address)
     tab.wait_for_selector("#events button")
     tab.select_option("#track", "s2/disk")
@@ -133,7 +136,7 @@ def test_events_are_filtered(page: Page, rejected: PageServer) -> None:
         {"viewport": {"width": 375, "height": 800}, "color_scheme": "light"},
     ],
 )
-def test_it_is_accessible_and_fits(page: Page, rejected: PageServer) -> None:
+def test_page_is_accessible_and_fits_viewport(page: Page, rejected: PageServer) -> None:
     tab = page.open(rejected.address)
     tab.wait_for_selector("#events button")
     tab.click("#judge")

@@ -1,4 +1,4 @@
-"""The explorer's answers over HTTP, and those who get them."""
+"""The explorer's HTTP server: responses, request validation and origin checks."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ import struct
 
 import pytest
 
-from tests.explorer.conftest import BAD, JSON, ask, send
+from tests.explorer.conftest import COUNTEREXAMPLE, JSON, call_api, send
 from zabcheck.explorer.server import PageServer
 
 
-def test_it_listens_to_this_machine_alone(server: PageServer) -> None:
+def test_listens_only_on_loopback(server: PageServer) -> None:
     assert server.server_address[0] == "127.0.0.1"
 
 
-def test_the_page(server: PageServer) -> None:
+def test_serves_static_files_with_security_headers(server: PageServer) -> None:
     for path, media in (
         ("/", "html"),
         ("/explorer.css", "css"),
         ("/diagram.css", "css"),
         ("/model.js", "javascript"),
     ):
-        answer, body = send(server, "GET", path)
-        assert answer.status == 200
-        assert media in (answer.getheader("Content-Type") or "")
-        assert "default-src 'none'" in (answer.getheader("Content-Security-Policy") or "")
-        assert "Access-Control-Allow-Origin" not in answer.headers
+        response, body = send(server, "GET", path)
+        assert response.status == 200
+        assert media in (response.getheader("Content-Type") or "")
+        assert "default-src 'none'" in (response.getheader("Content-Security-Policy") or "")
+        assert "Access-Control-Allow-Origin" not in response.headers
         assert body
         assert b"http://" not in body.replace(b"http://www.w3.org", b"")
 
@@ -35,36 +35,36 @@ def test_the_page(server: PageServer) -> None:
 @pytest.mark.parametrize(
     "path", ["/nothing", "/../pyproject.toml", "//etc/passwd", "/model.js?x", "/%2e%2e/"]
 )
-def test_nothing_else(server: PageServer, path: str) -> None:
+def test_other_paths_are_not_found(server: PageServer, path: str) -> None:
     assert send(server, "GET", path)[0].status == 404
 
 
-def test_questions(server: PageServer) -> None:
-    status, about = ask(server, "about")
+def test_model_endpoints_respond(server: PageServer) -> None:
+    status, about = call_api(server, "about")
     assert status == 200
-    assert about["start"]["path"] == list(BAD)
-    status, place = ask(server, "place", root=0, path=list(BAD))
+    assert about["start"]["path"] == list(COUNTEREXAMPLE)
+    status, state = call_api(server, "place", root=0, path=list(COUNTEREXAMPLE))
     assert status == 200
-    assert [p["name"] for p in place["properties"] if p["violated"]] == ["consistent"]
-    drawn = ask(server, "diagram", root=0, path=list(BAD))[1]
-    assert drawn["picture"].startswith("<svg ")
-    assert "style" not in drawn["picture"] + drawn["heads"]  # the page's policy forbids it
-    assert ask(server, "diagram", root=0, path=["x"] * 1_001)[0] == 400
-    assert ask(server, "wander", root=0, path=list(BAD[:2]), steps=3, seed=1)[1]["steps"]
-    assert len(ask(server, "seek", root=0, path=[], property="consistent")[1]["steps"]) == 5
+    assert [p["name"] for p in state["properties"] if p["violated"]] == ["consistent"]
+    diagram = call_api(server, "diagram", root=0, path=list(COUNTEREXAMPLE))[1]
+    assert diagram["picture"].startswith("<svg ")
+    assert "style" not in diagram["picture"] + diagram["heads"]  # the CSP forbids inline styles
+    assert call_api(server, "diagram", root=0, path=["x"] * 1_001)[0] == 400
+    assert call_api(server, "wander", root=0, path=list(COUNTEREXAMPLE[:2]), steps=3, seed=1)[1]["steps"]
+    assert len(call_api(server, "seek", root=0, path=[], property="consistent")[1]["steps"]) == 5
 
 
 @pytest.mark.parametrize(
     "host", ["evil.example", "127.0.0.1", "localhost:1", "", "127.0.0.1.evil.example:80"]
 )
-def test_another_name_of_this_machine_is_refused(server: PageServer, host: str) -> None:
+def test_rejects_foreign_host_header(server: PageServer, host: str) -> None:
     for method in ("GET", "POST"):
-        answer, body = send(server, method, "/api/about", b"{}", {"Host": host, **JSON})
-        assert answer.status == 403
+        response, body = send(server, method, "/api/about", b"{}", {"Host": host, **JSON})
+        assert response.status == 403
         assert b"two-phase" not in body
 
 
-def test_another_origin_is_refused(server: PageServer) -> None:
+def test_rejects_foreign_origin(server: PageServer) -> None:
     for origin in ("http://evil.example", "null", f"https://127.0.0.1:{server.server_port}"):
         assert send(server, "POST", "/api/about", b"{}", {"Origin": origin, **JSON})[0].status == 403
     own = server.address.rstrip("/")
@@ -91,38 +91,38 @@ def test_another_origin_is_refused(server: PageServer) -> None:
         ("/api/seek", b'{"root": 0, "path": [], "property": "nonsense"}', JSON, 400),
     ],
 )
-def test_what_is_no_question_is_refused(
+def test_rejects_malformed_request(
     server: PageServer, path: str, body: bytes, headers: dict[str, str], status: int
 ) -> None:
-    answer, said = send(server, "POST", path, body, headers)
-    assert answer.status == status
-    assert json.loads(said)["error"]
+    response, content = send(server, "POST", path, body, headers)
+    assert response.status == status
+    assert json.loads(content)["error"]
 
 
-def test_other_methods_are_refused(server: PageServer) -> None:
+def test_rejects_other_http_methods(server: PageServer) -> None:
     for method in ("OPTIONS", "PUT", "DELETE", "HEAD"):
-        answer, _ = send(server, method, "/api/about")
-        assert answer.status == 501
-        assert "Access-Control-Allow-Origin" not in answer.headers
+        response, _ = send(server, method, "/api/about")
+        assert response.status == 501
+        assert "Access-Control-Allow-Origin" not in response.headers
 
 
-def test_a_port_that_is_taken(server: PageServer) -> None:
+def test_port_in_use_raises(server: PageServer) -> None:
     with pytest.raises(OSError, match="in use"):
         PageServer(server.endpoints, server.server_port)
 
 
-def test_a_defect_is_an_answer(server: PageServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_internal_error_returns_500(server: PageServer, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object) -> None:
         raise RuntimeError("broken")
 
     monkeypatch.setattr(server.endpoints, "dispatch", fail)
-    assert ask(server, "about") == (500, {"error": "internal error: RuntimeError: broken"})
+    assert call_api(server, "about") == (500, {"error": "internal error: RuntimeError: broken"})
 
 
-def test_a_browser_that_goes_away_is_no_matter(server: PageServer, capfd: pytest.CaptureFixture[str]) -> None:
+def test_survives_reset_connections_silently(server: PageServer, capfd: pytest.CaptureFixture[str]) -> None:
     for request in (b"", b"GET / HT", b"POST /api/about HTTP/1.1\r\nHost: x\r\n\r\n", b"\x16\x03\x01"):
         with socket.create_connection(("127.0.0.1", server.server_port)) as connection:
             connection.sendall(request)
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    assert ask(server, "about")[0] == 200
+    assert call_api(server, "about")[0] == 200
     assert capfd.readouterr().err == ""

@@ -1,4 +1,4 @@
-"""A copy of this repository, as somebody else would check it out."""
+"""Copies this repository without build products, like a fresh checkout."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import shutil
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-NOT_OF_IT = shutil.ignore_patterns(
+IGNORED = shutil.ignore_patterns(
     *(
         ".git",
         ".venv*",
@@ -23,5 +23,5 @@ NOT_OF_IT = shutil.ignore_patterns(
 
 
 def checked_out(folder: Path) -> Path:
-    """The copy, made in ``folder``."""
-    return shutil.copytree(ROOT, folder / "zabcheck", symlinks=True, ignore=NOT_OF_IT)
+    """Copy the repository into ``folder``, and return the copy's path."""
+    return shutil.copytree(ROOT, folder / "zabcheck", symlinks=True, ignore=IGNORED)

@@ -1,4 +1,4 @@
-"""The composite action and the hook for pre-commit, as those run them."""
+"""The GitHub composite action and the pre-commit hook."""
 
 from __future__ import annotations
 
@@ -29,22 +29,22 @@ def _cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """The repository that uses the action."""
-    made = tmp_path / "theirs"
-    made.mkdir()
-    (made / "zabcheck.toml").write_text(PASSES, encoding="utf-8")
-    return made
+    """Create the repository that uses the action."""
+    repository = tmp_path / "theirs"
+    repository.mkdir()
+    (repository / "zabcheck.toml").write_text(PASSES, encoding="utf-8")
+    return repository
 
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Programs that are found, with an installation that only notes what it was asked for."""
+    """Return a PATH whose ``python`` records pip's arguments instead of installing."""
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "src"))
     programs = tmp_path / "bin"
     programs.mkdir()
-    python, asked = shlex.quote(sys.executable), shlex.quote(str(tmp_path / "installed"))
+    python, log = shlex.quote(sys.executable), shlex.quote(str(tmp_path / "installed"))
     for name, script in {
-        "python": f'[ "$1 $2" != "-m pip" ] || {{ printf "%s\\n" "${{@:3}}" >> {asked}; exit; }}\nexec {python} "$@"\n',
+        "python": f'[ "$1 $2" != "-m pip" ] || {{ printf "%s\\n" "${{@:3}}" >> {log}; exit; }}\nexec {python} "$@"\n',
         "zabcheck": f'exec {python} -m zabcheck "$@"\n',
     }.items():
         (programs / name).write_text(f"#!/bin/bash\n{script}", encoding="utf-8")
@@ -56,20 +56,22 @@ def read_pip_arguments(tmp_path):
     return (tmp_path / "installed").read_text(encoding="utf-8").splitlines()
 
 
-def test_it_is_an_action() -> None:
+def test_action_matches_github_schema() -> None:
     command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", "vendor.github-actions"]
-    done = subprocess.run([*command, str(ROOT / "action.yml")], check=False, capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout
+    process = subprocess.run(
+        [*command, str(ROOT / "action.yml")], check=False, capture_output=True, text=True
+    )
+    assert process.returncode == 0, process.stdout
 
 
-def test_what_it_takes_and_gives_is_in_the_docs() -> None:
+def test_inputs_and_outputs_are_documented() -> None:
     text = (ROOT / "docs" / "ci.md").read_text(encoding="utf-8")
     for name in (*ACTION["inputs"], *ACTION["outputs"]):
         assert f"`{name}`" in text
 
 
 @pytest.mark.slow
-def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
+def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tmp_path: Path) -> None:
     job = run(folder, path)
     assert job.status == 0, job.log
     assert job.outputs == {
@@ -79,7 +81,7 @@ def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
         "evidence": "",
     }
     assert job.summary.startswith("### zabcheck gate zabcheck.toml\n")
-    assert len(ET.parse(folder / "zabcheck.xml").findall(".//testcase")) == 1  # noqa: S314 - our own
+    assert len(ET.parse(folder / "zabcheck.xml").findall(".//testcase")) == 1  # noqa: S314 - trusted output
     assert (folder / "zabcheck.sarif").exists()
     assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
     cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-77-1"}
@@ -88,15 +90,13 @@ def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
         ("actions/cache/restore@v4", {**cache, "restore-keys": "zabcheck-Linux-"}),
         ("actions/cache/save@v4", cache),
     ]
-    assert list((tmp_path / "cache" / "zabcheck" / "gate").iterdir()), (
-        "what is kept is not where it is looked for"
-    )
+    assert list((tmp_path / "cache" / "zabcheck" / "gate").iterdir()), "the cached path holds no gate results"
     assert "(as before)" in run(folder, path).log
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("text", "status", "verdict", "said"),
+    ("text", "status", "verdict", "annotation"),
     [
         (FAILS, 1, "failed", "::error file=zabcheck.toml,line=1,title="),
         (PASSES + "max-states = 2\n", 3, "undecided", "::warning file=zabcheck.toml,line=1,title="),
@@ -108,20 +108,22 @@ def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
         ),
     ],
 )
-def test_all_is_not_well(folder: Path, path: str, text: str, status: int, verdict: str, said: str) -> None:
+def test_unsuccessful_gate_annotates_and_saves_cache(
+    folder: Path, path: str, text: str, status: int, verdict: str, annotation: str
+) -> None:
     (folder / "zabcheck.toml").write_text(text, encoding="utf-8")
     job = run(folder, path)
     assert (job.status, job.outputs["verdict"]) == (status, verdict)
-    assert said in job.log
+    assert annotation in job.log
     assert job.outputs["junit"] == "zabcheck.xml"
     assert (folder / "zabcheck.xml").exists()
-    uploaded = [given["path"] for action, given in job.used if action == "actions/upload-artifact@v4"]
+    uploaded = [inputs["path"] for action, inputs in job.used if action == "actions/upload-artifact@v4"]
     assert uploaded == (["zabcheck-evidence"] if verdict == "failed" else [])
-    assert job.used[-1][0] == "actions/cache/save@v4", "what was decided is not kept"
+    assert job.used[-1][0] == "actions/cache/save@v4", "the cache is not saved after a failure"
 
 
 @pytest.mark.slow
-def test_inputs(folder: Path, path: str, tmp_path: Path) -> None:
+def test_inputs_are_not_expanded_by_shell(folder: Path, path: str, tmp_path: Path) -> None:
     name = '$(touch told) "x" `touch told`;.toml'
     (folder / name).write_text(PASSES, encoding="utf-8")
     job = run(
@@ -177,6 +179,6 @@ def test_each_line_of_the_dependency_inputs_is_one_argument(folder, path, tmp_pa
 
 
 @pytest.mark.slow
-def test_the_hook_is_one() -> None:
+def test_pre_commit_manifest_is_valid() -> None:
     command = [sys.executable, "-m", "pre_commit", "validate-manifest", str(ROOT / ".pre-commit-hooks.yaml")]
     assert subprocess.run(command, check=False).returncode == 0

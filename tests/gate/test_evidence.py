@@ -1,4 +1,4 @@
-"""The folder that a failed gate leaves, and the reports that name it."""
+"""The evidence directory of a failed gate, and the reports that refer to it."""
 
 from __future__ import annotations
 
@@ -24,40 +24,40 @@ MODEL = "a 'b' ünd.py"
 
 
 @pytest.fixture(autouse=True)
-def _here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     (tmp_path / "ci").mkdir()
     shutil.copy(ROOT / "tests/model/two_phase_commit.py", tmp_path / "ci" / MODEL)
     monkeypatch.chdir(tmp_path)
 
 
-def gate(text: str, *options: str) -> tuple[int, list[dict[str, Any]]]:
+def run_gate(text: str, *options: str) -> tuple[int, list[dict[str, Any]]]:
     Path("ci/zabcheck.toml").write_text(text, encoding="utf-8")
     status = main(["gate", "ci/zabcheck.toml", "--json", "gate.json", "--quiet", *options])
     return status, json.loads(Path("gate.json").read_bytes())["cells"]
 
 
-def names(folder: Path) -> set[str]:
+def list_names(folder: Path) -> set[str]:
     return {path.name for path in folder.iterdir()}
 
 
 @pytest.mark.slow
-def test_what_failed_is_there(capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixture[str]) -> None:
     text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "holds"\n'
     text += f'[[check]]\n{TINY}expect = "violated by P1s"\n'
-    status, (violated, passed, held) = gate(text, "--junit", "gate.xml")
+    status, (violated, passed, held) = run_gate(text, "--junit", "gate.xml")
     assert status == 1
     assert passed["evidence"] is None
     folder = Path(violated["evidence"])
     assert folder.parent == Path("ci/zabcheck-evidence")
-    assert names(folder.parent) == {".gitignore", "index.html", folder.name, Path(held["evidence"]).name}
-    assert names(folder) == {"README.txt", "page.html", "picture.svg", "run.json"}
-    assert names(Path(held["evidence"])) == {"README.txt"}
+    assert list_names(folder.parent) == {".gitignore", "index.html", folder.name, Path(held["evidence"]).name}
+    assert list_names(folder) == {"README.txt", "page.html", "picture.svg", "run.json"}
+    assert list_names(Path(held["evidence"])) == {"README.txt"}
 
-    told = (folder / "README.txt").read_text(encoding="utf-8")
+    readme = (folder / "README.txt").read_text(encoding="utf-8")
     command = """cd ci && zabcheck check 'a '"'"'b'"'"' ünd.py' --variant hasty"""
-    assert f"see it again: {command}\n" in told
-    failure = ET.parse("gate.xml").find(".//failure")  # noqa: S314 - our own
+    assert f"see it again: {command}\n" in readme
+    failure = ET.parse("gate.xml").find(".//failure")  # noqa: S314 - trusted output
     assert failure is not None
     assert command in (failure.text or "")
     assert str(folder) in (failure.text or "")
@@ -67,24 +67,24 @@ def test_what_failed_is_there(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.slow
-def test_a_name_cannot_give_orders_to_the_ci_service(capsys: pytest.CaptureFixture[str]) -> None:
+def test_file_name_cannot_inject_workflow_commands(capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path("ci", MODEL), "ci/a\n::error::b.py")
-    assert gate(HASTY.format("a\\n::error::b.py", "holds"))[0] == 1
+    assert run_gate(HASTY.format("a\\n::error::b.py", "holds"))[0] == 1
     assert main(["gate", "ci/zabcheck.toml"]) == 1
     assert not [line for line in capsys.readouterr().out.splitlines() if line.lstrip().startswith("::")]
 
 
 @pytest.mark.slow
-def test_the_next_run_replaces_it(capsys: pytest.CaptureFixture[str]) -> None:
+def test_next_run_replaces_or_removes_evidence(capsys: pytest.CaptureFixture[str]) -> None:
     cached = HASTY.format("two-phase-commit", "holds")
-    gate(cached)
+    run_gate(cached)
     evidence = Path("ci/zabcheck-evidence")
     first = {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()}
-    gate(cached)
+    run_gate(cached)
     assert {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()} == first, "as before"
-    assert gate(HASTY.format(MODEL, "violated by consistent"))[0] == 0
+    assert run_gate(HASTY.format(MODEL, "violated by consistent"))[0] == 0
     assert not evidence.exists()
-    gate(HASTY.format(MODEL, "holds"))
+    run_gate(HASTY.format(MODEL, "holds"))
     assert main(["gate", "ci/zabcheck.toml", "--list"]) == 0
     assert evidence.exists()
     Path("ci/zabcheck.toml").write_text("[[check]\n", encoding="utf-8")
@@ -94,10 +94,10 @@ def test_the_next_run_replaces_it(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.slow
-def test_the_file_or_an_option_names_the_folder(capsys: pytest.CaptureFixture[str]) -> None:
+def test_evidence_directory_comes_from_file_or_option(capsys: pytest.CaptureFixture[str]) -> None:
     text = f'evidence = "out/of"\n{HASTY.format(MODEL, "holds")}'
-    assert gate(text)[1][0]["evidence"].startswith("ci/out/of/1-")
-    assert gate(text, "--evidence", "mine")[1][0]["evidence"].startswith("mine/1-")
+    assert run_gate(text)[1][0]["evidence"].startswith("ci/out/of/1-")
+    assert run_gate(text, "--evidence", "mine")[1][0]["evidence"].startswith("mine/1-")
     Path("ci/out/of/precious").touch()
     Path("ci/out/of/.gitignore").unlink()
     assert main(["gate", "ci/zabcheck.toml"]) == 2
@@ -106,13 +106,13 @@ def test_the_file_or_an_option_names_the_folder(capsys: pytest.CaptureFixture[st
 
 
 @pytest.mark.slow
-def test_a_rejected_recording(capsys: pytest.CaptureFixture[str]) -> None:
-    """Its events are rejected for the same reasons, by whoever gets them."""
+def test_rejected_recording_exports_its_events(capsys: pytest.CaptureFixture[str]) -> None:
+    """The exported events violate the same properties as the original recording."""
     shutil.copy(ROOT / "src/zabcheck/recordings/lost-write.zip", "ci")
-    status, (found,) = gate('[[validate]]\nrecordings = "*.zip"\nexpect = "conforms"\n')
+    status, (cell,) = run_gate('[[validate]]\nrecordings = "*.zip"\nexpect = "conforms"\n')
     assert status == 1
-    folder = Path(found["evidence"])
-    assert names(folder) == {"README.txt", "page.html", "picture.svg", "events.jsonl"}
+    folder = Path(cell["evidence"])
+    assert list_names(folder) == {"README.txt", "page.html", "picture.svg", "events.jsonl"}
     violated = []
     for recording in ("ci/lost-write.zip", str(folder / "events.jsonl")):
         assert main(["validate", recording, "--json", "v.json", "--quiet"]) == 1
@@ -123,8 +123,10 @@ def test_a_rejected_recording(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
-def test_its_first_page(page: Page, tmp_path: Path, scheme: Any, width: int) -> None:
-    gate(HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "violated by P1s"\n')
+def test_index_page_is_accessible_and_links_to_checks(
+    page: Page, tmp_path: Path, scheme: Any, width: int
+) -> None:
+    run_gate(HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "violated by P1s"\n')
     page.tab.emulate_media(color_scheme=scheme)
     page.tab.set_viewport_size({"width": width, "height": 800})
     tab = page.open((tmp_path / "ci/zabcheck-evidence/index.html").as_uri())

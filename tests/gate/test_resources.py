@@ -1,4 +1,4 @@
-"""Checks share the cores and the memory; whatever there is of them, no answer is another one."""
+"""Checks share the gate's workers and memory, and resource limits never change a verdict."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 GIB = 1 << 30
 
+# A model that fails if two checks load it at the same time.
 ALONE = f"""
 import atexit
 from pathlib import Path
@@ -32,8 +33,8 @@ busy.touch(exist_ok=False)
 atexit.register(busy.unlink)
 {COUNTER}
 """
-"""A model that cannot be asked twice at a time."""
 
+# A model that finishes only if two checks load it at the same time.
 TOGETHER = f"""
 import os
 import runpy
@@ -45,13 +46,12 @@ wait_until = runpy.run_path({waiting.__file__!r})["wait_until"]
 wait_until(lambda: len(list(here.glob("*.here"))) >= 2, "both checks are running")
 {COUNTER}
 """
-"""A model that can only be asked twice at a time."""
 
 
 class ObservedPool(ResourcePool):
-    """Records how many checks hold a part at once.
+    """Records how many checks hold an allocation at once.
 
-    A part is given back only once the runner is blocked or has started every check. Checks that the pool would
+    An allocation is released only once the runner is blocked or has started every check. Checks that the pool would
     admit together therefore overlap, however quickly they finish.
     """
 
@@ -69,23 +69,23 @@ class ObservedPool(ResourcePool):
 
         self._changed.wait = record_wait
 
-    def acquire(self, part: Allocation) -> None:
+    def acquire(self, allocation: Allocation) -> None:
         with self._changed:
-            super().acquire(part)
+            super().acquire(allocation)
             self.running += 1
             self.concurrency.append(self.running)
 
-    def release(self, part: Allocation) -> None:
+    def release(self, allocation: Allocation) -> None:
         waiting.wait_until(
             lambda: self.is_blocked or len(self.concurrency) == self.checks, "the runner is idle"
         )
         with self._changed:
             self.running -= 1
             self.is_blocked = False
-            super().release(part)
+            super().release(allocation)
 
 
-def check(workers: int = 1, memory: int | None = None, command: str = "check") -> GateCheck:
+def make_check(workers: int = 1, memory: int | None = None, command: str = "check") -> GateCheck:
     return GateCheck((command, "x"), Expectation("holds"), 1, workers, memory)
 
 
@@ -94,54 +94,57 @@ def _cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
 
 
-def gate(tmp_path: Path, text: str, *options: str) -> tuple[int, list[dict[str, Any]]]:
+def run_gate(tmp_path: Path, text: str, *options: str) -> tuple[int, list[dict[str, Any]]]:
     file, report = tmp_path / "zabcheck.toml", tmp_path / "gate.json"
     file.write_text(text, encoding="utf-8")
     status = main(["gate", str(file), "--json", str(report), "--quiet", *options])
     return status, json.loads(report.read_bytes())["cells"] if report.exists() else []
 
 
-def test_parts() -> None:
+def test_allocation_is_proportional_to_workers() -> None:
     pool = ResourcePool(4, 4 * GIB)
-    assert pool.compute_allocation(check()) == Allocation(1, GIB)
-    assert pool.compute_allocation(check(workers=2)) == Allocation(2, 2 * GIB)
-    assert pool.compute_allocation(check(workers=9)) == Allocation(4, 4 * GIB)
-    assert pool.compute_allocation(check(memory=3 * GIB)) == Allocation(1, 3 * GIB)
+    assert pool.compute_allocation(make_check()) == Allocation(1, GIB)
+    assert pool.compute_allocation(make_check(workers=2)) == Allocation(2, 2 * GIB)
+    assert pool.compute_allocation(make_check(workers=9)) == Allocation(4, 4 * GIB)
+    assert pool.compute_allocation(make_check(memory=3 * GIB)) == Allocation(1, 3 * GIB)
 
 
-def test_what_a_check_is_told() -> None:
-    assert check().format_limit_options(Allocation(1, 7)) == ("--workers", "1", "--max-memory", "7")
-    assert check(memory=5).format_limit_options(Allocation(2, 5)) == ("--workers", "2")
-    assert check(command="validate").format_limit_options(Allocation(1, 7)) == ("--max-memory", "7")
+def test_allocation_becomes_limit_options() -> None:
+    assert make_check().format_limit_options(Allocation(1, 7)) == ("--workers", "1", "--max-memory", "7")
+    assert make_check(memory=5).format_limit_options(Allocation(2, 5)) == ("--workers", "2")
+    assert make_check(command="validate").format_limit_options(Allocation(1, 7)) == ("--max-memory", "7")
 
 
-def test_fewer_at_a_time_where_memory_is_short() -> None:
+def test_low_memory_reduces_workers(golden: Any) -> None:
     assert ResourcePool(8, 3 * MIN_CHECK_MEMORY).workers == 3
-    with pytest.raises(UsageError, match="a check needs 128M to begin"):
+    with pytest.raises(UsageError) as error:
         ResourcePool(8, MIN_CHECK_MEMORY - 1)
+    golden(error.value)
 
 
-def test_the_usual_memory_is_a_part_of_what_there_is() -> None:
+def test_default_memory_admits_a_check() -> None:
     ResourcePool(1, compute_default_memory())
 
 
-def test_no_more_is_taken_than_there_is() -> None:
+def test_pool_is_never_oversubscribed() -> None:
     pool, lock, taken = ResourcePool(3, 3 * GIB), threading.Lock(), Allocation(0, 0)
 
-    def work(part: Allocation) -> bool:
+    def work(allocation: Allocation) -> bool:
         nonlocal taken
-        pool.acquire(part)
+        pool.acquire(allocation)
         with lock:
-            taken = Allocation(taken.workers + part.workers, taken.memory + part.memory)
+            taken = Allocation(taken.workers + allocation.workers, taken.memory + allocation.memory)
             within = taken.workers <= 3 and taken.memory <= 3 * GIB
         with lock:
-            taken = Allocation(taken.workers - part.workers, taken.memory - part.memory)
-        pool.release(part)
+            taken = Allocation(taken.workers - allocation.workers, taken.memory - allocation.memory)
+        pool.release(allocation)
         return within
 
-    parts = [pool.compute_allocation(check(1 + n % 3, None if n % 4 else 2 * GIB)) for n in range(200)]
+    allocations = [
+        pool.compute_allocation(make_check(1 + n % 3, None if n % 4 else 2 * GIB)) for n in range(200)
+    ]
     with ThreadPoolExecutor(8) as threads:
-        assert all(threads.map(work, parts))
+        assert all(threads.map(work, allocations))
 
 
 @pytest.mark.slow
@@ -163,31 +166,33 @@ def test_checks_that_need_more_than_half_run_one_after_another(
     )
     (tmp_path / "alone.py").write_text(HEADER + ALONE, encoding="utf-8")
     text = f'[[check]]\nmodel = "alone.py"\nmost = [3, 4, 5]\n{own}\nexpect = "holds"\n'
-    status, checks = gate(tmp_path, text, "--jobs", "2", *options)
+    status, checks = run_gate(tmp_path, text, "--jobs", "2", *options)
     assert (status, [c["status"] for c in checks]) == (0, ["passed"] * 3), checks
     assert concurrency == [1, 1, 1]
 
 
-def test_two_checks_run_at_a_time(tmp_path: Path) -> None:
+def test_two_checks_run_concurrently(tmp_path: Path) -> None:
     (tmp_path / "together.py").write_text(HEADER + TOGETHER, encoding="utf-8")
     text = '[[check]]\nmodel = "together.py"\nmost = [3, 4]\nexpect = "holds"\n'
-    assert gate(tmp_path, text, "--jobs", "2")[0] == 0
+    assert run_gate(tmp_path, text, "--jobs", "2")[0] == 0
 
 
-def test_a_check_that_alone_asks_for_more(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_rejects_check_that_needs_more_memory_than_gate(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], golden: Any
+) -> None:
     text = '[[check]]\nmodel = "zab"\nexpect = "holds"\nmax-memory = "2G"\n'
-    assert gate(tmp_path, text, "--max-memory", "1G") == (2, [])
-    assert "toml:4: max-memory: more than the gate may use, which is 1024M" in capsys.readouterr().err
+    assert run_gate(tmp_path, text, "--max-memory", "1G") == (2, [])
+    golden(capsys.readouterr().err)
 
 
 WIDE = '[[check]]\nmodel = "zab"\nservers = 3\ntransactions = 2\nepochs = 2\ntimeouts = 2\nexpect = "holds"\n'
 
 
 @pytest.mark.slow
-def test_out_of_memory_is_undecided_and_not_remembered(tmp_path: Path) -> None:
-    status, checks = gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")
+def test_out_of_memory_is_undecided_and_not_cached(tmp_path: Path) -> None:
+    status, checks = run_gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")
     assert (status, checks[0]["status"]) == (3, "undecided")
     assert checks[0]["reason"].endswith("bytes of memory was reached")
-    status, checks = gate(tmp_path, WIDE + "restarts = 0\n")
+    status, checks = run_gate(tmp_path, WIDE + "restarts = 0\n")
     assert (status, checks[0]["status"]) == (0, "passed")
-    assert gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")[0] == 0, "it is known by now"
+    assert run_gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")[0] == 0, "not cached"

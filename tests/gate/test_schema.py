@@ -1,4 +1,4 @@
-"""The schema of the file: it is what is written down, validators take it, and it refuses what the gate refuses."""
+"""The gate file's JSON Schema is valid, matches the published copy, and agrees with the gate's own validation."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from zabcheck.gate.schema import build_gate_schema
 from zabcheck.model import models
 
 ROOT = Path(__file__).parents[2]
-WRITTEN = ROOT / "docs" / "gate.schema.json"
+PUBLISHED_SCHEMA = ROOT / "docs" / "gate.schema.json"
 VALIDATOR = Draft7Validator(build_gate_schema())
 MODEL = str(ROOT / "tests/model/two_phase_commit.py")
 RECORDING = str(ROOT / "tests/data/recordings/zxid-rollover.tar.gz")
@@ -31,41 +31,41 @@ def is_valid(text: str) -> bool:
     return bool(VALIDATOR.is_valid(tomllib.loads(text)))
 
 
-def complaint(tmp_path: Path, text: str) -> str:
-    """The gate's complaint about a file; nothing, if it would ask it."""
+def get_gate_error(tmp_path: Path, text: str) -> str:
+    """Return the gate's error message for a file, or an empty string if the gate accepts it."""
     file = tmp_path / "zabcheck.toml"
     file.write_text(text, encoding="utf-8")
     try:
         expand_tables(read_gate_file(file).tables, 1 << 40)
-    except UsageError as error:
-        return str(error)
+    except UsageError as usage_error:
+        return str(usage_error)
     return ""
 
 
-def test_it_is_the_one_in_the_docs(capsys: pytest.CaptureFixture[str]) -> None:
-    assert json.loads(WRITTEN.read_text(encoding="utf-8")) == build_gate_schema()
+def test_published_schema_is_up_to_date(capsys: pytest.CaptureFixture[str]) -> None:
+    assert json.loads(PUBLISHED_SCHEMA.read_text(encoding="utf-8")) == build_gate_schema()
     assert main(["gate", "--schema"]) == 0
-    assert capsys.readouterr().out == WRITTEN.read_text(encoding="utf-8")
+    assert capsys.readouterr().out == PUBLISHED_SCHEMA.read_text(encoding="utf-8")
 
 
-def test_it_is_a_schema() -> None:
+def test_schema_is_valid_draft_7() -> None:
     Draft7Validator.check_schema(build_gate_schema())
 
 
 @pytest.mark.parametrize("text", [EXAMPLE, (ROOT / "zabcheck.toml").read_text(encoding="utf-8")])
-def test_our_files_are_valid(text: str) -> None:
+def test_example_and_project_gate_files_are_valid(text: str) -> None:
     assert is_valid(text)
 
 
 @pytest.mark.slow
-def test_a_validator_of_others_takes_it(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "check_jsonschema", "--schemafile", str(WRITTEN)]
+def test_check_jsonschema_accepts_schema(tmp_path: Path) -> None:
+    command = [sys.executable, "-m", "check_jsonschema", "--schemafile", str(PUBLISHED_SCHEMA)]
     assert subprocess.run([*command, str(ROOT / "zabcheck.toml")], check=False).returncode == 0
-    wrong = tmp_path / "zabcheck.toml"
-    wrong.write_text('[[check]]\nmodel = "zab"\nservers = "many"\nexpect = "holds"\n', encoding="utf-8")
-    done = subprocess.run([*command, str(wrong)], check=False, capture_output=True, text=True)
-    assert done.returncode == 1
-    assert "$.check[0].servers" in done.stdout
+    invalid = tmp_path / "zabcheck.toml"
+    invalid.write_text('[[check]]\nmodel = "zab"\nservers = "many"\nexpect = "holds"\n', encoding="utf-8")
+    process = subprocess.run([*command, str(invalid)], check=False, capture_output=True, text=True)
+    assert process.returncode == 1
+    assert "$.check[0].servers" in process.stdout
 
 
 VALUES: list[Any] = [True, 3, 0.5, "x", "1G", [], [True], [3, 0.5], [["x", "y"]], [[3]], [["x", 3]]]
@@ -78,17 +78,19 @@ SUBJECTS = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "subject", "model"), SUBJECTS)
-def test_of_keys_and_types_both_say_the_same(tmp_path: Path, command: str, subject: str, model: Any) -> None:
+def test_schema_and_gate_agree_on_keys_and_types(
+    tmp_path: Path, command: str, subject: str, model: Any
+) -> None:
     refused = 0
     for key in [*collect_options(command, model), "unknown", "json", "each", "help"]:
-        for given in VALUES:
-            text = f"[[{command}]]\n{subject}\n{key} = {json.dumps(given)}\n"
-            said = complaint(tmp_path, text)
+        for value in VALUES:
+            text = f"[[{command}]]\n{subject}\n{key} = {json.dumps(value)}\n"
+            error = get_gate_error(tmp_path, text)
             if not is_valid(text):
-                assert said, text
+                assert error, text
                 refused += 1
-            elif said:  # a word or a number that the command does not take, for a reason of its own
-                assert not any(kind in said for kind in ("is expected", "unknown option", "an empty list"))
+            elif error:  # the command's parser may reject a value for reasons that the schema cannot express
+                assert not any(kind in error for kind in ("is expected", "unknown option", "an empty list"))
     assert refused > len(VALUES) * 4
 
 
@@ -114,6 +116,6 @@ def test_of_keys_and_types_both_say_the_same(tmp_path: Path, command: str, subje
         f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "holds"\n',
     ],
 )
-def test_both_refuse(tmp_path: Path, text: str) -> None:
-    assert complaint(tmp_path, text)
+def test_schema_and_gate_both_reject_invalid_file(tmp_path: Path, text: str) -> None:
+    assert get_gate_error(tmp_path, text)
     assert not is_valid(text)

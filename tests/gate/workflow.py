@@ -1,4 +1,4 @@
-"""Runs the steps of the composite action as GitHub does: what a runner documents of them, and no more than they use."""
+"""A minimal GitHub Actions runner, with only the documented features that the composite action uses."""
 
 from __future__ import annotations
 
@@ -24,57 +24,57 @@ CONTEXT = {
 
 @dataclass
 class Job:
-    """The results of the steps."""
+    """The observable result of running the action's steps."""
 
     status: int = 0
     log: str = ""
     summary: str = ""
     outputs: dict[str, str] = field(default_factory=dict)
-    used: list[tuple[str, dict[str, str]]] = field(default_factory=list)
-    """the other actions that would run, with their inputs"""
+    used: list[tuple[str, dict[str, str]]] = field(default_factory=list)  # nested actions, with their inputs
 
 
 def run(
     folder: Path, path: str, checkout: Path = ROOT, repository: str = "OWNER/zabcheck", **inputs: str
 ) -> Job:
-    """The job in ``folder``, with programs found through ``path``."""
+    """Run the action in ``folder``, with ``path`` as the PATH."""
     context = CONTEXT | {"github.action_repository": repository}
     assert {name.replace("_", "-") for name in inputs} <= ACTION["inputs"].keys()
-    for name, described in ACTION["inputs"].items():
-        context[f"inputs.{name}"] = inputs.get(name.replace("-", "_"), described["default"])
+    for name, declaration in ACTION["inputs"].items():
+        context[f"inputs.{name}"] = inputs.get(name.replace("-", "_"), declaration["default"])
     job = Job()
     for step in ACTION["runs"]["steps"]:
-        if not _is_due(step.get("if", ""), context, job):
+        if not _should_run(step.get("if", ""), context, job):
             continue
         if "uses" in step:
-            job.used.append((step["uses"], {k: _filled(v, context) for k, v in step["with"].items()}))
+            job.used.append((step["uses"], {k: _expand(v, context) for k, v in step["with"].items()}))
         else:
-            _run(step, folder, path, checkout, context, job)
-    job.outputs = {name: _filled(output["value"], context) for name, output in ACTION["outputs"].items()}
+            _run_step(step, folder, path, checkout, context, job)
+    job.outputs = {name: _expand(output["value"], context) for name, output in ACTION["outputs"].items()}
     return job
 
 
-def _is_due(condition: str, context: dict[str, str], job: Job) -> bool:
+def _should_run(condition: str, context: dict[str, str], job: Job) -> bool:
+    """Evaluate a step's ``if`` condition."""
     *always, rest = condition.split("always() && ")
-    asked = re.fullmatch(r"(?:([\w.]+)(?: == '(\w+)')?)?", rest)
-    assert asked, condition
-    found = context.get(asked[1], "")
+    match = re.fullmatch(r"(?:([\w.]+)(?: == '(\w+)')?)?", rest)
+    assert match, condition
+    value = context.get(match[1], "")
     return (bool(always) or job.status == 0) and (
-        not asked[1] or (found == asked[2] if asked[2] else bool(found))
+        not match[1] or (value == match[2] if match[2] else bool(value))
     )
 
 
-def _filled(text: str, context: dict[str, str]) -> str:
-    """A text with its expressions replaced; an output that a step did not set is empty."""
+def _expand(text: str, context: dict[str, str]) -> str:
+    """Expand the ``${{ }}`` expressions in ``text``. A step output that was not set expands to nothing."""
 
-    def found(expression: re.Match[str]) -> str:
+    def lookup(expression: re.Match[str]) -> str:
         name = expression[1]
         return context.get(name, "") if name.startswith("steps.") else context[name]
 
-    return re.sub(r"\$\{\{ ([\w.-]+) \}\}", found, text)
+    return re.sub(r"\$\{\{ ([\w.-]+) \}\}", lookup, text)
 
 
-def _run(
+def _run_step(
     step: dict[str, Any], folder: Path, path: str, checkout: Path, context: dict[str, str], job: Job
 ) -> None:
     assert step["shell"] == "bash"
@@ -83,7 +83,7 @@ def _run(
     for file in files.values():
         file.write_text("", encoding="utf-8")
     files["script"].write_text(step["run"], encoding="utf-8")
-    done = subprocess.run(
+    process = subprocess.run(
         ["bash", "--noprofile", "--norc", "-eo", "pipefail", str(files["script"])],
         cwd=folder,
         env={
@@ -92,14 +92,14 @@ def _run(
             "GITHUB_ACTION_PATH": str(checkout),
             "GITHUB_OUTPUT": str(files["output"]),
             "GITHUB_STEP_SUMMARY": str(files["summary"]),
-            **{name: _filled(value, context) for name, value in step.get("env", {}).items()},
+            **{name: _expand(value, context) for name, value in step.get("env", {}).items()},
         },
         check=False,
         capture_output=True,
         text=True,
     )
-    job.log += done.stdout + done.stderr
-    job.status = done.returncode
+    job.log += process.stdout + process.stderr
+    job.status = process.returncode
     job.summary += files["summary"].read_text(encoding="utf-8")
     for line in files["output"].read_text(encoding="utf-8").splitlines():
         name, _, value = line.partition("=")

@@ -1,4 +1,4 @@
-"""Results as an engine would report them, for reports to show."""
+"""Sample results for testing reports without running a search."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ TRACE = Trace(
 
 
 def rejected(finding: Finding, events: Iterable[Base]) -> Outcome:
-    """A recording in which one thing is wrong, and these events belong to it."""
+    """Build the outcome of a validation with one finding and its relevant ``events``."""
     return Outcome(
         verdict="inconclusive" if finding.doubt else "violates",
         reason=finding.property,

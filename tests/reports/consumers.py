@@ -1,4 +1,4 @@
-"""Reports for CI as others read them: what a consumer gets out of each, in a form that can be compared."""
+"""Parses CI reports with third-party libraries into comparable lists of cases, asserting each format's rules."""
 
 from __future__ import annotations
 
@@ -12,15 +12,11 @@ from junitparser import Error, Failure, JUnitXml, Skipped, TestSuite
 from markdown_it import MarkdownIt
 from pydantic_sarif.model import StaticAnalysisResultsFormatSarifVersion210JsonSchema as Sarif
 
-Found = list[tuple[str, str]]
-"""Names of cases, each with what became of it."""
+Found = list[tuple[str, str]]  # case names with their status or level
 
-MOST_OF_A_DESCRIPTION = 1024
-"""Characters that GitHub takes."""
-IN_TABLE = 4
-"""The depth at which a cell is nested: in a row of the body of a table."""
-LEVELS = {"failed": "error", "mistaken": "error", "undecided": "warning"}
-"""The level of a case with a problem, in SARIF and annotations."""
+MAX_DESCRIPTION_LENGTH = 1024  # GitHub's limit
+TABLE_CELL_LEVEL = 4  # markdown-it's nesting level of a cell in a table body
+LEVELS = {"failed": "error", "mistaken": "error", "undecided": "warning"}  # in SARIF and annotations
 _JUNIT = {Failure: ("failed",), Error: ("undecided", "mistaken"), Skipped: ("skipped",)}
 _MARKS = {
     "✓": "passed",
@@ -31,19 +27,19 @@ _MARKS = {
 
 
 def without_times(report: bytes) -> bytes:
-    """A report without what differs from run to run."""
+    """Remove the timestamps and durations, which differ between runs."""
     return re.sub(rb' time(stamp)?="[^"]*"', b"", report)
 
 
 def of_junit(data: bytes) -> Found:
-    """All cases, as `junitparser` reads them; the counts of a suite are those of its cases."""
+    """Return all cases as `junitparser` reads them, asserting that each suite's counts match its cases."""
     found = []
     for suite in JUnitXml.fromstring(data):
         assert isinstance(suite, TestSuite)
         cases = list(suite)
         status = [next((result.type or "skipped" for result in case.result), "passed") for case in cases]
         for kind, count in ((Failure, suite.failures), (Error, suite.errors), (Skipped, suite.skipped)):
-            assert sum(became in _JUNIT[kind] for became in status) == count
+            assert sum(outcome in _JUNIT[kind] for outcome in status) == count
             assert all(
                 r.type in (*_JUNIT[kind], None) for case in cases for r in case.result if type(r) is kind
             )
@@ -51,21 +47,21 @@ def of_junit(data: bytes) -> Found:
         assert {str(case.classname).rpartition(".")[0] for case in cases} <= {"zabcheck"}, "Jenkins' packages"
         assert re.fullmatch(r"\d{4}(-\d\d){2}T\d\d(:\d\d){2}", str(suite.timestamp))
         assert suite.time == pytest.approx(sum(case.time for case in cases), abs=0.001 * len(cases) + 0.001)
-        found += [(str(case.name), became) for case, became in zip(cases, status, strict=True)]
+        found += [(str(case.name), outcome) for case, outcome in zip(cases, status, strict=True)]
     return found
 
 
 def of_sarif(data: bytes) -> Found:
-    """The results with their levels, read by classes made of OASIS' schema: they know no key that it does not have.
+    """Return the results with their levels, parsed by strict models generated from the OASIS schema.
 
-    GitHub refuses a file in which a result has no place. It wants each rule described, and to know a result again.
+    Also assert GitHub's requirements: a location and a fingerprint for each result, and descriptions for each rule.
     """
     log = Sarif.model_validate_json(data, strict=True)
     (run,) = log.runs
     for rule in run.tool.driver.rules or []:
         for description in (rule.shortDescription, rule.fullDescription, rule.help):
             assert description is not None
-            assert 0 < len(description.text) <= MOST_OF_A_DESCRIPTION
+            assert 0 < len(description.text) <= MAX_DESCRIPTION_LENGTH
     rules = [rule.id for rule in run.tool.driver.rules or []]
     assert len(set(rules)) == len(rules)
     found = []
@@ -76,36 +72,36 @@ def of_sarif(data: bytes) -> Found:
         assert rules[result.ruleIndex] == result.ruleId
         assert result.message.text
         assert result.partialFingerprints
-        (place,) = result.locations or []
-        assert place.physicalLocation.artifactLocation.uri
+        (location,) = result.locations or []
+        assert location.physicalLocation.artifactLocation.uri
         found.append((result.ruleId, result.level.value))
-    for result in json.loads(data)["runs"][0]["results"]:  # what those classes do not see
-        for places in (result["locations"], result["relatedLocations"]):
-            assert len({json.dumps(place) for place in places}) == len(places)
+    for result in json.loads(data)["runs"][0]["results"]:  # the models do not check uniqueness
+        for locations in (result["locations"], result["relatedLocations"]):
+            assert len({json.dumps(location) for location in locations}) == len(locations)
     return found
 
 
 def of_markdown(data: bytes) -> Found:
-    """The rows of all tables, of which one can name several cases; whatever is said in them is text."""
+    """Return the cases of all table rows, asserting that no cell contains active markup."""
     tokens = MarkdownIt("commonmark", {"html": True}).enable(["table", "strikethrough"]).parse(data.decode())
     blocks = {token.type for token in tokens} - {"inline", "code_block"}
     assert {re.sub("_(open|close)$", "", kind) for kind in blocks} <= {
         *("heading", "table", "thead", "tbody", "tr", "th", "td", "paragraph", "strong")
     }
-    said = [(token.level, _text(token)) for token in tokens if token.type == "inline"]
-    texts = [text for level, text in said if level == IN_TABLE]
+    inline_texts = [(token.level, _extract_text(token)) for token in tokens if token.type == "inline"]
+    texts = [text for level, text in inline_texts if level == TABLE_CELL_LEVEL]
     rows = [texts[n : n + 3] for n in range(0, len(texts), 3)]
     return [(name, _MARKS[mark]) for mark, names, _ in rows if mark for name in names.split(", ")]
 
 
-def _text(token: Any) -> str:
+def _extract_text(token: Any) -> str:
     kinds = {child.type for child in token.children or []}
     assert kinds <= {"text", "text_special", "entity", "strong_open", "strong_close"}, kinds
     return "".join(child.content for child in token.children or [])
 
 
 def of_annotations(text: str) -> Found:
-    """GitHub's workflow commands with their levels, by their grammar: ``::level key=value,…::message``."""
+    """Return the names and levels of GitHub workflow commands: ``::level key=value,…::message``."""
     found = []
     for line in text.splitlines():
         command = re.fullmatch(

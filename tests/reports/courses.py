@@ -1,4 +1,4 @@
-"""Courses of a transaction and of a lock, as models tell them."""
+"""Sample lifecycles of a transaction and of a lock."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ DOWN = Standing("is down", down=True)
 
 
 def leads(epoch: int, place: str = "") -> Standing:
-    """The leader of an epoch, with the transaction somewhere."""
+    """Return the status of an epoch's leader that holds the transaction at ``place``."""
     return Standing(f"leads epoch {epoch}", place, active=True, durable=place == "on disk")
 
 
 def follows(epoch: int, place: str = "") -> Standing:
-    """A follower in an epoch."""
+    """Return the status of a follower that holds the transaction at ``place``."""
     return Standing(f"follows in epoch {epoch}", place, durable=place == "on disk")
 
 
+# A committed transaction is lost, as in ZOOKEEPER-4643.
 LOST = Lifecycle(
     "transaction 2.1",
     ("1", "2", "3"),
@@ -67,9 +68,9 @@ LOST = Lifecycle(
     reason="its epoch is on disk, and the transactions of that epoch's beginning are not",
     expected="server 3 writes the transactions first, then the epoch",
 )
-"""A committed transaction is lost, as in ZOOKEEPER-4643."""
 
 _HOLDS, _WAITS = Standing("holds the lock", active=True), Standing("waits")
+# Two clients hold one lock.
 HELD_TWICE = Lifecycle(
     "the lock",
     ("c1", "c2"),
@@ -82,4 +83,3 @@ HELD_TWICE = Lifecycle(
     turning_point=5,
     reason="c1 does not hear of it, and goes on",
 )
-"""Two clients hold one lock."""

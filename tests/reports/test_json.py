@@ -1,4 +1,4 @@
-"""The JSON document: its keys, and that it is JSON whatever the model's values are."""
+"""The JSON report of a check."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 from zabcheck.reports.json import encode_with_versions, serialize_check_result
 
-PROMISED = [
+DOCUMENTED_KEYS = [
     "model",
     "scope",
     "release",
@@ -29,22 +29,22 @@ PROMISED = [
 ]
 
 
-def test_keys(samples: Any) -> None:
-    found = json.loads(encode_with_versions(serialize_check_result(samples.holds)))
-    assert [key for key in PROMISED if key not in found] == []
-    assert found["release"] is found["grain"] is found["counterexample"] is None
-    assert found["transitions"] == {"elect": 12, "propose": 1_234_567, "sleep": 0}
-    assert found["properties"]["Asleep"] == "unreached"
-    assert found["property_details"]["Elected"]["depth"] == 2
-    assert found["coverage"]["sleep"]["advice"].startswith("reads")
+def test_has_documented_keys(samples: Any) -> None:
+    document = json.loads(encode_with_versions(serialize_check_result(samples.holds)))
+    assert [key for key in DOCUMENTED_KEYS if key not in document] == []
+    assert document["release"] is document["grain"] is document["counterexample"] is None
+    assert document["transitions"] == {"elect": 12, "propose": 1_234_567, "sleep": 0}
+    assert document["properties"]["Asleep"] == "unreached"
+    assert document["property_details"]["Elected"]["depth"] == 2
+    assert document["coverage"]["sleep"]["advice"].startswith("reads")
 
 
-def test_everything_in_a_result_is_in_the_document(samples: Any) -> None:
-    found = serialize_check_result(samples.holds)
-    assert [f.name for f in dataclasses.fields(samples.holds) if f.name not in found] == []
+def test_every_result_field_is_serialized(samples: Any) -> None:
+    document = serialize_check_result(samples.holds)
+    assert [f.name for f in dataclasses.fields(samples.holds) if f.name not in document] == []
 
 
-def test_counterexample(samples: Any) -> None:
+def test_serializes_counterexample(samples: Any) -> None:
     trace = json.loads(encode_with_versions(serialize_check_result(samples.violated)))["counterexample"]
     assert trace["property"] == "Agreement"
     assert trace["arguments"] == {"one": "s1", "other": "s2"}
@@ -68,7 +68,7 @@ def test_counterexample(samples: Any) -> None:
     assert (trace["since"], trace["cycle_from"]) == (None, None)
 
 
-def test_odd_text_is_still_json(samples: Any) -> None:
+def test_surrogates_and_controls_round_trip(samples: Any) -> None:
     odd = dataclasses.replace(samples.trace, clause='\udc80 "quoted" \x00 →')
     encoded = encode_with_versions(
         serialize_check_result(dataclasses.replace(samples.violated, counterexample=odd))

@@ -1,4 +1,4 @@
-"""A violation as a test: what it claims, and that formatters and linters have nothing to say."""
+"""The regression tests that ``--write-test`` generates."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ def violated() -> CheckResult:
     return check(model, Scope(), variant="hasty")
 
 
-def last_line(result: CheckResult) -> str:
+def get_assertion(result: CheckResult) -> str:
     return (generate_regression_test(result, "zab") or "").splitlines()[-1].strip()
 
 
-def test_the_claim_follows_from_whether_the_violation_was_wanted(violated: CheckResult) -> None:
-    assert last_line(violated) == 'question.along(*STEPS, search=True).violates("consistent")'
+def test_expects_injected_defect_and_forbids_discovered_one(violated: CheckResult) -> None:
+    assert get_assertion(violated) == 'question.along(*STEPS, search=True).violates("consistent")'
     found = dataclasses.replace(violated, variants=())
-    assert last_line(found) == 'question.along(*STEPS, search=True).keeps("consistent")'
+    assert get_assertion(found) == 'question.along(*STEPS, search=True).keeps("consistent")'
 
 
 def test_the_header_has_both_versions(violated):
@@ -50,7 +50,7 @@ def test_the_search_keeps_symmetry_reduction(violated):
     )
 
 
-def test_a_goal_that_is_not_reached() -> None:
+def test_unreached_goal_asserts_reaches() -> None:
     result = check(model, Scope(rms=1), Options(properties=("all_committed",)))
     assert generate_regression_test(result, "zab") is None
     unreached = dataclasses.replace(
@@ -60,21 +60,21 @@ def test_a_goal_that_is_not_reached() -> None:
             "all_committed": dataclasses.replace(result.properties["all_committed"], verdict="unreached")
         },
     )
-    assert last_line(unreached) == 'question.reaches("all_committed")'
+    assert get_assertion(unreached) == 'question.reaches("all_committed")'
 
 
-def test_liveness_is_explored_again(violated: CheckResult) -> None:
+def test_liveness_violation_searches_instead_of_replaying(violated: CheckResult) -> None:
     assert violated.counterexample
     lasso = dataclasses.replace(violated.counterexample, since=1, cycle_from=2)
     result = dataclasses.replace(violated, counterexample=lasso)
-    assert last_line(result) == 'question.violated_by("consistent")'
-    assert last_line(dataclasses.replace(result, variants=())) == "question.holds()"
+    assert get_assertion(result) == 'question.violated_by("consistent")'
+    assert get_assertion(dataclasses.replace(result, variants=())) == "question.holds()"
 
 
 HOSTILE = 'a"""b\'\n\x1b[31m\u202e\\'
 
 
-def test_what_it_is_given_stays_inside_strings(violated: CheckResult, tmp_path: Path) -> None:
+def test_untrusted_text_stays_inside_string_literals(violated: CheckResult, tmp_path: Path) -> None:
     assert violated.counterexample
     steps = tuple(
         dataclasses.replace(step, transition=HOSTILE, arguments={"x": HOSTILE})
@@ -96,19 +96,19 @@ def test_what_it_is_given_stays_inside_strings(violated: CheckResult, tmp_path: 
 
 
 @pytest.mark.parametrize("text", ["plain", 'say "no"', "it's", HOSTILE, ""])
-def test_literals_mean_what_they_were_made_of(text: str) -> None:
+def test_string_literal_round_trips(text: str) -> None:
     assert ast.literal_eval(format_string_literal(text)) == text
 
 
-def test_formatters_and_linters_have_nothing_to_say(violated: CheckResult, tmp_path: Path) -> None:
+def test_generated_file_passes_ruff(violated: CheckResult, tmp_path: Path) -> None:
     pytest.importorskip("ruff", reason="ruff is not installed")
     path = tmp_path / "test_written.py"
     assert violated.counterexample
-    at_once = dataclasses.replace(violated.counterexample, steps=())
+    without_steps = dataclasses.replace(violated.counterexample, steps=())
     for result in (
         violated,
         dataclasses.replace(violated, variants=("one", "two")),
-        dataclasses.replace(violated, counterexample=at_once),
+        dataclasses.replace(violated, counterexample=without_steps),
     ):
         path.write_text(generate_regression_test(result, "zab", initial=1) or "", encoding="utf-8")
         for arguments in (["check", "--isolated"], ["format", "--isolated", "--check"]):

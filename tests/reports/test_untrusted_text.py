@@ -1,4 +1,4 @@
-"""Names and values that mean harm, in every format at once: nothing gets out, and nothing gets long."""
+"""Hostile names and values cannot inject markup or control characters into any format, or inflate its size."""
 
 from __future__ import annotations
 
@@ -64,8 +64,8 @@ TEXTS = {
 }
 
 
-def result(text: str) -> CheckResult:
-    """A violation in which everything that a model may name is called so."""
+def build_result(text: str) -> CheckResult:
+    """Build a violation in which every model-supplied string is ``text``."""
     change = FieldChange(text, text, text)
     named: dict[str, Any] = {"transition": text, "sentence": text, "arguments": {text: text}}
     steps = tuple(
@@ -81,7 +81,7 @@ def result(text: str) -> CheckResult:
         steps=steps,
         lanes=(text, "s2"),
         messages=(Message(text, "s2", text, text, 1, 2, received=True), Message("s2", text, text, text, 1)),
-        followed=followed(text),
+        followed=build_lifecycle(text),
     )
     return dataclasses.replace(
         VIOLATED,
@@ -94,119 +94,122 @@ def result(text: str) -> CheckResult:
     )
 
 
-def followed(text: str) -> Lifecycle:
-    """The course of something that begins somewhere and is gone after the second step."""
+def build_lifecycle(text: str) -> Lifecycle:
+    """Build a lifecycle, with ``text`` as every string, whose subject disappears in the second step."""
     standings = (Standing(text, text, active=True), Standing(text))
-    moments = (
+    events = (
         LifecycleEvent(0, text, standings),
         LifecycleEvent(1, text, standings[::-1], text, time=text),
         LifecycleEvent(2, text, (Standing(), Standing()), text),
     )
-    return Lifecycle(text, (text, "s2"), moments, text, turning_point=1, reason=text, expected=text)
+    return Lifecycle(text, (text, "s2"), events, text, turning_point=1, reason=text, expected=text)
 
 
-def run(text: str) -> Diagram:
-    diagram = build_check_page(result(text)).diagram
+def build_trace_diagram(text: str) -> Diagram:
+    diagram = build_check_page(build_result(text)).diagram
     assert diagram
     return diagram
 
 
-def states(text: str) -> StateGraph:
+def build_graph(text: str) -> StateGraph:
     nodes = (GraphNode(1, ((text, text),), 1, (text,)), GraphNode(2, (("a", text),), 1, ()))
     return StateGraph(text, nodes, (GraphEdge(0, 1, text, fault=True), GraphEdge(1, 0, text, fault=False)))
 
 
-def recorded(text: str) -> Diagram:
+def build_recording_diagram(text: str) -> Diagram:
     event = Alarm(track="s1/log", seq=1, server=1, at=text, what="failed check", text=text)
     detail = StepRejected(text, 0, text, alternatives=(text,), reasons=(text,))
     finding = Finding(text, 1, detail, (event,), doubt_reason=ExternalDoubt(text))
     return build_outcome_diagram(rejected(finding, (event,)))
 
 
-def table(text: str) -> page.Table:
+def build_table(text: str) -> page.Table:
     return page.Table("Properties", ("verdict", "observed"), ((text, text),))
 
 
-def on_terminal(show: Callable[[Any], None]) -> str:
+def capture_console(show: Callable[[Any], None]) -> str:
     stream = io.StringIO()
     show(PlainConsole(stream, 80))
     return stream.getvalue()
 
 
-def timeline(text: str) -> str:
+def render_timeline(text: str) -> str:
     events = [
         Operation(track="c", seq=1, client=text, op=text, path=text, value=text),
         Alarm(track=text, seq=2, server=1, what="failed check", text=text),
     ]
-    return on_terminal(lambda console: print_timeline(console, [(None, event) for event in events]))
+    return capture_console(lambda console: print_timeline(console, [(None, event) for event in events]))
 
 
-MADE: dict[str, Callable[[str], str]] = {
-    "html": lambda text: page.render_page(build_check_page(result(text))).decode(),
+RENDERERS: dict[str, Callable[[str], str]] = {
+    "html": lambda text: page.render_page(build_check_page(build_result(text))).decode(),
     "index": lambda text: render_index_page(
         text, [("1-x", Case(text, "failed", text, text, diagram_path=text))]
     ).decode(),
     "html of a recording": lambda text: page.render_page(
-        page.Page("violates", text, recorded(text), tables=(table(text),))
+        page.Page("violates", text, build_recording_diagram(text), tables=(build_table(text),))
     ).decode(),
-    "svg": lambda text: svg.render_sequence_svg(run(text)),
-    "course": lambda text: export.render_overview_svg(run(text)),
-    "svg of a recording": lambda text: svg.render_sequence_svg(recorded(text)),
-    "heads": lambda text: svg.render_lane_header_svg(run(text)),
-    "svg of a graph": lambda text: state_graph.render_svg(states(text)),
-    "charts": lambda text: render_statistics_svg(result(text)),
-    "graphml": lambda text: state_graph.render_graphml(states(text)),
-    "graph as json": lambda text: state_graph.render_json(states(text)),
-    "dot": lambda text: state_graph.render_dot(states(text)),
-    "mermaid": lambda text: export.render_mermaid(run(text)),
-    "shiviz": lambda text: export.render_shiviz(run(text)),
-    "itf": lambda text: export.render_itf(run(text)),
-    "junit": lambda text: render_junit([build_check_suite(result(text), text)]).decode(),
-    "sarif": lambda text: render_sarif([build_check_suite(result(text), text)]).decode(),
-    "markdown": lambda text: render_markdown([build_check_suite(result(text), text)]).decode(),
-    "terminal": lambda text: on_terminal(lambda console: show_result(console, result(text))),
-    "brief": lambda text: on_terminal(
+    "svg": lambda text: svg.render_sequence_svg(build_trace_diagram(text)),
+    "course": lambda text: export.render_overview_svg(build_trace_diagram(text)),
+    "svg of a recording": lambda text: svg.render_sequence_svg(build_recording_diagram(text)),
+    "heads": lambda text: svg.render_lane_header_svg(build_trace_diagram(text)),
+    "svg of a graph": lambda text: state_graph.render_svg(build_graph(text)),
+    "charts": lambda text: render_statistics_svg(build_result(text)),
+    "graphml": lambda text: state_graph.render_graphml(build_graph(text)),
+    "graph as json": lambda text: state_graph.render_json(build_graph(text)),
+    "dot": lambda text: state_graph.render_dot(build_graph(text)),
+    "mermaid": lambda text: export.render_mermaid(build_trace_diagram(text)),
+    "shiviz": lambda text: export.render_shiviz(build_trace_diagram(text)),
+    "itf": lambda text: export.render_itf(build_trace_diagram(text)),
+    "junit": lambda text: render_junit([build_check_suite(build_result(text), text)]).decode(),
+    "sarif": lambda text: render_sarif([build_check_suite(build_result(text), text)]).decode(),
+    "markdown": lambda text: render_markdown([build_check_suite(build_result(text), text)]).decode(),
+    "terminal": lambda text: capture_console(lambda console: show_result(console, build_result(text))),
+    "brief": lambda text: capture_console(
         lambda console: print_summary(
             console,
             dataclasses.replace(
-                summarize_check(result(text)), next_commands=(("more", f"zabcheck check '{text}'"),)
+                summarize_check(build_result(text)), next_commands=(("more", f"zabcheck check '{text}'"),)
             ),
         )
     ),
-    "diagram": lambda text: on_terminal(lambda console: print_diagram(console, run(text))),
-    "timeline": timeline,
+    "diagram": lambda text: capture_console(
+        lambda console: print_diagram(console, build_trace_diagram(text))
+    ),
+    "timeline": render_timeline,
 }
-XML = ("svg", "course", "svg of a recording", "heads", "svg of a graph", "charts", "graphml", "junit")
-LINES = ("dot", "mermaid", "shiviz", "diagram", "timeline", "graphml", "svg", "charts")
-"""Formats in which a text must not begin a line of its own: they have as many lines whatever it is."""
+XML_FORMATS = ("svg", "course", "svg of a recording", "heads", "svg of a graph", "charts", "graphml", "junit")
+# Formats whose line count must not depend on the text.
+LINE_FORMATS = ("dot", "mermaid", "shiviz", "diagram", "timeline", "graphml", "svg", "charts")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
-@pytest.mark.parametrize("made", MADE)
-def test_nothing_gets_out(made: str, text: str) -> None:
-    said = MADE[made](text)
-    assert len(said) < 500_000
-    control = {c for c in set(said) if unicodedata.category(c) in ("Cc", "Cf", "Cs", "Cn", "Zl", "Zp")} - {
+@pytest.mark.parametrize("format_name", RENDERERS)
+def test_output_is_bounded_and_free_of_injected_content(format_name: str, text: str) -> None:
+    output = RENDERERS[format_name](text)
+    assert len(output) < 500_000
+    control = {c for c in set(output) if unicodedata.category(c) in ("Cc", "Cf", "Cs", "Cn", "Zl", "Zp")} - {
         "\n"
     }
     assert control == set()
-    if made in LINES:
-        assert said.count("\n") == MADE[made]("harmless" * max(len(text) // 8, 1)).count("\n")
-    if made in XML:
-        tags = {element.tag.rpartition("}")[2] for element in ET.fromstring(said).iter()}  # noqa: S314 - the question
+    if format_name in LINE_FORMATS:
+        assert output.count("\n") == RENDERERS[format_name]("harmless" * max(len(text) // 8, 1)).count("\n")
+    if format_name in XML_FORMATS:
+        tags = {element.tag.rpartition("}")[2] for element in ET.fromstring(output).iter()}  # noqa: S314 - the parse is the test
         assert not tags & {"script", "img", "comment"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
-def test_what_other_tools_read_is_whole(text: str) -> None:
+def test_exports_remain_parseable(text: str) -> None:
     assert (
-        len(list(itf_reader.read_itf_trace(MADE["itf"](text).encode(), "x.itf.json"))) == len(TRACE.steps) + 1
+        len(list(itf_reader.read_itf_trace(RENDERERS["itf"](text).encode(), "x.itf.json")))
+        == len(TRACE.steps) + 1
     )
-    assert nx.parse_graphml(MADE["graphml"](text), force_multigraph=True).number_of_edges() == 2
-    assert len(json.loads(MADE["graph as json"](text))["nodes"]) == 2
-    assert json.loads(MADE["sarif"](text))["runs"]
-    clocks = [line.rpartition(" {")[2] for line in MADE["shiviz"](text).splitlines()[2::2]]
+    assert nx.parse_graphml(RENDERERS["graphml"](text), force_multigraph=True).number_of_edges() == 2
+    assert len(json.loads(RENDERERS["graph as json"](text))["nodes"]) == 2
+    assert json.loads(RENDERERS["sarif"](text))["runs"]
+    clocks = [line.rpartition(" {")[2] for line in RENDERERS["shiviz"](text).splitlines()[2::2]]
     assert all(json.loads("{" + clock) for clock in clocks)
-    assert "<script" not in MADE["mermaid"](text)
+    assert "<script" not in RENDERERS["mermaid"](text)

@@ -1,4 +1,4 @@
-"""GitHub annotations, read back as GitHub documents them."""
+"""GitHub annotations, parsed according to GitHub's documentation."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from zabcheck.reports.ci_formats.suite import Case, Suite
 from zabcheck.reports.ci_formats.writers import render_github_annotations
 
 
-def read(text: str) -> list[tuple[str, dict[str, str], str]]:
-    found = []
+def parse_annotations(text: str) -> list[tuple[str, dict[str, str], str]]:
+    annotations = []
     for line in text.splitlines():
         command = re.fullmatch(r"::(\w+) (.*?)::(.*)", line)
         assert command, line
         pairs = (pair.partition("=") for pair in command[2].split(","))
-        found.append((command[1], {k: unquote(v) for k, _, v in pairs}, unquote(command[3])))
-    return found
+        annotations.append((command[1], {k: unquote(v) for k, _, v in pairs}, unquote(command[3])))
+    return annotations
 
 
-def test_a_place_below_the_working_directory() -> None:
+def test_points_at_first_location_in_checkout() -> None:
     locations = (Location("/usr/lib/elsewhere.py", 1), Location(str(Path("a,b:c%.py").absolute()), 7))
-    ((level, attributes, message),) = read(
+    ((level, attributes, message),) = parse_annotations(
         render_github_annotations(
             [Suite("zab", (Case("P1s", "failed", "one\ntwo 100%", locations=locations), Case("Q", "passed")))]
         )
@@ -33,8 +33,8 @@ def test_a_place_below_the_working_directory() -> None:
     assert attributes == {"file": "a,b:c%.py", "line": "7", "title": "P1s: failed"}
 
 
-def test_nothing_can_be_injected() -> None:
+def test_untrusted_text_cannot_add_workflow_commands() -> None:
     case = Case(HOSTILE, "undecided", HOSTILE, locations=(Location(HOSTILE, 1),))
-    assert [level for level, _, _ in read(render_github_annotations([Suite(HOSTILE, (case,))]))] == [
-        "warning"
-    ]
+    assert [
+        level for level, _, _ in parse_annotations(render_github_annotations([Suite(HOSTILE, (case,))]))
+    ] == ["warning"]

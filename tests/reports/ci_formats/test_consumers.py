@@ -1,4 +1,4 @@
-"""Programs that reports are for get out of them what was found, whatever names there are."""
+"""Third-party parsers recover the right cases from each CI format, even with hostile names."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ NAMES = (
     " x ",
 )
 STATUSES = ("passed", "failed", "undecided", "mistaken", "skipped")
-PLACES = (
+LOCATIONS = (
     Location("a,b:c%.py", 3),
     Location("a,b:c%.py", 3),
     Location("/elsewhere/log", 7),
     Location("a,b:c%.py", 3),
 )
 HOSTILE = [
-    Suite(name, tuple(Case(name, status, name, name * 20, PLACES) for status in STATUSES))  # type: ignore[arg-type]
+    Suite(name, tuple(Case(name, status, name, name * 20, LOCATIONS) for status in STATUSES))  # type: ignore[arg-type]
     for name in NAMES
 ]
 
@@ -60,7 +60,7 @@ HOSTILE = [
         HOSTILE,
     ],
 )
-def test_each_format_says_what_was_found(suites: list[Suite]) -> None:
+def test_each_format_round_trips_names_and_statuses(suites: list[Suite]) -> None:
     cases: Found = [(replace_controls(case.name), case.status) for suite in suites for case in suite.cases]
     problems = [(name, LEVELS[status]) for name, status in cases if status in LEVELS]
     assert [(replace_controls(name), status) for name, status in of_junit(render_junit(suites))] == cases
@@ -74,7 +74,7 @@ def test_each_format_says_what_was_found(suites: list[Suite]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("read", "made"),
+    ("parse", "report"),
     [
         (of_junit, render_junit(HOSTILE[:1]).replace(b'failures="1"', b'failures="0"')),
         (of_junit, render_junit(HOSTILE[:1]).replace(b"</testsuites>", b"")),
@@ -86,6 +86,6 @@ def test_each_format_says_what_was_found(suites: list[Suite]) -> None:
         (of_annotations, "::error title=a::b\n::error line=1::b,\nfree text\n"),
     ],
 )
-def test_the_consumers_would_complain(read: Any, made: Any) -> None:
+def test_parsers_reject_corrupted_reports(parse: Any, report: Any) -> None:
     with pytest.raises((AssertionError, ValueError, SyntaxError)):
-        read(made)
+        parse(report)

@@ -1,4 +1,4 @@
-"""JUnit XML: what a parser gets out of it, whatever a model or recording says."""
+"""JUnit XML output."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 HOSTILE = "<script>]]>&\"'\x00\x1b[31m\ud800\ufffe\u202e\n::error::x"
 
 
-def test_a_check(samples: Samples) -> None:
-    root = ET.fromstring(render_junit([build_check_suite(samples.violated, "zab")]))  # noqa: S314 - our own
+def test_violation_is_one_failure_with_trace(samples: Samples) -> None:
+    root = ET.fromstring(render_junit([build_check_suite(samples.violated, "zab")]))  # noqa: S314 - trusted output
     assert {k: root.get(k) for k in ("tests", "failures", "errors", "skipped")} == {
         "tests": "5",
         "failures": "1",
@@ -34,24 +34,24 @@ def test_a_check(samples: Samples) -> None:
     assert "1. elect(s1)" in (failure.text or "")
 
 
-def test_a_limit_is_one_error(samples: Samples) -> None:
+def test_reached_limit_is_one_undecided_case(samples: Samples) -> None:
     cases = {case.name: case.status for case in build_check_suite(samples.incomplete, "zab").cases}
     assert [name for name, status in cases.items() if status == "undecided"] == ["search"]
     assert cases["Agreement"] == cases["Monotone"] == "skipped"
 
 
-def test_no_title_becomes_a_package(samples: Samples) -> None:
-    made = render_junit([build_check_suite(samples.holds, "zookeeper --release 3.9.4 --variant X")])
-    classes = {case.get("classname") for case in ET.fromstring(made).iter("testcase")}  # noqa: S314 - our own
+def test_dots_in_title_do_not_create_jenkins_packages(samples: Samples) -> None:
+    report = render_junit([build_check_suite(samples.holds, "zookeeper --release 3.9.4 --variant X")])
+    classes = {case.get("classname") for case in ET.fromstring(report).iter("testcase")}  # noqa: S314 - trusted output
     assert classes == {"zabcheck.zookeeper --release 3_9_4 --variant X"}
 
 
 @pytest.mark.parametrize("status", ["failed", "undecided", "skipped"])
-def test_nothing_can_be_injected(status: str) -> None:
+def test_untrusted_text_cannot_add_elements(status: str) -> None:
     case = Case(HOSTILE, status, HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))  # type: ignore[arg-type]
-    made = render_junit([Suite(HOSTILE, (case,))])
-    assert len(made) < 100_000
-    root = ET.fromstring(made)  # noqa: S314 - our own
+    report = render_junit([Suite(HOSTILE, (case,))])
+    assert len(report) < 100_000
+    root = ET.fromstring(report)  # noqa: S314 - trusted output
     assert [e.tag for e in root.iter()][:3] == ["testsuites", "testsuite", "testcase"]
     assert len(list(root.iter())) == 4
-    assert not set(made.decode()) & set("\x00\x1b\ufffe\u202e")
+    assert not set(report.decode()) & set("\x00\x1b\ufffe\u202e")

@@ -1,4 +1,4 @@
-"""The summary as Markdown, whatever a model or recording says."""
+"""Markdown job summaries."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ if TYPE_CHECKING:
 HOSTILE = "<script>|`*[x](javascript:1)\x00\x1b[31m\u202e\n::error::x"
 
 
-def rows(made: bytes) -> list[str]:
+def list_table_rows(report: bytes) -> list[str]:
     return [
-        line for line in made.decode().splitlines() if line.startswith("| ") and not line.startswith("| | ")
+        line for line in report.decode().splitlines() if line.startswith("| ") and not line.startswith("| | ")
     ]
 
 
-def test_a_check(samples: Samples) -> None:
-    made = render_markdown([build_check_suite(samples.violated, "zab")])
-    assert [(row.split(" | ")[0], row.split(" | ")[1]) for row in rows(made)] == [
+def test_lists_failures_first_and_groups_skipped_cases(samples: Samples) -> None:
+    report = render_markdown([build_check_suite(samples.violated, "zab")])
+    assert [(row.split(" | ")[0], row.split(" | ")[1]) for row in list_table_rows(report)] == [
         ("| ✗ failed", "Agreement"),
         ("| ✓", "Elected"),
         ("| – skipped", "Monotone, Asleep"),
         ("| – skipped", "P1s"),
     ]
-    assert "    1. elect(s1)" in made.decode().splitlines()
+    assert "    1. elect(s1)" in report.decode().splitlines()
 
 
-def test_nothing_can_be_injected() -> None:
-    made = render_markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
-    assert len(made) < 100_000
-    (row,) = rows(made)
+def test_untrusted_text_cannot_add_markup() -> None:
+    report = render_markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
+    assert len(report) < 100_000
+    (row,) = list_table_rows(report)
     assert row.replace("\\|", "").count("|") == 4
-    in_text = [line for line in made.decode().splitlines() if not line.startswith("    ")]
+    in_text = [line for line in report.decode().splitlines() if not line.startswith("    ")]
     assert not any("<script" in line or "](" in line for line in in_text)
-    assert not set(made.decode()) & set("\x00\x1b\u202e")
+    assert not set(report.decode()) & set("\x00\x1b\u202e")
 
 
 def test_remarks_come_before_the_cases() -> None:

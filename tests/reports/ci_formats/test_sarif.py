@@ -1,4 +1,4 @@
-"""SARIF: what it points to, whatever a model or recording says."""
+"""SARIF output."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ if TYPE_CHECKING:
 HOSTILE = "<script>\x00\x1b[31m\ud800\u202e\n::error::x"
 
 
-def test_a_check(samples: Samples) -> None:
+def test_each_result_refers_to_its_rule(samples: Samples) -> None:
     (run,) = json.loads(render_sarif([build_check_suite(samples.violated, "zab")]))["runs"]
     rules = [rule["id"] for rule in run["tool"]["driver"]["rules"]]
-    levels = {found["ruleId"]: found["level"] for found in run["results"]}
+    levels = {result["ruleId"]: result["level"] for result in run["results"]}
     assert levels[samples.trace.property] == "error"
     assert sorted(levels) == rules
-    assert all(rules[found["ruleIndex"]] == found["ruleId"] for found in run["results"])
+    assert all(rules[result["ruleIndex"]] == result["ruleId"] for result in run["results"])
 
 
-def test_places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locations_are_relative_or_file_uris(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     case = Case("P", "failed", "false", locations=(Location("a b.py", 3), Location("/elsewhere/log", 7)))
-    (found,) = json.loads(render_sarif([Suite("zab", (case,))]))["runs"][0]["results"]
-    (first,), (second,) = found["locations"], found["relatedLocations"]
+    (result,) = json.loads(render_sarif([Suite("zab", (case,))]))["runs"][0]["results"]
+    (first,), (second,) = result["locations"], result["relatedLocations"]
     assert first["physicalLocation"] == {
         "artifactLocation": {"uri": "a%20b.py"},
         "region": {"startLine": 3},
@@ -41,20 +41,22 @@ def test_places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert second["physicalLocation"]["artifactLocation"]["uri"] == "file:///elsewhere/log"
 
 
-def test_what_has_no_place_is_where_it_was_asked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_case_without_location_falls_back_to_suite_subject(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     suites = [
         Suite("zab --servers 2", (Case("P", "failed", "false"),), subject="zab"),
         Suite("x y", (Case("Q", "failed"),)),
     ]
     results = json.loads(render_sarif(suites))["runs"][0]["results"]
-    places = [result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] for result in results]
-    assert places == ["zab", "x%20y"]
+    uris = [result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] for result in results]
+    assert uris == ["zab", "x%20y"]
 
 
-def test_nothing_can_be_injected() -> None:
+def test_untrusted_text_is_sanitized_and_truncated() -> None:
     case = Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))
-    made = render_sarif([Suite(HOSTILE, (case,))])
-    assert len(made) < 100_000
-    (found,) = json.loads(made)["runs"][0]["results"]
-    assert not set(json.dumps(found, ensure_ascii=False)) & set("\x00\x1b\ud800\u202e")
+    report = render_sarif([Suite(HOSTILE, (case,))])
+    assert len(report) < 100_000
+    (result,) = json.loads(report)["runs"][0]["results"]
+    assert not set(json.dumps(result, ensure_ascii=False)) & set("\x00\x1b\ud800\u202e")

@@ -1,4 +1,4 @@
-"""Fingerprints of lines: those that GitHub's own action computes of the same texts."""
+"""Line fingerprints, compared with the values that GitHub's upload action computes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.parametrize(
-    ("text", "line", "known"),
+    ("text", "line", "expected"),
     [
         ("", 1, "c129715d7a2bc9a3:1"),
         (" a\nb\n  \t\tc\n d", 1, "271789c17abda88f:1"),
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
         ("a\nb", 3, None),
     ],
 )
-def test_as_github(text: str, line: int, known: str | None) -> None:
-    assert fingerprint_text_line(text, line) == known
+def test_matches_github_fingerprint(text: str, line: int, expected: str | None) -> None:
+    assert fingerprint_text_line(text, line) == expected
 
 
-def test_what_is_no_file_has_none(tmp_path: Path) -> None:
+def test_directory_and_missing_file_have_no_fingerprint(tmp_path: Path) -> None:
     assert fingerprint_file_line(tmp_path, 1) is None
     assert fingerprint_file_line(tmp_path / "nothing", 1) is None

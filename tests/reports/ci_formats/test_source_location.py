@@ -1,4 +1,4 @@
-"""Places in files, as those who read evidence write them down."""
+"""Parsing of source locations, and paths relative to the checkout."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     import pytest
 
 
-def test_what_names_a_line() -> None:
+def test_parses_only_file_and_positive_line() -> None:
     assert parse_location("s1/zookeeper.log:12") == (Location("s1/zookeeper.log", 12),)
     assert (
         parse_location("")
@@ -23,7 +23,7 @@ def test_what_names_a_line() -> None:
     )
 
 
-def test_a_binary_file_has_one_line(tmp_path: Path) -> None:
+def test_binary_files_and_archives_map_to_line_one(tmp_path: Path) -> None:
     assert parse_location("a, b.pcap, frame 229") == (Location("a, b.pcap", 1),)
     assert parse_location("log.100000001 at byte 12") == (Location("log.100000001", 1),)
     assert parse_location("trace.log.gz:626") == (Location("trace.log.gz", 1),)
@@ -32,11 +32,11 @@ def test_a_binary_file_has_one_line(tmp_path: Path) -> None:
     assert parse_location(f"{archive}/s1/zookeeper.log:7") == (Location(str(archive), 1),)
 
 
-def test_models_that_come_with_zabcheck_are_no_place() -> None:
+def test_shipped_models_have_no_location() -> None:
     assert parse_location(f"{Path(zabcheck.__file__).parent / 'model' / 'zab' / 'steps.py'}:3") == ()
 
 
-def test_files_are_named_from_the_top_of_a_checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paths_are_relative_to_checkout_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "ci").mkdir()
     monkeypatch.chdir(tmp_path / "ci")
     assert relative_to_checkout(Location("a.py")) == Path("a.py")

@@ -1,4 +1,4 @@
-"""The fixture itself: a page that complains is noticed."""
+"""The ``page`` fixture detects errors, external requests and accessibility violations."""
 
 from __future__ import annotations
 
@@ -9,12 +9,14 @@ if TYPE_CHECKING:
 
     from tests.browser import Page
 
-BAD = "<!doctype html><title>t</title><img src='http://192.0.2.1/x.png'><script>throw Error('no')</script>"
+FAULTY_PAGE = (
+    "<!doctype html><title>t</title><img src='http://192.0.2.1/x.png'><script>throw Error('no')</script>"
+)
 
 
-def test_complaints_are_noticed(page: Page, tmp_path: Path) -> None:
+def test_fixture_records_page_problems(page: Page, tmp_path: Path) -> None:
     file = tmp_path / "page.html"
-    file.write_text(BAD)
+    file.write_text(FAULTY_PAGE)
     page.open(file.as_uri())
     assert any("no" in complaint for complaint in page.complaints)
     assert "a request to http://192.0.2.1/x.png" in page.complaints

@@ -1,4 +1,4 @@
-"""Diagrams as pictures, on the terminal, and for other tools."""
+"""Sequence diagrams as SVG, as terminal text, and in export formats."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def orphan() -> Diagram:
     return build_scenario_diagram(play(zookeeper, scenarios.SCENARIOS["orphan-discarded"]))
 
 
-def run(samples: Samples, text: str = "hello") -> Diagram:
-    """Three rows: one sends two, the second is received, the third loses the other in a crash."""
+def build_diagram(samples: Samples, text: str = "hello") -> Diagram:
+    """Build a diagram with a received message, a message lost in a crash, one in transit, and an environment step."""
     base = samples.trace.steps[0]
     steps = (
         dataclasses.replace(base, lanes=("s1",), durable=("servers[s1].role",)),
@@ -61,14 +61,14 @@ def run(samples: Samples, text: str = "hello") -> Diagram:
     )
 
 
-def drawn(diagram: Diagram, width: int = 80) -> list[str]:
+def render_lines(diagram: Diagram, width: int = 80) -> list[str]:
     stream = io.StringIO()
     print_diagram(PlainConsole(stream, width), diagram)
     return stream.getvalue().splitlines()
 
 
-def test_a_picture_is_xml_with_a_row_for_each_step(orphan: Diagram) -> None:
-    picture = ET.fromstring(svg.render_sequence_svg(orphan))  # noqa: S314 - our own
+def test_svg_has_group_per_row_arrow_and_disk_write(orphan: Diagram) -> None:
+    picture = ET.fromstring(svg.render_sequence_svg(orphan))  # noqa: S314 - trusted output
     assert len(picture.findall(f".//{SVG}g[@class='row']")) == len(orphan.rows) == 34
     arrows = picture.findall(f".//{SVG}g[@class='message']")
     assert [(a.get("data-sent"), a.get("data-ended")) for a in arrows] == [
@@ -79,57 +79,40 @@ def test_a_picture_is_xml_with_a_row_for_each_step(orphan: Diagram) -> None:
     )
 
 
-def test_the_terminal_shows_arrows_crashes_and_losses(samples: Samples) -> None:
-    assert [line.rstrip() for line in drawn(run(samples))[2:]] == [
-        "          s1                                s2",
-        "1  elect  ◆                                 │",
-        "2  take   │───────────── hello ────────────▶●",
-        "3  crash  ✕                                 │ ╳ gone",
-        "4  storm  ●╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌●",
-    ]
+def test_terminal_shows_arrows_crashes_and_losses(samples: Samples, golden: Any) -> None:
+    golden("\n".join(render_lines(build_diagram(samples))))
 
 
 @pytest.mark.parametrize("width", [20, 40, 80, 200])
 def test_no_line_is_wider_than_the_terminal(orphan: Diagram, width: int) -> None:
-    assert max(map(len, drawn(orphan, width))) <= width
+    assert max(map(len, render_lines(orphan, width))) <= width
 
 
-def test_the_reason_of_a_mistake_is_whole(orphan: Diagram) -> None:
-    said = (
+def test_root_cause_remark_is_wrapped_not_truncated(orphan: Diagram) -> None:
+    remark = (
         "here it goes wrong: server 3 enters epoch 3 before it has the epoch's whole initial history on disk"
     )
     first, *others = orphan.rows
-    rows = (dataclasses.replace(first, remark=said), *others)
-    assert said in " ".join(" ".join(drawn(dataclasses.replace(orphan, rows=rows))).split())
+    rows = (dataclasses.replace(first, remark=remark), *others)
+    assert remark in " ".join(" ".join(render_lines(dataclasses.replace(orphan, rows=rows))).split())
 
 
-def test_a_lasso_shows_its_loop(samples: Samples) -> None:
-    lasso = dataclasses.replace(run(samples), cycle_from=2)
+def test_every_format_marks_cycle_of_lasso(samples: Samples) -> None:
+    lasso = dataclasses.replace(build_diagram(samples), cycle_from=2)
     assert "repeated for ever" in svg.render_sequence_svg(lasso)
-    assert drawn(lasso)[5].strip() == "then for ever:"
+    assert render_lines(lasso)[5].strip() == "then for ever:"
     assert "    loop for ever" in export.render_mermaid(lasso)
     stops = dataclasses.replace(lasso, cycle_from=4)
     assert "nothing more has to happen" in svg.render_sequence_svg(stops)
     assert json.loads(export.render_itf(lasso))["loop"] == 2
 
 
-def test_mermaid(samples: Samples) -> None:
-    assert export.render_mermaid(run(samples)).splitlines()[:10] == [
-        "sequenceDiagram",
-        f"    %% {EXPORT.comment}",
-        "    participant p0 as s1",
-        "    participant p1 as s2",
-        "    Note over p0,p1: Agreement is false",
-        "    Note over p0: 1 elect (writes to disk)",
-        "    p0->>p1: hello",
-        "    Note over p1: 2 take",
-        "    p0--xp1: gone",
-        "    Note over p0: 3 crash ✕",
-    ]
+def test_mermaid_has_participants_notes_and_arrows(samples: Samples, golden: Any) -> None:
+    golden(export.render_mermaid(build_diagram(samples)).replace(EXPORT.comment, "<versions>"))
 
 
 def test_shiviz_clocks_follow_the_messages(samples: Samples) -> None:
-    lines = export.render_shiviz(run(samples)).splitlines()
+    lines = export.render_shiviz(build_diagram(samples)).splitlines()
     assert lines[:2] == [export.SHIVIZ_PATTERN, ""]
     assert lines[2:6] == [
         's1 {"s1": 1}',
@@ -140,41 +123,41 @@ def test_shiviz_clocks_follow_the_messages(samples: Samples) -> None:
     assert lines[6] == 's1 {"s1": 2}'
 
 
-def test_itf_is_what_our_reader_reads(samples: Samples) -> None:
-    steps = list(itf_reader.read_itf_trace(export.render_itf(run(samples)).encode(), "x.itf.json"))
+def test_itf_export_round_trips(samples: Samples) -> None:
+    steps = list(itf_reader.read_itf_trace(export.render_itf(build_diagram(samples)).encode(), "x.itf.json"))
     assert [step.transition for step in steps][:2] == ["init", "elect(leader = s1)"]
     assert steps[1].seen["s1.role"] == "LEADING"
 
 
-def test_hostile_text_cannot_get_out(samples: Samples) -> None:
-    diagram = run(samples, HOSTILE)
+def test_untrusted_text_is_escaped_in_every_format(samples: Samples) -> None:
+    diagram = build_diagram(samples, HOSTILE)
     picture = svg.render_sequence_svg(diagram)
-    tags = {element.tag for element in ET.fromstring(picture).iter()}  # noqa: S314 - that is the question
+    tags = {element.tag for element in ET.fromstring(picture).iter()}  # noqa: S314 - the parse is the test
     assert f"{SVG}script" not in tags
-    for made in (
+    for output in (
         picture,
         export.render_mermaid(diagram),
         export.render_shiviz(diagram),
-        "\n".join(drawn(diagram)),
+        "\n".join(render_lines(diagram)),
     ):
-        assert not {"\x1b", "\x00", "\u202e", "\ud800"} & set(made)
-        made.encode()
+        assert not {"\x1b", "\x00", "\u202e", "\ud800"} & set(output)
+        output.encode()
     assert "<script>" not in export.render_mermaid(diagram)
     assert "%%" not in export.render_mermaid(diagram).replace(f"%% {EXPORT.comment}\n", "", 1)
 
 
-def test_legible_keeps_lengths_and_shows_everything() -> None:
+def test_sanitizing_replaces_controls_and_truncates() -> None:
     assert replace_controls("a\x1b\n\u202e\u200b\ud800é⟨→") == "a␛␊\ufffd\ufffd\ufffdé⟨→"
     assert sanitize_line("x" * 3000) == "x" * 2000 + "… (3,000 characters)"
 
 
-def test_a_finding_has_its_votes_as_arrows_and_its_place_marked() -> None:
+def test_recording_diagram_pairs_votes_and_marks_violation() -> None:
     vote: dict[str, Any] = {"leader": 2, "zxid": Hex(1), "epoch": Hex(1), "round": Hex(1)}
     sent = NotificationSent(track="s1/log", seq=5, server=1, to=2, **vote)
-    got = Notified(track="s2/log", seq=7, server=2, sender=1, state="looking", **vote)
-    place = Activated(track="s2/log", seq=8, server=2, epoch=Hex(2))
-    finding = Finding("P", 2, TwoLeaders(epoch=2, first_leader=1, second_leader=2), (got, place))
-    diagram = build_outcome_diagram(rejected(finding, (sent, got, place)))
+    received = Notified(track="s2/log", seq=7, server=2, sender=1, state="looking", **vote)
+    activated = Activated(track="s2/log", seq=8, server=2, epoch=Hex(2))
+    finding = Finding("P", 2, TwoLeaders(epoch=2, first_leader=1, second_leader=2), (received, activated))
+    diagram = build_outcome_diagram(rejected(finding, (sent, received, activated)))
     assert diagram.lanes == ("s1", "s2")
     assert [(row.kind, row.fault) for row in diagram.rows] == [
         ("context", False),

@@ -1,4 +1,4 @@
-"""The picture of what became of a transaction or a lock."""
+"""The SVG lifecycle diagram of a transaction or lock."""
 
 from __future__ import annotations
 
@@ -19,53 +19,55 @@ if TYPE_CHECKING:
 SVG = "{http://www.w3.org/2000/svg}"
 
 
-def written(picture: str, kind: str = "") -> list[str]:
-    """The texts of a picture, or those of one kind."""
-    texts = ET.fromstring(picture).iter(f"{SVG}text")  # noqa: S314 - our own
-    return [text.text or "" for text in texts if kind in (text.get("class") or "").split() or not kind]
+def list_texts(svg: str, css_class: str = "") -> list[str]:
+    """Return the contents of the ``<text>`` elements, or of those with ``css_class``."""
+    texts = ET.fromstring(svg).iter(f"{SVG}text")  # noqa: S314 - trusted output
+    return [
+        text.text or "" for text in texts if css_class in (text.get("class") or "").split() or not css_class
+    ]
 
 
-def test_what_is_exported_says_in_itself_what_is_wrong(samples: Samples) -> None:
-    followed = build_trace_diagram(dataclasses.replace(samples.trace, followed=LOST))
-    said = " ".join(written(export.EXPORTERS[".svg"](followed)))
-    for words in (
+def test_standalone_svg_shows_verdict_root_cause_and_expected_step(samples: Samples) -> None:
+    diagram = build_trace_diagram(dataclasses.replace(samples.trace, followed=LOST))
+    content = " ".join(list_texts(export.EXPORTERS[".svg"](diagram)))
+    for phrase in (
         "Agreement is false",
         "here it goes wrong: its epoch is on disk",
         "should have been: server 3",
     ):
-        assert words in said
-    assert "here it goes wrong" not in export.EXPORTERS[".steps.svg"](followed)
+        assert phrase in content
+    assert "here it goes wrong" not in export.EXPORTERS[".steps.svg"](diagram)
 
 
-def test_mermaid_tells_the_same_story(samples: Samples) -> None:
+def test_mermaid_includes_lifecycle_and_root_cause_once(samples: Samples) -> None:
     trace = dataclasses.replace(samples.trace, steps=samples.trace.steps * 8, followed=LOST)
     notes = export.render_mermaid(build_trace_diagram(trace)).replace("<br/>", " ")
-    for words in (
+    for phrase in (
         "16 server 2 has 2.1 on disk#59; committed",
         "here it goes wrong: its epoch",
         "should have been",
     ):
-        assert notes.count(words) == 1
+        assert notes.count(phrase) == 1
 
 
-def test_copies_are_told_from_losses() -> None:
-    picture = lifecycle_svg.render_lifecycle_svg(LOST)
-    assert written(picture, "lost") == ["LOST", "without 2.1"]
-    assert written(picture, "fleeting") == ["in memory", "in memory", "in memory"]
-    assert "committed" in written(picture, "good")
+def test_badges_distinguish_volatile_copies_from_losses() -> None:
+    svg = lifecycle_svg.render_lifecycle_svg(LOST)
+    assert list_texts(svg, "lost") == ["LOST", "without 2.1"]
+    assert list_texts(svg, "fleeting") == ["in memory", "in memory", "in memory"]
+    assert "committed" in list_texts(svg, "good")
 
 
-def test_what_nobody_was_promised_is_gone_and_not_lost() -> None:
-    uncommitted = tuple(dataclasses.replace(moment, status="") for moment in LOST.moments)
-    picture = lifecycle_svg.render_lifecycle_svg(dataclasses.replace(LOST, moments=uncommitted))
-    assert written(picture, "lost") == []
-    assert written(picture, "gone") == ["gone"]
+def test_uncommitted_transaction_is_not_marked_lost() -> None:
+    uncommitted = tuple(dataclasses.replace(event, status="") for event in LOST.moments)
+    svg = lifecycle_svg.render_lifecycle_svg(dataclasses.replace(LOST, moments=uncommitted))
+    assert list_texts(svg, "lost") == []
+    assert list_texts(svg, "gone") == ["gone"]
 
 
-@pytest.mark.parametrize("followed", [LOST, HELD_TWICE])
-def test_the_narrow_picture_says_the_same(followed: Lifecycle) -> None:
+@pytest.mark.parametrize("lifecycle", [LOST, HELD_TWICE])
+def test_narrow_layout_has_same_text_and_fits_phone(lifecycle: Lifecycle) -> None:
     wide, narrow = (
-        lifecycle_svg.render_lifecycle_svg(followed, narrow=is_narrow) for is_narrow in (False, True)
+        lifecycle_svg.render_lifecycle_svg(lifecycle, narrow=is_narrow) for is_narrow in (False, True)
     )
-    assert sorted(" ".join(written(wide)).split()) == sorted(" ".join(written(narrow)).split())
-    assert int(ET.fromstring(narrow).get("width", "")) <= 375  # noqa: S314 - our own
+    assert sorted(" ".join(list_texts(wide)).split()) == sorted(" ".join(list_texts(narrow)).split())
+    assert int(ET.fromstring(narrow).get("width", "")) <= 375  # noqa: S314 - trusted output

@@ -1,4 +1,4 @@
-"""Every kind of page as a user gets it: in both widths, light and dark, on paper, with nothing asked of elsewhere."""
+"""The HTML report of every kind of result: wide and narrow, light and dark, and printed."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ LOST_WRITE = "src/zabcheck/recordings/lost-write.zip"
 FITS = "document.documentElement.scrollWidth <= innerWidth"
 
 
-def recording(folder: Path, *, rejected: bool = False, silent: bool = False) -> str:
-    """A recording, perhaps with a vote that is not better than the one before, perhaps one that says too little."""
+def write_recording(folder: Path, *, rejected: bool = False, silent: bool = False) -> str:
+    """Write a recording that conforms, has an invalid vote (``rejected``), or has too few events (``silent``)."""
     story = legal()
     if rejected:
         story.find("s1/log", Notified, 2)["leader"] = 2
@@ -35,6 +35,7 @@ def recording(folder: Path, *, rejected: bool = False, silent: bool = False) -> 
     return str(path)
 
 
+# By kind of report: the command that writes it, and its exit status.
 KINDS: dict[str, tuple[Callable[[Path], tuple[str, ...]], int]] = {
     "violated": (
         lambda _: ("check", "zab", "--variant", "leader-keeps-its-history", "--property", "P1s", "--quiet"),
@@ -44,24 +45,23 @@ KINDS: dict[str, tuple[Callable[[Path], tuple[str, ...]], int]] = {
     "walked": (lambda _: ("simulate", "zab", *SMALL, "--walks", "3", "--quiet"), 3),
     "demo": (lambda _: ("demo", "orphan-discarded"), 0),
     "incident": (lambda _: ("validate", LOST_WRITE, "--quiet"), 1),
-    "rejected": (lambda folder: ("validate", recording(folder, rejected=True), "--quiet"), 1),
-    "conforming": (lambda folder: ("validate", recording(folder), "--quiet"), 0),
-    "inconclusive": (lambda folder: ("validate", recording(folder, silent=True), "--quiet"), 3),
+    "rejected": (lambda folder: ("validate", write_recording(folder, rejected=True), "--quiet"), 1),
+    "conforming": (lambda folder: ("validate", write_recording(folder), "--quiet"), 0),
+    "inconclusive": (lambda folder: ("validate", write_recording(folder, silent=True), "--quiet"), 3),
 }
-"""The command for each, and the exit status."""
 
 
 @pytest.fixture(scope="module", params=KINDS)
 def page_file(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("pages")
-    words, status = KINDS[request.param]
+    build_arguments, status = KINDS[request.param]
     file = folder / f"{request.param}.html"
-    assert main([*words(folder), "--html", str(file)]) == status
+    assert main([*build_arguments(folder), "--html", str(file)]) == status
     return file
 
 
 @pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
-def test_it_is_accessible_and_fits(page: Page, page_file: Path, scheme: Any, width: int) -> None:
+def test_page_is_accessible_and_fits_viewport(page: Page, page_file: Path, scheme: Any, width: int) -> None:
     page.tab.emulate_media(color_scheme=scheme)
     page.tab.set_viewport_size({"width": width, "height": 800})
     tab = page.open(page_file.as_uri())
@@ -70,7 +70,7 @@ def test_it_is_accessible_and_fits(page: Page, page_file: Path, scheme: Any, wid
     assert tab.evaluate(FITS)
 
 
-def test_it_prints(page: Page, page_file: Path) -> None:
+def test_print_layout_is_light_and_shows_all_steps(page: Page, page_file: Path) -> None:
     page.tab.emulate_media(media="print", color_scheme="dark")
     page.tab.set_viewport_size({"width": 720, "height": 1000})
     tab = page.open(page_file.as_uri())
@@ -86,11 +86,11 @@ def test_it_prints(page: Page, page_file: Path) -> None:
         assert names.count() == tab.locator(".diagram .row").count() > 0
         seen = tab.locator(".step:visible .name")
         assert all(seen.nth(i).bounding_box()["width"] > 5 for i in (0, seen.count() - 1))  # type: ignore[index]
-        told = tab.locator("section:has(h2:text-matches('^(Steps|Events)$')) tbody tr")
-        assert told.count() == names.count()
+        table_rows = tab.locator("section:has(h2:text-matches('^(Steps|Events)$')) tbody tr")
+        assert table_rows.count() == names.count()
 
 
-def test_a_graph_is_a_picture_that_asks_for_nothing(page: Page, tmp_path: Path) -> None:
+def test_state_graph_svg_is_self_contained(page: Page, tmp_path: Path) -> None:
     file = tmp_path / "phases.svg"
     assert main(["graph", "zab", *SMALL, "--collapse", "servers[*].phase", "--output", str(file)]) == 0
     tab = page.open(file.as_uri())
@@ -99,7 +99,7 @@ def test_a_graph_is_a_picture_that_asks_for_nothing(page: Page, tmp_path: Path) 
     assert tab.locator("svg").get_attribute("role") == "img"
 
 
-def test_a_finding_leads_to_its_events(page: Page, tmp_path: Path) -> None:
+def test_finding_links_to_its_diagram_rows(page: Page, tmp_path: Path) -> None:
     file = tmp_path / "incident.html"
     assert main(["validate", LOST_WRITE, "--quiet", "--html", str(file)]) == 1
     tab = page.open(file.as_uri())

@@ -1,4 +1,4 @@
-"""Pages in a real browser: what they show, how they are used, and what they never do."""
+"""The interactive parts of HTML reports, in a browser."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper import scenarios
 from zabcheck.reports.diagram.page import render_page
 from zabcheck.reports.html import build_check_page, build_scenario_page
-from zabcheck.reports.json import serialize_check_result as json_document
+from zabcheck.reports.json import serialize_check_result
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -41,39 +41,39 @@ def file(tmp_path: Path) -> Path:
     return tmp_path / "page.html"
 
 
-def shown(page: Page, file: Path, data: bytes) -> Any:
+def open_report(page: Page, file: Path, data: bytes) -> Any:
     file.write_bytes(data)
     return page.open(file.as_uri())
 
 
-def whole(page: Page, file: Path, data: bytes) -> Any:
-    """The page with every step of its run in view."""
-    tab = shown(page, file, data)
+def open_unfolded(page: Page, file: Path, data: bytes) -> Any:
+    """Open a report with its diagram expanded and no steps folded."""
+    tab = open_report(page, file, data)
     tab.locator(".run summary").click()
     tab.locator(".fold").click()
     return tab
 
 
-def test_the_arrows_are_the_messages_of_the_json(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, render_page(build_check_page(violated)))
+def test_arrows_match_messages_in_json_report(page: Page, file: Path, violated: CheckResult) -> None:
+    tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     drawn = tab.eval_on_selector_all(
         ".diagram .message", "all => all.map(m => [m.dataset.sent, m.dataset.ended, m.dataset.fate])"
     )
-    run = json.loads(json.dumps(json_document(violated)))["counterexample"]
-    assert len(run["messages"]) == 15
+    trace = json.loads(json.dumps(serialize_check_result(violated)))["counterexample"]
+    assert len(trace["messages"]) == 15
     assert drawn == [
         [
             str(m["sent"]),
             "" if m["ended"] is None else str(m["ended"]),
             "received" if m["received"] else "transit" if m["ended"] is None else "lost",
         ]
-        for m in run["messages"]
+        for m in trace["messages"]
     ]
-    assert tab.locator(".step .name").all_inner_texts() == [step["story"] for step in run["steps"]]
+    assert tab.locator(".step .name").all_inner_texts() == [step["story"] for step in trace["steps"]]
 
 
-def test_the_keyboard_leads_through_the_run(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, render_page(build_check_page(violated)))
+def test_keyboard_navigates_and_filters_steps(page: Page, file: Path, violated: CheckResult) -> None:
+    tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     chosen = tab.locator("[aria-current=step] .number")
     assert violated.counterexample
     assert violated.counterexample.followed
@@ -95,8 +95,8 @@ def test_the_keyboard_leads_through_the_run(page: Page, file: Path, violated: Ch
     assert chosen.inner_text() == "1"
 
 
-def test_the_state_at_the_end_is_that_of_the_json(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, render_page(build_check_page(violated)))
+def test_final_state_matches_trace(page: Page, file: Path, violated: CheckResult) -> None:
+    tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     tab.keyboard.press("End")
     trace = violated.counterexample
     assert trace is not None
@@ -116,9 +116,9 @@ def test_the_state_at_the_end_is_that_of_the_json(page: Page, file: Path, violat
     }
 
 
-def test_the_first_screen_is_the_story(page: Page, file: Path, samples: Samples) -> None:
+def test_opens_with_lifecycle_diagram_for_viewport(page: Page, file: Path, samples: Samples) -> None:
     trace = dataclasses.replace(samples.trace, steps=samples.trace.steps * 8, followed=LOST)
-    tab = shown(
+    tab = open_report(
         page, file, render_page(build_check_page(dataclasses.replace(samples.violated, counterexample=trace)))
     )
     assert [story.is_visible() for story in tab.locator(".story").all()] == [True, False]
@@ -129,8 +129,8 @@ def test_the_first_screen_is_the_story(page: Page, file: Path, samples: Samples)
     assert page.axe() == []
 
 
-def test_stretches_between_the_moments_are_folded(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = shown(page, file, render_page(build_check_page(violated)))
+def test_folds_steps_between_lifecycle_events(page: Page, file: Path, violated: CheckResult) -> None:
+    tab = open_report(page, file, render_page(build_check_page(violated)))
     tab.locator(".run summary").click()
     seen = tab.locator(".step:visible").count()
     folded = [int(text.split()[1]) for text in tab.locator(".more").all_inner_texts()]
@@ -142,8 +142,8 @@ def test_stretches_between_the_moments_are_folded(page: Page, file: Path, violat
     assert tab.locator(".more").count() == 0
 
 
-def test_a_field_is_watched_along_the_run(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, render_page(build_check_page(violated)))
+def test_watch_adds_and_removes_columns(page: Page, file: Path, violated: CheckResult) -> None:
+    tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     tab.fill(".watch", "role")
     tab.keyboard.press("Enter")
     assert set(tab.locator(".column-heads button").all_inner_texts()) >= {"s1.role", "s2.role", "s3.role"}
@@ -161,9 +161,9 @@ def test_a_field_is_watched_along_the_run(page: Page, file: Path, violated: Chec
     assert tab.evaluate("document.querySelector('.watch').validationMessage") == "no field is called so"
 
 
-def test_filters(page: Page, file: Path) -> None:
-    performance = play(zookeeper, scenarios.SCENARIOS["orphan-discarded"])
-    tab = whole(page, file, render_page(build_scenario_page(performance)))
+def test_filters_steps_by_kind_and_lane(page: Page, file: Path) -> None:
+    scenario = play(zookeeper, scenarios.SCENARIOS["orphan-discarded"])
+    tab = open_unfolded(page, file, render_page(build_scenario_page(scenario)))
     tab.select_option(".kind-filter", "fault")
     assert tab.locator(".count").inner_text() == "1 of 34 steps"
     tab.select_option(".kind-filter", "")
@@ -178,15 +178,17 @@ def test_filters(page: Page, file: Path) -> None:
 
 
 @pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
-def test_it_is_accessible(page: Page, file: Path, violated: CheckResult, scheme: Any, width: int) -> None:
+def test_page_is_accessible_and_fits_viewport(
+    page: Page, file: Path, violated: CheckResult, scheme: Any, width: int
+) -> None:
     page.tab.emulate_media(color_scheme=scheme)
     page.tab.set_viewport_size({"width": width, "height": 800})
-    tab = shown(page, file, render_page(build_check_page(violated)))
+    tab = open_report(page, file, render_page(build_check_page(violated)))
     assert page.axe() == []
     assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
+def test_untrusted_text_cannot_add_scripts_or_images(page: Page, file: Path, samples: Samples) -> None:
     begin = LifecycleEvent(0, "", (Standing(HOSTILE, HOSTILE), Standing()))
     trace = dataclasses.replace(
         samples.trace,
@@ -216,7 +218,7 @@ def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
     assert len(data) < 200_000
     assert not {0x1B, 0x00} & set(data)
     assert "\u202e".encode() not in data
-    tab = whole(page, file, data)
+    tab = open_unfolded(page, file, data)
     assert tab.locator("script").count() == 2
     assert tab.locator("img").count() == 0
     assert "<img src=x onerror=alert(2)>" in tab.locator("h1").inner_text()
@@ -225,14 +227,16 @@ def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
 
 
 @pytest.mark.parametrize("width", [1280, 375])
-def test_three_hundred_steps(page: Page, file: Path, samples: Samples, width: int) -> None:
+def test_long_trace_keeps_selection_and_header_visible(
+    page: Page, file: Path, samples: Samples, width: int
+) -> None:
     page.tab.set_viewport_size({"width": width, "height": 800})
     steps = tuple(dataclasses.replace(samples.trace.steps[0], lanes=("s1",)) for _ in range(300))
     messages = tuple(
         Message("s1", "s2", f"m{i}", "c", i, min(i + 40, 300), received=True) for i in range(1, 260)
     )
     trace = dataclasses.replace(samples.trace, lanes=("s1", "s2", "s3"), steps=steps, messages=messages)
-    tab = shown(
+    tab = open_report(
         page, file, render_page(build_check_page(dataclasses.replace(samples.violated, counterexample=trace)))
     )
     assert tab.locator(".step").count() == 300
@@ -241,8 +245,8 @@ def test_three_hundred_steps(page: Page, file: Path, samples: Samples, width: in
     assert tab.locator(".heads").bounding_box()["y"] < tab.locator("[aria-current=step]").bounding_box()["y"]
 
 
-def test_a_search_without_a_run_has_a_page_too(page: Page, file: Path, samples: Samples) -> None:
-    tab = shown(page, file, render_page(build_check_page(samples.holds)))
+def test_passing_check_shows_summary_and_charts(page: Page, file: Path, samples: Samples) -> None:
+    tab = open_report(page, file, render_page(build_check_page(samples.holds)))
     assert "every reachable state" in tab.locator("header").inner_text()
     assert tab.locator(".charts section:first-child .bar").count() == 3
     assert tab.locator(".charts h2").count() == 4

@@ -1,4 +1,4 @@
-"""Graphs of states in each format."""
+"""State graphs and their export formats."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ def graph() -> StateGraph:
     return build_state_graph(ZAB, SMALL)
 
 
-def test_it_has_every_state(graph: StateGraph) -> None:
-    assert len(graph.nodes) == 293  # what TLC counts
+def test_graph_has_every_reachable_state(graph: StateGraph) -> None:
+    assert len(graph.nodes) == 293  # TLC finds the same number
     assert {node.level for node in graph.nodes[:1]} == {1}
     assert sum(node.states for node in graph.nodes) == 293
 
 
-def test_states_that_agree_are_one(graph: StateGraph) -> None:
+def test_collapse_merges_states_with_equal_fields(graph: StateGraph) -> None:
     collapsed = build_state_graph(ZAB, SMALL, ["servers[*].role"])
     assert sum(node.states for node in collapsed.nodes) == 293
     roles = {tuple(dict(node.fields)[f"servers[{s}].role"] for s in ("s1", "s2")) for node in graph.nodes}
@@ -39,27 +39,27 @@ def test_states_that_agree_are_one(graph: StateGraph) -> None:
 
 
 @pytest.mark.slow
-def test_what_is_too_large_is_refused() -> None:
+def test_rejects_oversized_graph_and_unknown_field() -> None:
     with pytest.raises(UsageError, match="more than 2,000 nodes"):
         build_state_graph(ZAB, ZAB.scope())
     with pytest.raises(UsageError, match="no field matches nothing"):
         build_state_graph(ZAB, SMALL, ["nothing"])
 
 
-def test_graphml_and_json_are_read_back(graph: StateGraph) -> None:
+def test_graphml_and_json_round_trip(graph: StateGraph) -> None:
     read = nx.parse_graphml(formats.render_graphml(graph), force_multigraph=True)
     assert (len(read), read.number_of_edges()) == (293, len(graph.edges))
     document = json.loads(formats.render_json(graph))
     assert (len(document["nodes"]), len(document["edges"])) == (293, len(graph.edges))
 
 
-def test_hostile_text_stays_text() -> None:
+def test_untrusted_text_is_escaped_in_every_format() -> None:
     bad = StateGraph(
         HOSTILE,
         (GraphNode(1, ((HOSTILE, HOSTILE),), 1, (HOSTILE,)), GraphNode(2, (("a", "b"),), 1, ())),
         (GraphEdge(0, 1, HOSTILE, fault=True), GraphEdge(1, 0, "back", fault=False)),
     )
-    tags = {element.tag for element in ET.fromstring(formats.render_svg(bad)).iter()}  # noqa: S314 - the question
+    tags = {element.tag for element in ET.fromstring(formats.render_svg(bad)).iter()}  # noqa: S314 - the parse is the test
     assert not any(tag.endswith("script") for tag in tags)
     assert nx.parse_graphml(formats.render_graphml(bad), force_multigraph=True).number_of_edges() == 2
     quotes = [re.sub(r"\\.", "", line).count('"') for line in formats.render_dot(bad).splitlines()]

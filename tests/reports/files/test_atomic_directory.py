@@ -1,4 +1,4 @@
-"""Folders that are reports: whole or not there, and nobody else's."""
+"""Output directories are replaced atomically, and foreign directories are never touched."""
 
 from __future__ import annotations
 
@@ -12,31 +12,31 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def content(folder: Path) -> dict[str, bytes]:
+def read_files(folder: Path) -> dict[str, bytes]:
     return {
         str(file.relative_to(folder)): file.read_bytes() for file in folder.rglob("[!.]*") if file.is_file()
     }
 
 
-def test_it_is_replaced_as_a_whole(tmp_path: Path) -> None:
+def test_write_replaces_whole_directory(tmp_path: Path) -> None:
     folder = OutputDirectory(str(tmp_path / "new" / "evidence"))
     folder.check_writable()
     folder.write({"a/b.txt": b"1", "c.txt": b"2"})
     folder.write({"c.txt": b"3"})
-    assert content(tmp_path) == {"new/evidence/c.txt": b"3"}
+    assert read_files(tmp_path) == {"new/evidence/c.txt": b"3"}
     folder.remove()
     assert list((tmp_path / "new").iterdir()) == []
 
 
-def test_what_cannot_be_written_leaves_the_old(tmp_path: Path) -> None:
+def test_failed_write_keeps_old_content(tmp_path: Path) -> None:
     folder = OutputDirectory(str(tmp_path / "evidence"))
     folder.write({"a": b"1"})
     with pytest.raises(OSError, match="a"):
         folder.write({"a": b"2", "a/b": b"3"})
-    assert content(tmp_path) == {"evidence/a": b"1"}
+    assert read_files(tmp_path) == {"evidence/a": b"1"}
 
 
-def test_somebody_elses_folder_is_left(tmp_path: Path) -> None:
+def test_foreign_directory_is_not_removed_or_replaced(tmp_path: Path) -> None:
     (tmp_path / "mine.txt").write_text("mine")
     folder = OutputDirectory(str(tmp_path))
     folder.remove()
@@ -45,6 +45,6 @@ def test_somebody_elses_folder_is_left(tmp_path: Path) -> None:
     assert (tmp_path / "mine.txt").exists()
 
 
-def test_git_does_not_see_it(tmp_path: Path) -> None:
+def test_directory_is_ignored_by_git(tmp_path: Path) -> None:
     OutputDirectory(str(tmp_path / "evidence")).write({"a": b"1"})
     assert "*" in (tmp_path / "evidence" / ".gitignore").read_text().splitlines()

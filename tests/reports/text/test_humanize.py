@@ -1,4 +1,4 @@
-"""Numbers as people read them."""
+"""Human-readable formatting of numbers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from zabcheck.reports.text.humanize import (
 
 
 @pytest.mark.parametrize(
-    ("shown", "expected"),
+    ("formatted", "expected"),
     [
         (format_count(1234567), "1,234,567"),
         (format_count(1, "state"), "1 state"),
@@ -44,5 +44,5 @@ from zabcheck.reports.text.humanize import (
         (format_probability_bound(1e-20), "1e-20"),
     ],
 )
-def test_shown(shown: str, expected: str) -> None:
-    assert shown == expected
+def test_formats_counts_sizes_durations_and_rates(formatted: str, expected: str) -> None:
+    assert formatted == expected

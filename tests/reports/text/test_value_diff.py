@@ -1,4 +1,4 @@
-"""Changes of a value in few characters."""
+"""Compact diffs and abbreviations of formatted values."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from zabcheck.reports.text.value_diff import (
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "shown"),
+    ("before", "after", "expected"),
     [
         ("LOOKING", "LEADING", "LOOKING → LEADING"),
         ("None", "Vote(1, 2)", "None → Vote(1, 2)"),
@@ -41,12 +41,12 @@ from zabcheck.reports.text.value_diff import (
         ("a) (b", "c", "a) (b → c"),
     ],
 )
-def test_difference(before: str, after: str, shown: str) -> None:
-    assert format_diff(before, after) == shown
+def test_formats_diff_by_value_type(before: str, after: str, expected: str) -> None:
+    assert format_diff(before, after) == expected
 
 
 @pytest.mark.parametrize(
-    ("text", "width", "shown"),
+    ("text", "width", "expected"),
     [
         ("⟨V(id=1), V(id=2)⟩", 20, "⟨V(id=1), V(id=2)⟩"),
         ("⟨V(id=1), V(id=2)⟩", 15, "⟨V(…), V(…)⟩"),
@@ -56,11 +56,11 @@ def test_difference(before: str, after: str, shown: str) -> None:
         ("old → ⟨a, b, c⟩", 11, "old → ⟨…⟩"),
     ],
 )
-def test_shorten(text: str, width: int, shown: str) -> None:
-    assert abbreviate(text, width) == shown
+def test_abbreviates_inner_brackets_first(text: str, width: int, expected: str) -> None:
+    assert abbreviate(text, width) == expected
 
 
-def test_parse() -> None:
+def test_parses_only_one_balanced_value() -> None:
     assert parse_bracketed("V(a=⟨1, 2⟩, b=)") == BracketedValue("V", "()", ("a=⟨1, 2⟩", "b="))
     assert parse_bracketed("⟨⟩") == BracketedValue("", "⟨⟩", ())
     assert parse_bracketed("plain") is None
@@ -72,7 +72,7 @@ texts = st.text(alphabet=[*OPENING_BRACKETS, *CLOSING_BRACKETS, *"ab=, →"], ma
 
 
 @given(texts, texts)
-def test_any_text_will_do(before: str, after: str) -> None:
+def test_diff_accepts_arbitrary_text(before: str, after: str) -> None:
     assert format_diff(before, after)
 
 
@@ -85,16 +85,16 @@ items = st.lists(st.sampled_from("abc"), max_size=5)
 
 
 @given(items, items)
-def test_queue_changes_can_be_undone(before: list[str], after: list[str]) -> None:
-    """The difference that is shown of a tuple, applied to the old one, gives the new one."""
+def test_tuple_diff_can_be_applied(before: list[str], after: list[str]) -> None:
+    """Applying the diff of two tuples to the first yields the second."""
 
-    def written(values: list[str]) -> str:
+    def format_tuple(values: list[str]) -> str:
         return f"⟨{', '.join(values)}⟩"
 
-    shown = format_diff(written(before), written(after))
-    if shown[0] in "+-" and before != after:
+    diff = format_diff(format_tuple(before), format_tuple(after))
+    if diff[0] in "+-" and before != after:
         rebuilt = list(before)
-        for word in shown.replace("⟨", "").replace(", ", ",").split("⟩"):
+        for word in diff.replace("⟨", "").replace(", ", ",").split("⟩"):
             sign, values = word.strip()[:1], word.strip()[1:].split(",")
             if sign == "-":
                 assert rebuilt[: len(values)] == values

@@ -1,10 +1,10 @@
-"""Progress: redrawn on a terminal, lines in a log, nothing when it is not wanted or cannot be written."""
+"""Progress reporting on terminals, in logs, and on missing or broken streams."""
 
 from __future__ import annotations
 
 import dataclasses
 import io
-from typing import TextIO
+from typing import Any, TextIO
 
 import pytest
 
@@ -29,15 +29,15 @@ class Broken(Terminal):
         raise BrokenPipeError
 
 
-def search() -> list[Progress]:
-    """A search of a minute: a hundred thousand states a second, twelve levels that grow and shrink."""
+def simulate_search() -> list[Progress]:
+    """Return the progress of a one-minute search at 100,000 states per second, whose 12 levels grow and shrink."""
     levels: list[int] = []
-    moments = []
+    samples = []
     for second in range(1, 61):
         if second % 5 == 1:
             depth = len(levels) + 1
             levels.append(1000 * max(1, 40 - (depth - 6) ** 2))
-        moments.append(
+        samples.append(
             Progress(
                 seconds=second,
                 distinct_states=second * 100_000,
@@ -49,40 +49,34 @@ def search() -> list[Progress]:
                 states_by_depth=list(levels),
             )
         )
-    return moments
+    return samples
 
 
-def played(stream: TextIO, *, quiet: bool = False) -> None:
+def report_search(stream: TextIO, *, quiet: bool = False) -> None:
     with create_reporter(stream, "zab --servers 3", quiet=quiet) as reporter:
-        for progress in search():
+        for progress in simulate_search():
             reporter(progress)
 
 
 @pytest.fixture(autouse=True)
-def an_ordinary_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+def ordinary_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE", "NO_COLOR"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.setenv("COLUMNS", "80")
 
 
-def test_lines_in_a_log() -> None:
+def test_log_gets_plain_line_every_five_seconds(golden: Any) -> None:
     stream = io.StringIO()
-    played(stream)
-    lines = stream.getvalue().splitlines()
-    assert len(lines) == 12
-    assert lines[0] == (
-        "5.0 s  500,000 states  100 k/s  level 1  frontier 1.00 k  5.00 MiB  1.23 k evaluations  "
-        "left unknown yet"
-    )
-    assert lines[3].endswith("left unknown, levels still grow ×1.29")
-    assert "states left, " in lines[-1]
+    report_search(stream)
+    assert len(stream.getvalue().splitlines()) == 12
+    golden(stream.getvalue())
     assert "\x1b" not in stream.getvalue()
 
 
-def test_redrawn_on_a_terminal() -> None:
+def test_terminal_display_is_redrawn_and_erased() -> None:
     stream = Terminal()
-    played(stream)
+    report_search(stream)
     text = stream.getvalue()
     assert "zab --servers 3" in text
     assert "  40 s · 4,000,000 states · 100 k/s · level 8" in text
@@ -91,27 +85,27 @@ def test_redrawn_on_a_terminal() -> None:
 
 
 @pytest.mark.parametrize("width", [40, 60, 80, 120])
-def test_display_fits(width: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_display_fits_terminal_width(width: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", str(width))
     display = create_reporter(Terminal(), "zab " + "--servers 3 " * 20)
     assert isinstance(display, LiveReporter)
-    for progress in search():
+    for progress in simulate_search():
         display(progress)
         assert max(line.cell_len for line in display.render(progress).split("\n")) <= width
 
 
-def test_random_walks_have_steps_only() -> None:
-    walked = Progress(seconds=6.0, generated_states=600, memory_bytes=2**20)
+def test_simulation_reports_only_steps() -> None:
+    simulation = Progress(seconds=6.0, generated_states=600, memory_bytes=2**20)
     log = io.StringIO()
-    LogReporter(log)(walked)
+    LogReporter(log)(simulation)
     assert log.getvalue() == "6.0 s  600 steps  100 steps/s\n"
     display = create_reporter(Terminal(), "zab")
     assert isinstance(display, LiveReporter)
-    assert display.render(walked).plain == "zab\n  6.0 s · 600 steps · 100 steps/s"
+    assert display.render(simulation).plain == "zab\n  6.0 s · 600 steps · 100 steps/s"
 
 
-def test_what_comes_after_the_search() -> None:
-    after = dataclasses.replace(search()[-1], phase="building the graph")
+def test_reports_phase_after_search() -> None:
+    after = dataclasses.replace(simulate_search()[-1], phase="building the graph")
     log = io.StringIO()
     LogReporter(log)(after)
     assert log.getvalue() == "1:00  6,000,000 states  building the graph  60.0 MiB\n"
@@ -122,13 +116,13 @@ def test_what_comes_after_the_search() -> None:
     ]
 
 
-def test_nothing_when_quiet() -> None:
+def test_quiet_prints_nothing() -> None:
     stream = io.StringIO()
-    played(stream, quiet=True)
+    report_search(stream, quiet=True)
     assert stream.getvalue() == ""
 
 
-def test_nothing_without_a_stream() -> None:
+def test_accepts_missing_or_closed_stream() -> None:
     assert isinstance(create_reporter(None, ""), ProgressReporter)
     closed = io.StringIO()
     closed.close()
@@ -140,6 +134,6 @@ def test_dumb_terminal_gets_lines(monkeypatch: pytest.MonkeyPatch) -> None:
     assert isinstance(create_reporter(Terminal(), ""), LogReporter)
 
 
-def test_terminal_that_goes_away() -> None:
-    played(Broken())
-    LogReporter(Broken())(search()[-1])
+def test_write_errors_do_not_propagate() -> None:
+    report_search(Broken())
+    LogReporter(Broken())(simulate_search()[-1])

@@ -1,4 +1,4 @@
-"""The rest of a search, against searches whose end is known."""
+"""The estimate of remaining states, compared with the level sizes of completed searches."""
 
 from __future__ import annotations
 
@@ -14,34 +14,34 @@ TWO_PHASE_COMMIT = "1 11 55 170 375 652 962 1250 1425 1390 1131 753 405 175 60 1
 
 
 @pytest.mark.parametrize("levels", [ZAB, TWO_PHASE_COMMIT], ids=["zab", "two-phase commit"])
-def test_within_a_factor_once_the_levels_shrink(levels: str) -> None:
+def test_is_within_factor_of_two_once_levels_shrink(levels: str) -> None:
     sizes = list(map(int, levels.split()))
     peak = sizes.index(max(sizes))
     for known in range(1, len(sizes)):
-        estimate, truth = estimate_remaining_states(sizes[:known]), sum(sizes[known:])
+        estimate, actual = estimate_remaining_states(sizes[:known]), sum(sizes[known:])
         if known <= peak + 1:
             assert estimate is None
-        elif known > peak + 2 and truth > 50:
+        elif known > peak + 2 and actual > 50:
             assert estimate is not None
-            assert 0.5 < estimate / truth < 2
+            assert 0.5 < estimate / actual < 2
 
 
 @pytest.mark.parametrize("levels", [[], [1], [5] * 20, [1, 2, 4, 8, 16, 32, 64, 128], [9, 8, 7, 0, 5, 4, 3]])
-def test_unknown(levels: list[int]) -> None:
+def test_no_estimate_for_short_flat_or_growing_levels(levels: list[int]) -> None:
     assert estimate_remaining_states(levels) is None
 
 
-def test_slow_decay_ends() -> None:
+def test_terminates_for_slow_decay() -> None:
     levels = [int(1e9 * 0.999**i) for i in range(20)]
     estimate = estimate_remaining_states(levels)
     assert estimate is None or estimate > 1e9
 
 
-def test_the_whole_within_a_factor_while_the_levels_grow_slowly() -> None:
+def test_total_is_within_factor_of_two_during_slow_growth() -> None:
     sizes = list(map(int, ZAB.split()))
     peak = sizes.index(max(sizes))
     assert estimate_remaining_states(sizes[: peak - 2], SLOW_GROWTH) is None
-    left = estimate_remaining_states(sizes[: peak + 1], SLOW_GROWTH)
-    assert left is not None
-    assert sum(sizes) / 2 < sum(sizes[: peak + 1]) + left < 2 * sum(sizes)
+    remaining = estimate_remaining_states(sizes[: peak + 1], SLOW_GROWTH)
+    assert remaining is not None
+    assert sum(sizes) / 2 < sum(sizes[: peak + 1]) + remaining < 2 * sum(sizes)
     assert estimate_remaining_states([round(1000 * 1.1**n) for n in range(30)], SLOW_GROWTH) is None

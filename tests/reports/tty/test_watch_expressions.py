@@ -1,9 +1,9 @@
-"""Expressions that are watched along a run have one meaning on the terminal and in a page."""
+"""The Python and JavaScript implementations of watch expressions agree."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -51,7 +51,7 @@ VALUES = {
     "led and servers[1].leader and len(servers[1].leader)": "None",
     "a b's == x": "True",
 }
-REFUSED = (
+INVALID = (
     "LEADING",
     "servers[1].rol == LEADING",
     "servers[1].role ==",
@@ -63,22 +63,23 @@ REFUSED = (
 
 
 @pytest.mark.parametrize(("text", "value"), VALUES.items())
-def test_values(text: str, value: str) -> None:
+def test_evaluates_expression(text: str, value: str) -> None:
     assert WatchExpression(text, [*STATE]).evaluate(STATE) == value
 
 
-@pytest.mark.parametrize("text", REFUSED)
-def test_refusals(text: str) -> None:
-    with pytest.raises(UsageError, match="cannot watch"):
+@pytest.mark.parametrize("text", INVALID)
+def test_rejects_invalid_expression(text: str, golden: Any) -> None:
+    with pytest.raises(UsageError) as error:
         WatchExpression(text, [*STATE])
+    golden(error.value)
 
 
-def test_a_page_reads_them_likewise(page: Page) -> None:
+def test_javascript_implementation_agrees(page: Page) -> None:
     script = Path("reports/diagram/expression.js").read_text(encoding="utf-8")
-    ask = """([text, state]) => {
+    evaluate = """([text, state]) => {
         try { return compileExpression(text, Object.keys(state))(new Map(Object.entries(state))); }
         catch (error) { return error; }
     }"""
     page.tab.add_script_tag(content=script)
-    assert {text: page.tab.evaluate(ask, [text, STATE]) for text in VALUES} == VALUES
-    assert all(isinstance(page.tab.evaluate(ask, [text, STATE]), Exception) for text in REFUSED)
+    assert {text: page.tab.evaluate(evaluate, [text, STATE]) for text in VALUES} == VALUES
+    assert all(isinstance(page.tab.evaluate(evaluate, [text, STATE]), Exception) for text in INVALID)
