@@ -45,7 +45,7 @@ def _serialize_value(value: object, keys: Keys | None) -> object:
     return serialize(value, keys)
 
 
-# checker/counterexample/lifecycle.py
+# checker/result.py
 
 ACTOR_STATUS: Keys = ("role", "place", "active", "idle", "durable", "down")
 LIFECYCLE_EVENT: Keys = ("number", "happening", Key("standings", ACTOR_STATUS), "status", "time")
@@ -53,9 +53,6 @@ LIFECYCLE: Keys = (
     *("subject", "lanes", Key("moments", LIFECYCLE_EVENT)),
     *("meaning", "turning_point", "reason", "expected", "clock"),
 )
-
-# checker/result.py
-
 CHANGE: Keys = ("field", "before", "after")
 STEP_WITH_SENTENCE: Keys = (
     *("transition", "arguments", Key("changes", CHANGE), "choices", "sentence", "story"),

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 
-from zabcheck.checker.counterexample.lifecycle import Lifecycle  # noqa: TC001 - read by msgspec
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.result import Step, Trace
+from zabcheck.checker.result import Lifecycle, Step, Trace
 from zabcheck.format_versions import RESULT, FormatVersionError
 from zabcheck.reports.commands.check_summary import describe_violation
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal
 from zabcheck.checker.result import FieldChange
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+    from zabcheck.checker.result import Lifecycle
 
 # environment: a step that affects several actors.
 # event: a recorded event that is evidence for a finding.

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.counterexample.lifecycle import Standing
+from zabcheck.checker.result import Standing
 from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text
 from zabcheck.reports.text.lifecycle import (
     EXPECTED_LABEL,
@@ -32,7 +32,7 @@ from zabcheck.reports.text.value_diff import abbreviate
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent
+    from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 STYLE = resources.files("zabcheck.reports.diagram").joinpath("lifecycle.css").read_text(encoding="utf-8")
 

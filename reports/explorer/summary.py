@@ -14,7 +14,7 @@ from zabcheck.reports.text.lifecycle import (
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+    from zabcheck.checker.result import Lifecycle
 
 
 def serialize_violation_summary(headline: str, lifecycle: Lifecycle | None) -> dict[str, Any]:

@@ -17,8 +17,7 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
-    from zabcheck.checker.result import ScenarioResult, Step, Trace
+    from zabcheck.checker.result import Lifecycle, ScenarioResult, Step, Trace
 
 
 MAX_SUMMARY_STEPS = 5  # final steps shown in the summary of a trace without a lifecycle

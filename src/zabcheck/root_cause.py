@@ -10,9 +10,9 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.counterexample.lifecycle import Lifecycle
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options, Problem
+from zabcheck.checker.result import Lifecycle
 
 if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query

@@ -10,7 +10,7 @@ import pytest
 from tests.explorer.conftest import COUNTEREXAMPLE, serve, serve_model, wait_for_position
 from tests.model import two_phase_commit
 from zabcheck.checker import Model, because, require
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.explorer.model_endpoints import ModelEndpoints
 from zabcheck.model import models

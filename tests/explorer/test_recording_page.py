@@ -72,7 +72,7 @@ def test_endpoints_list_filter_and_validate_events() -> None:
 
 
 def test_finding_links_to_second_log_of_server(tmp_path: Path) -> None:
-    """Both logs of server 1 use the same sequence numbers. The links must lead to the events that `validate` reports."""
+    """Both logs of server 1 use the same sequence numbers. Links must lead to the events that `validate` reports."""
     plain, detailed = legal(), legal()
     detailed.find("s1/log", Notified, 2)["leader"] = 2
     header = Recording(track="recording", seq=0, voters=(1, 2, 3), release="3.8.0", logs={1: 2})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 
 LOOKING = Standing("looks for a leader")
 DOWN = Standing("is down", down=True)

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
-from zabcheck.checker.result import FieldChange, Step
+from zabcheck.checker.result import FieldChange, Lifecycle, LifecycleEvent, Standing, Step
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import Key, serialize
 

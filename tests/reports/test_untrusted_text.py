@@ -13,13 +13,15 @@ import networkx as nx
 import pytest
 
 from tests.reports.conftest import TRACE, VIOLATED, rejected
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.result import (
     FieldChange,
     GraphEdge,
     GraphNode,
+    Lifecycle,
+    LifecycleEvent,
     Message,
     PropertyResult,
+    Standing,
     StateGraph,
     TransitionCoverage,
 )

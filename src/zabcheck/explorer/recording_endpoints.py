@@ -28,7 +28,7 @@ from zabcheck.traces.track import parse_log_track
 from zabcheck.traces.validate import validate_partial
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+    from zabcheck.checker.result import Lifecycle
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome

@@ -14,7 +14,7 @@ from zabcheck.reports.diagram.from_trace import build_trace_diagram
 
 if TYPE_CHECKING:
     from tests.reports.conftest import Samples
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+    from zabcheck.checker.result import Lifecycle
 
 SVG = "{http://www.w3.org/2000/svg}"
 

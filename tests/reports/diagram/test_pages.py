@@ -11,8 +11,7 @@ import pytest
 from tests.reports.courses import LOST
 from zabcheck import check
 from zabcheck.checker import Options, play
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
-from zabcheck.checker.result import CheckResult, Message
+from zabcheck.checker.result import CheckResult, Lifecycle, LifecycleEvent, Message, Standing
 from zabcheck.model import models
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper import scenarios
