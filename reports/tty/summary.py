@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
+from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_wrapped
 
@@ -40,7 +41,9 @@ class Summary:
 
 def describe_incomplete(subject: str, not_found: str, reason: str) -> str:
     """Return the headline of a search that stopped early: ``{subject}: {not_found}, but {reason}``."""
-    return f"{subject}: {not_found}, but {'it was interrupted' if reason == 'interrupted' else reason}"
+    # A refinement result has only the text of its stop reason.
+    is_interrupted = reason == str(StopReason(StopCause.INTERRUPTED))
+    return f"{subject}: {not_found}, but {'it was interrupted' if is_interrupted else reason}"
 
 
 def print_summary(console: Console, summary: Summary) -> None:
