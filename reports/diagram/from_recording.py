@@ -35,7 +35,7 @@ _DURABLE_EVENTS = (
 
 def build_outcome_diagram(outcome: Outcome) -> Diagram:
     """Build one diagram for all findings, from their evidence and the lifecycle of any lost transaction."""
-    first, events = outcome.findings[0], [shown.event for shown in outcome.shown]
+    first, events = outcome.findings[0], [entry.event for entry in outcome.shown]
     lanes = _collect_lanes(events)
     lane_indices = {lane: i for i, lane in enumerate(lanes)}
     lifecycle = outcome.followed if outcome.followed and outcome.followed.moments else None
