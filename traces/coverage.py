@@ -90,9 +90,8 @@ TRANSITION_BY_PACKET = {
 class CoverageTracker:
     """Accumulates the covered transitions and phases, from events or from the coverage of other recordings."""
 
-    roles: RoleTracker = field(
-        default_factory=RoleTracker
-    )  # supplies the role for phase events that lack one
+    # Supplies the role for phase events that lack one.
+    roles: RoleTracker = field(default_factory=RoleTracker)
     transitions: set[str] = field(default_factory=set)
     phases: set[tuple[str, str]] = field(default_factory=set)
 
@@ -115,15 +114,18 @@ class CoverageTracker:
         }
 
     def _on_role_taken(self, event: RoleTaken) -> None:
+        """Cover the transitions that end an election in this role, and the role's discovery phase."""
         self.transitions.update(TRANSITIONS_BY_ROLE.get(event.role, ()))
         self.phases.add((event.role, "discovery"))
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
+        """Cover a phase, in the logged role or else the server's last elected role."""
         role = event.role or self.roles.get(event.server).last_elected_role
         if role:
             self.phases.add((role, event.phase))
 
     def _on_role_left(self, event: Left) -> None:
+        """Cover the transition that ends a role, and the election phase that follows."""
         self.transitions.add("leader_lose_quorum" if event.role == "leading" else "learner_notice_end")
         self.phases.add(("looking", "election"))
 

@@ -165,9 +165,8 @@ class DiskConsistencyRule(Rule):
     def __init__(self, context: ValidationContext) -> None:
         super().__init__(context)
         self._history_by_track: dict[str, DiskHistory] = {}
-        self._checksums: dict[
-            int, tuple[int, Record | Sent]
-        ] = {}  # by zxid, with the first event that had it
+        # By zxid, with the first event that had it.
+        self._checksums: dict[int, tuple[int, Record | Sent]] = {}
         self._histories: list[DiskHistory] = []
         self._lowest_record_by_epoch: dict[int, Record] = {}  # over all disks, including dead records
         self._eviction_threshold = MAX_CACHED_RECORDS
@@ -187,11 +186,13 @@ class DiskConsistencyRule(Rule):
         return {history.server: history for history in self._histories if not history.image.name}
 
     def _on_image(self, event: Image) -> None:
+        """Start a new history for the disk image that follows on this track."""
         history = DiskHistory(event.server or 0, event)
         self._history_by_track[event.track] = history
         self._histories.append(history)
 
     def _on_snapshot(self, event: Snapshot) -> None:
+        """Record a snapshot, keep the newest valid one, and flag an unreadable one."""
         history = self._history_by_track.get(event.track)
         if history is None:
             return
@@ -203,11 +204,13 @@ class DiskConsistencyRule(Rule):
             self.context.add_anomaly(AnomalyKind.INVALID_SNAPSHOT, unreadable, event)
 
     def _on_epoch_files(self, event: Epochs) -> None:
+        """Attach ``acceptedEpoch`` and ``currentEpoch`` to the current history."""
         history = self._history_by_track.get(event.track)
         if history is not None:
             history.epoch_files = event
 
     def _on_log_file(self, event: LogFile) -> None:
+        """Count a transaction log file of the current history."""
         history = self._history_by_track.get(event.track)
         if history is not None:
             history.log_file_count += 1

@@ -72,15 +72,13 @@ class DurabilityRule(Rule):
         super().__init__(context)
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
-        self._client_commit_evidence: dict[
-            int, tuple[Base, ...]
-        ] = {}  # by zxid, the first reply that proves it
+        # By zxid, the first reply that proves it.
+        self._client_commit_evidence: dict[int, tuple[Base, ...]] = {}
         self._last_commit_by_epoch: dict[int, tuple[Activated, Committed]] = {}
         # By learner: its latest reconnection to a leader whose proposals it already has.
         self._rejoins: dict[int | None, SyncInputs] = {}
-        self._same_epoch_truncations: list[
-            tuple[SyncInputs, SyncReceived]
-        ] = []  # rejoins that ended in TRUNC
+        # Rejoins that ended in TRUNC.
+        self._same_epoch_truncations: list[tuple[SyncInputs, SyncReceived]] = []
 
     def get_handlers(self) -> EventHandlers:
         return {

@@ -50,9 +50,8 @@ class MembershipRule(Rule):
         )
         self._configs: dict[int, Configured] = {}  # by version
         self._committed_versions: set[int] = set()
-        self._reconfig_events: dict[
-            int, Base
-        ] = {}  # by version, the first record or packet that introduces it
+        # By version, the first record or packet that introduces it.
+        self._reconfig_events: dict[int, Base] = {}
         self._first_vote_by_version: dict[int, Base] = {}
         self._election_restart: Base | None = None
         self._activations: dict[int, Base] = {}  # by epoch
@@ -68,28 +67,34 @@ class MembershipRule(Rule):
         }
 
     def _on_configured(self, event: Configured) -> None:
+        """Record a configuration, and whether it is known to be committed."""
         self._configs.setdefault(event.version, event)
         if event.committed:
             self._committed_versions.add(event.version)
 
     def _on_record(self, event: Record) -> None:
+        """Record the version that a reconfig transaction introduces."""
         if event.type == RECONFIG:
             self._reconfig_events.setdefault(event.zxid, event)
 
     def _on_packet(self, event: Sent) -> None:
+        """Record the version that COMMITANDACTIVATE or INFORMANDACTIVATE commits."""
         if event.type in RECONFIG_COMMIT_TYPES and event.zxid:
             self._reconfig_events.setdefault(event.zxid, event)
             self._committed_versions.add(event.zxid)
 
     def _on_notified(self, event: Notified) -> None:
+        """Record the configuration version in a vote, which proves that the version was committed."""
         if event.version:
             self._first_vote_by_version.setdefault(event.version, event)
             self._committed_versions.add(event.version)
 
     def _on_activated(self, event: Activated) -> None:
+        """Record an activated epoch, whose members must be known."""
         self._activations.setdefault(event.epoch, event)
 
     def _on_election_restarted(self, event: ElectionRestarted) -> None:
+        """Record the first election restart, which is a sign of a reconfiguration."""
         self._election_restart = self._election_restart or event
 
     @property

@@ -116,12 +116,14 @@ class RoleTracker:
             handler(event)
 
     def _on_started(self, event: Started) -> None:
+        """Begin a new incarnation without a role."""
         server = self.get(event.server)
         server.start_event, server.has_log_gap, server.is_electing = event, False, False
         server.role, server.role_event = "starting", None
         self._end_incarnation(event.server)
 
     def _on_missing(self, event: Missing) -> None:
+        """Forget the server's activation and, for a gap in its log, end its incarnation."""
         server = self.get(event.server)
         server.activation = None  # conservative: a gap in any of the server's tracks counts
         if event.track.endswith("/log"):
@@ -136,6 +138,7 @@ class RoleTracker:
             state.reset(sid)
 
     def _on_looking(self, event: Looking) -> None:
+        """End the server's current role."""
         server = self.get(event.server)
         server.role_event, server.is_in_role, server.activation = None, False, None
 
@@ -146,6 +149,7 @@ class RoleTracker:
         self.get(event.server).is_electing = False
 
     def _on_role_taken(self, event: RoleTaken) -> None:
+        """End the election, record the new role, and reset the state that rules keep per role."""
         server = self.get(event.server)
         server.role = server.last_elected_role = event.role
         server.role_event, server.is_in_role, server.is_electing = event, True, False
@@ -153,5 +157,6 @@ class RoleTracker:
             state.reset(event.server)
 
     def _on_activated(self, event: Activated) -> None:
+        """Mark the server as the leader of an activated epoch."""
         server = self.get(event.server)
         server.role, server.activation = "leading", event

@@ -103,9 +103,8 @@ class ServerStatus:
     is_synchronizing: bool = False
     sync_event: SyncReceived | None = None  # in the current role
     role_established: bool = False  # the current role reached activation or UPTODATE
-    last_learner_events: dict[int, LearnerCame | LearnerLost] = field(
-        default_factory=dict
-    )  # as leader, by sid
+    # As leader, by sid.
+    last_learner_events: dict[int, LearnerCame | LearnerLost] = field(default_factory=dict)
     # Since the server last served. Keyed by activity, reason and, for connection errors, the peer's sid and address.
     errors: dict[tuple[Any, ...], ErrorOccurrences] = field(default_factory=dict)
 
@@ -227,6 +226,7 @@ class ServerStatusRule(Rule):
         self._damages.setdefault(sid, DamagedFile(sid, parse_damage(event).summary, event.last))
 
     def _on_started(self, event: Started) -> None:
+        """Reset the status for a new process, after flagging a previous role that was never established."""
         status = self._get_status(event)
         self._flag_unestablished_role(status, event)
         status.leader = status.looking_since = None
@@ -234,6 +234,7 @@ class ServerStatusRule(Rule):
         status.awaits_first_vote = True
 
     def _on_start_refused(self, event: Refused) -> None:
+        """Mark the server as stopped, and record its reason as an error and an anomaly."""
         status = self._get_status(event)
         status.leaderless_since = event.wall if status.leaderless_since is None else status.leaderless_since
         status.is_stopped, status.status_known, status.is_serving = True, True, False
@@ -256,6 +257,7 @@ class ServerStatusRule(Rule):
             status.record_error(event, "stop", event.text)
 
     def _on_looking(self, event: Looking) -> None:
+        """Mark the server as leaderless, after flagging a previous role that was never established."""
         status = self._get_status(event)
         self._flag_unestablished_role(status, event)
         status.mark_leaderless(event)
@@ -308,10 +310,12 @@ class ServerStatusRule(Rule):
         status.last_known_zxid, status.epoch, status.persisted_epoch = zxid, zxid >> 32, 0
 
     def _on_election_began(self, event: ElectionBegan) -> None:
+        """Record the zxid with which the server enters an election."""
         self._on_zxid_event(event)
         self._get_status(event).election_zxid = 0 if is_unset(event.zxid) else int(event.zxid)
 
     def _on_role_taken(self, event: RoleTaken) -> None:
+        """Start a role that is not established yet, and record its leader."""
         status = self._get_status(event)
         status.status_known, status.is_synchronizing = True, False
         status.sync_event, status.role_established = None, False
@@ -345,15 +349,18 @@ class ServerStatusRule(Rule):
             learners[event.learner] = event
 
     def _on_connect_failed(self, event: Unreached) -> None:
+        """Count a failure to connect to a peer, or to listen on the server's own election port."""
         activity = "listen" if event.to == event.server else "reach"
         self._get_status(event).record_error(event, activity, event.reason, event.to, event.address)
 
     def _on_uptodate(self, event: UptodateReceived) -> None:
+        """Mark a learner's role as established and the learner as serving."""
         status = self._get_status(event)
         status.role_established = True
         status.mark_serving(event)
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
+        """Mark a learner as serving when it enters the broadcast phase."""
         if event.phase == "broadcast" and event.role != "leading":
             self._get_status(event).mark_serving(event)
 

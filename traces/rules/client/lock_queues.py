@@ -63,6 +63,7 @@ class LockQueueRule(Rule):
         return {Lock: self._on_lock, Record: self._on_record}
 
     def _on_lock(self, event: Lock) -> None:
+        """Register a lock path that the user specified."""
         self._locks[event.path] = event
 
     def _on_record(self, event: Record) -> None:

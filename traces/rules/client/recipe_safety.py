@@ -73,6 +73,7 @@ class RecipeSafetyRule(Rule):
         return {Claim: self._on_claim, Operation: self._on_operation, SessionState: self._on_session_state}
 
     def _on_session_state(self, event: SessionState) -> None:
+        """End all of a client's claims when its session expires."""
         if event.state == "LOST":
             self._clients[event.client].open_intervals.clear()
 

@@ -85,6 +85,7 @@ class SessionConsistencyRule(Rule):
             self._sessions.pop(client, None)
 
     def _on_session_state(self, event: SessionState) -> None:
+        """Forget a client's earlier replies when its session expires."""
         if event.state == "LOST":
             self._sessions.pop(event.client, None)
 

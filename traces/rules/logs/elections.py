@@ -237,12 +237,8 @@ class ElectionRule(Rule):
     def _on_role_taken(self, event: RoleTaken) -> None:
         """End the election, and check that some possible state elects the logged role and leader."""
         replay = self._replays.get(event.server)
-        start_event, states, electable, received = (
-            replay.start_event,
-            replay.states,
-            replay.electable_leaders,
-            replay.received,
-        )
+        start_event, states, received = replay.start_event, replay.states, replay.received
+        electable = replay.electable_leaders
         maybe_processed = [
             *filter(None, (replay.last_of_previous_election, replay.last_between_elections)),
             *replay.received_before_first_vote,
@@ -252,16 +248,12 @@ class ElectionRule(Rule):
             replay.possible_rounds = None
         elif start_event is not None and not states and replay.possible_rounds is not None:
             replay.possible_rounds = frozenset(
-                {*(r + 1 for r in replay.possible_rounds), *map(decode_round, maybe_processed)}
+                {*(round_ + 1 for round_ in replay.possible_rounds), *map(decode_round, maybe_processed)}
             )
-        replay.previous_election_votes = frozenset(
-            notification for state in states for notification in state.sent_votes
-        ) | {*map(to_model_notification, maybe_processed)}
-        replay.last_of_previous_election, replay.last_received, replay.just_decided = (
-            replay.last_received,
-            None,
-            True,
-        )
+        sent = (vote for state in states for vote in state.sent_votes)
+        replay.previous_election_votes = frozenset((*sent, *map(to_model_notification, maybe_processed)))
+        replay.last_of_previous_election, replay.last_received = replay.last_received, None
+        replay.just_decided = True
         replay.start_event, replay.states, replay.received, replay.last_between_elections = None, [], [], None
         replay.electable_leaders = set()
         replay.received_before_first_vote.clear()

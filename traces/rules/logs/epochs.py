@@ -170,6 +170,7 @@ class EpochRule(Rule):
             )
 
     def _on_looking(self, event: Looking) -> None:
+        """End the server's leadership, if it had one."""
         self._incarnations.get(event.server).leadership = None
 
     def _on_election_began(self, event: ElectionBegan) -> None:
@@ -266,6 +267,7 @@ class EpochRule(Rule):
             incarnation.leadership = LoggedLeadership(event.server or 0, incarnation.initial_vote, event)
 
     def _on_learner_connected(self, event: LearnerCame) -> None:
+        """Record a learner that sent FOLLOWERINFO or OBSERVERINFO to the current leader."""
         leadership = self._incarnations.get(event.server).leadership
         if leadership is not None:
             leadership.learners[event.learner] = event
@@ -339,11 +341,13 @@ class EpochRule(Rule):
         )
 
     def _on_sync_received(self, event: SyncReceived) -> None:
+        """Note a TRUNC or SNAP, after which the server's last zxid may decrease."""
         incarnation = self._incarnations.get(event.server)
         incarnation.truncated |= event.mode != "diff"
         incarnation.pending_trunc = event if event.mode == "trunc" else None
 
     def _on_newleader(self, event: NewleaderReceived) -> None:
+        """Count a NEWLEADER that the server received."""
         self._newleader_counts[event.server or 0] += 1
 
     def finish(self) -> None:

@@ -58,16 +58,14 @@ class SynchronizationRule(Rule):
         super().__init__(context)
         self._latest_decisions: dict[tuple[int | None, int], SyncDecision] = {}  # by leader and learner
         self._decisions_by_learner: dict[int, list[SyncDecision]] = defaultdict(list)
-        self._possible_leaders: dict[int | None, set[int]] = defaultdict(
-            set
-        )  # by learner, in its current election
+        # By learner, in its current election.
+        self._possible_leaders: dict[int | None, set[int]] = defaultdict(set)
         # Each received synchronization, with the leaders that may have sent it.
         self._syncs_by_learner: dict[int, list[tuple[SyncReceived, set[int]]]] = defaultdict(list)
         self._election_zxids: dict[int, set[int]] = defaultdict(set)
         self._logged_zxid_since_last_role: set[int | None] = set()
-        self._took_role_without_election: set[int | None] = (
-            set()
-        )  # so their last zxid at that time is unknown
+        # The last zxid of these servers at the time of their synchronization may be unknown.
+        self._took_role_without_election: set[int | None] = set()
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -128,6 +126,7 @@ class SynchronizationRule(Rule):
         )
 
     def _on_sync_received(self, event: SyncReceived) -> None:
+        """Record a received synchronization for `finish`, with the learner's possible leaders."""
         self._syncs_by_learner[event.server or 0].append((event, {*self._possible_leaders[event.server]}))
 
     def finish(self) -> None:

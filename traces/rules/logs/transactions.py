@@ -115,6 +115,7 @@ class TransactionRule(Rule):
             )
 
     def _on_ack_counted(self, event: Counted) -> None:
+        """Record an ACK that the leader logged, which also enables the quorum check for its commits."""
         pipeline = self._pipelines.get(event.server)
         pipeline.logs_acks = True
         pipeline.acks.add(int(event.zxid), ProposalAck(event, event.sender))

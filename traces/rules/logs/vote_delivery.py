@@ -1,8 +1,9 @@
 """Checks that every vote which a server receives, or a capture shows, is also in its sender's log.
 
 A LOOKING server also sends each vote to itself, and logs that copy. The copy can be absent if the server died first,
-or if the log is cut at either end. A vote is therefore only checked if the sender's log contains a later vote that the
-same track received from that sender. An earlier one is required too, unless the log covers the sender's first start.
+or if the log is truncated at either end. A vote is therefore only checked if the sender's log contains a later vote
+that the same track received from that sender. An earlier one is required too, unless the log covers the sender's very
+first start.
 
 Votes to and from non-voters are ignored. LOOKING servers, and briefly those that have just decided, send a non-voter
 the previous leader with the new round (``WorkerReceiver.run``), and no log has a copy of that. Likewise, a server that
@@ -119,14 +120,17 @@ class VoteDeliveryRule(Rule):
         self._vote_logs[sid].end_incarnation(was_electing=self.context.roles.get(sid).is_electing)
 
     def _on_epoch_set(self, event: EpochSet) -> None:
+        """Record a new epoch. Epoch 0 before any vote marks the server's very first start."""
         log = self._vote_logs[event.server or 0]
         log.covers_first_start |= event.epoch == 0 and not log.votes_by_round
         log.record_epoch(int(event.epoch))
 
     def _on_election_began(self, event: ElectionBegan) -> None:
+        """Note that the server's own vote for this election has not been logged yet."""
         self._vote_logs[event.server or 0].awaits_own_vote = True
 
     def _on_notified(self, event: Notified) -> None:
+        """Record a notification as the server's own vote or as a vote observed from a peer."""
         if event.sender != event.server:
             self._record_observed_vote(event, event.sender, event.server)
         elif event.state == "looking":

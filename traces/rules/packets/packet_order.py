@@ -134,6 +134,7 @@ class PacketOrderRule(Rule):
         }
 
     def finish(self) -> None:
+        """Report the deferred findings."""
         self._deferred.finish()
 
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
@@ -143,6 +144,7 @@ class PacketOrderRule(Rule):
             connection.is_broken = True
 
     def _on_closed(self, event: Closed) -> None:
+        """Close one direction of a connection. A clean close proves that the track lost no packet."""
         self._deferred.on_track_progress(event.track)
         self._connections.close_direction(event.track)
 
@@ -203,9 +205,11 @@ class PacketOrderRule(Rule):
     # Discovery
 
     def _on_learner_info(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Record the learner's accepted epoch from FOLLOWERINFO or OBSERVERINFO."""
         connection.accepted_epoch = None if event.zxid is None else event.zxid >> 32
 
     def _on_leaderinfo(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Record the epoch that the leader offers."""
         connection.leader_epoch = None if event.zxid is None else event.zxid >> 32
 
     def _on_ackepoch(self, connection: ConnectionProtocolState, event: Sent) -> None:

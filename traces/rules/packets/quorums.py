@@ -65,9 +65,8 @@ class CapturedLeadership:
     is_active: bool = False
     initial_history_packet: Sent | None = None  # the DIFF or SNAP with the highest zxid of an earlier epoch
     acks: AckTracker = field(default_factory=AckTracker)
-    synced_connections: dict[int, LearnerSyncState] = field(
-        default_factory=dict
-    )  # by sid, at its latest NEWLEADER
+    # By sid, at its latest NEWLEADER.
+    synced_connections: dict[int, LearnerSyncState] = field(default_factory=dict)
     last_committed: int = 0
     last_commit_packet: Sent | None = None  # the evidence for `last_committed`
     undecided_properties: set[str] = field(default_factory=set)  # already flagged by an anomaly
@@ -89,6 +88,7 @@ class CaptureQuorumRule(Rule):
         self._reconfigured = False
 
     def finish(self) -> None:
+        """Report the deferred findings."""
         self._deferred.finish()
 
     def _record_server_pair(self, event: Ballot | Sent) -> None:
