@@ -175,9 +175,9 @@ RUN = """
 import json, sys
 from pathlib import Path
 from zabcheck.checker import Limits, Options, check
-from zabcheck.model_loader import load_file
+from zabcheck.model_loader import load_model_file
 
-model = load_file(Path(sys.argv[1]))
+model = load_model_file(Path(sys.argv[1]))
 limits = Limits(memory=int(sys.argv[2]))
 options = Options(limits=limits, cache=False, store=sys.argv[4], workers=int(sys.argv[5]))
 result = check(model, model.scope(rms=9), options, engine=sys.argv[3])
