@@ -10,6 +10,7 @@ import dataclasses
 import re
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.counterexample.message_flow import list_actors
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 
 if TYPE_CHECKING:
@@ -46,8 +47,6 @@ def _collect_events(
     subject_args: tuple[Any, ...],
 ) -> tuple[LifecycleEvent, ...]:
     """Return an event for each fault and each change of standing or status. ``subject_args`` is empty or a subject."""
-    from zabcheck.checker.counterexample.message_flow import list_actors  # noqa: PLC0415 - keeps the evaluator out of reports' imports
-
     all_actors = list_actors(evaluator)
     events: list[LifecycleEvent] = []
     for number, state in enumerate(states):
