@@ -33,7 +33,7 @@ LAYERS = {
         " | diagnosis | step_matching | validate | live"
     ),
     "zabcheck.implementation": (
-        "errors replication | clients | configuration peer_configuration | disk | wire | tracing | quorum | local | *"
+        "errors replication status_lines | clients | configuration peer_configuration | disk | wire | tracing | quorum | local | *"
     ),
     "zabcheck.conformance": "* | in_process | recipes | apache",
     "zabcheck.reports": (

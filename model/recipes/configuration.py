@@ -1,4 +1,4 @@
-"""Publish/follow recipe: c1 changes a configuration value, and the other clients track the changes.
+"""Publish/subscribe recipe: c1 changes a configuration value, and the other clients track the changes.
 
 A watch event carries no data, so a subscriber reads the node again and sets the next watch in the same request.
 """
@@ -85,7 +85,7 @@ def follow(scope: Changes) -> Generator[Any, Any, None]:
 
 model = coordination(
     "configuration",
-    "Publish and follow: a database is switched, and everybody follows",
+    "Publish and subscribe: a database is switched, and everybody follows",
     take_part,
     lambda _scope: [Node(DATABASE, 0)],
     scope=Changes,

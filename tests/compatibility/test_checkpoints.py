@@ -96,7 +96,7 @@ def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypat
 def test_checkpoints_survive_moved_modules(tmp_path):
     package = tmp_path / "zabcheck"
     shutil.copytree(Path(zabcheck.__file__).parent, package, ignore=shutil.ignore_patterns("__pycache__"))
-    for module in ("model.zab.messages", "model.transaction", "checker.layout"):
+    for module in ("model.zab.messages", "model.transaction", "checker.native_engine.state_layout"):
         file = package / f"{module.replace('.', '/')}.py"
         file.rename(file.with_stem(f"{file.stem}_moved"))
         for source in package.rglob("*.py"):

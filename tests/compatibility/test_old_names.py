@@ -13,14 +13,15 @@ from zabcheck._old_names import OLD_NAMES
 
 ROOT = surface.HERE.parents[1]
 RELEASED = surface.parse((surface.HERE / "released_names.txt").read_text(encoding="utf-8"))
-# Internals of behaviour that was corrected (unsound caches, unsafe advice, false liveness alarms), with no successor.
+# Internals without a successor: parts of unsound caches, unsafe advice, false liveness alarms and message parsing.
 REMOVED = {
     "zabcheck.checker.saved": {"KEPT_SEARCHES", "KEPT_TABLES", "kept_search", "make_room"},
     "zabcheck.cli.delivery": {"WRITTEN"},
     "zabcheck.gate.cache": {"SOURCES"},
     "zabcheck.model.zookeeper.liveness": {"SPARE", "has_time"},
-    "zabcheck.reports.incident": {"KEEP", "LONGEST", "REPLACE"},
+    "zabcheck.reports.incident": {"KEEP", "LONGEST", "REPLACE", "RESOLVE"},
     "zabcheck.reports.verdict": {"KNOWN"},
+    "zabcheck.traces.course": {"of_several"},
 }
 
 
