@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -12,12 +13,11 @@ from tests.implementation.campaign import Campaign
 from tests.implementation.local.test_ensemble import Writer, assert_nothing_lost, list_children
 from tests.real.ensemble import TIMEOUT, is_installed
 from tests.real.mixed import OURS, MixedEnsemble, run_mixed_ensemble
-from tests.waiting import wait_until_logged
+from tests.waiting import wait_until, wait_until_logged
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
-    from pathlib import Path
 
     from kazoo.protocol.states import ZnodeStat
 
@@ -59,6 +59,8 @@ def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path, ours: set[
         writer.write(20)
         ensemble.pause(1)  # the leader keeps its quorum until syncLimit expires
         ensemble.pause(2)
+        # SIGSTOP is asynchronous: until every thread has stopped, a follower can still log a proposal.
+        wait_until(lambda: all(is_stopped(ensemble.pids[sid]) for sid in (1, 2)), "the followers are stopped")
         for number in range(5):
             writer.client.create_async(f"/w/lost{number}")
         wait_until_logged(ensemble.layout.home(3), "/w/lost0")
@@ -132,6 +134,15 @@ def force_leader(ensemble: MixedEnsemble, sid: int) -> None:
         ensemble.kill(leader)
         ensemble.settle(TIMEOUT)
         ensemble.start(leader)
+
+
+def is_stopped(pid: int) -> bool:
+    """Return whether every thread of a process is in the stopped state."""
+    try:
+        stats = [path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/stat")]
+    except (FileNotFoundError, ProcessLookupError):  # a thread exited
+        return False
+    return all(stat.rpartition(") ")[2].startswith("T") for stat in stats)
 
 
 def read_config_node(port: int) -> tuple[bytes, ZnodeStat]:
