@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from codecs import BOM_UTF8
+from dataclasses import replace
 from typing import TYPE_CHECKING, Annotated
 
 import msgspec
@@ -11,6 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.result import Lifecycle, Step, Trace
 from zabcheck.format_versions import RESULT, FormatVersionError
 from zabcheck.reports.commands.check_summary import describe_violation
+from zabcheck.reports.text.lifecycle import TRANSACTION_KIND
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,6 +33,13 @@ class StoredTrace(msgspec.Struct):
     cycle_from: NonNegativeInt | None = None
     when: str = ""
     followed: Lifecycle | None = None
+
+    def __post_init__(self) -> None:
+        # The format stores the subject's kind and name in one string.
+        if self.followed is not None:
+            kind, _, name = self.followed.subject.partition(" ")
+            if kind == TRANSACTION_KIND:
+                self.followed = replace(self.followed, subject_name=name)
 
     def to_trace(self) -> Trace:
         """Convert to a `Trace` without lanes or messages."""

@@ -12,7 +12,7 @@ from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, U
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
 from zabcheck.traces.results.finding import load_renderer
-from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
+from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason, Outcome, PropertyOutcome
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
 from zabcheck.traces.rules.base import ValidationContext
 from zabcheck.traces.rules.client.lock_queues import LockQueueRule
@@ -74,6 +74,7 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
     return Outcome(
         verdict=worst.verdict,
         reason=", ".join(violated) or worst.reason,
+        inconclusive_reason=worst.inconclusive_reason,
         properties=properties,
         findings=tuple(
             {
@@ -93,6 +94,9 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
         coverage=coverage.summarize(),
         seconds=sum(outcome.seconds for outcome in outcomes),
         remarks=tuple(dict.fromkeys(remark for outcome in outcomes for remark in outcome.remarks)),
+        finding_remarks=tuple(
+            dict.fromkeys(remark for outcome in outcomes for remark in outcome.finding_remarks)
+        ),
         notes=tuple(dict.fromkeys(note for outcome in outcomes for note in outcome.notes)),
         incident=max(
             (outcome.incident for outcome in outcomes if outcome.incident),
@@ -158,7 +162,7 @@ class Validator:
         self._event_counts: Counter[type[Base]] = Counter()
         self.track_lengths: dict[str, int] = {}
         self.context_events: list[Base] = []
-        self._sequence_gaps: list[str] = []
+        self._sequence_gaps: list[SequenceGap] = []
         self._damage_remarks: list[str] = []
 
     @property
@@ -198,7 +202,7 @@ class Validator:
         self.context.evidence_gaps.setdefault((_get_source(event.track), event.server), gap)
         note = load_renderer().describe_doubt(gap)
         self.notes.append(note)
-        self._sequence_gaps.append(note)
+        self._sequence_gaps.append(gap)
         missing = Missing(track=event.track, seq=event.seq, server=event.server, what=note)
         for handler in self._handlers.get(Missing, ()):
             handler(missing)
@@ -240,10 +244,12 @@ class Validator:
                 rule.finish()
         properties = self._summarize_properties()
         verdict, reason = self._decide_verdict(properties, unfinished)
+        finding_remarks = tuple(describe_data_loss(self.context))
         membership_doubt = self._membership.doubt
         return Outcome(
             verdict=verdict,
-            reason=reason,
+            reason=str(reason),
+            inconclusive_reason=reason if isinstance(reason, InconclusiveReason) else None,
             properties=properties,
             findings=tuple(self.context.findings),
             anomalies=tuple(self.context.anomalies),
@@ -252,7 +258,8 @@ class Validator:
             tracks=dict(self.track_lengths),
             coverage=self._coverage.summarize(),
             seconds=time.monotonic() - self._start_time,
-            remarks=(*self._damage_remarks, *describe_data_loss(self.context)),
+            remarks=(*self._damage_remarks, *finding_remarks),
+            finding_remarks=finding_remarks,
             notes=tuple(self.notes),
             incident=self._server_status.summarize_incident(
                 load_renderer().describe_doubt(membership_doubt) if membership_doubt else None
@@ -279,24 +286,33 @@ class Validator:
 
     def _decide_verdict(
         self, properties: tuple[PropertyOutcome, ...], unfinished: str | None
-    ) -> tuple[Verdict, str]:
+    ) -> tuple[Verdict, str | InconclusiveReason]:
         """Return the verdict on the whole recording, with its reason."""
         violated = [result.property.name for result in properties if result.verdict == "violated"]
         if violated:
             return "violates", ", ".join(violated)
-        if unfinished is not None:
-            return "inconclusive", unfinished
-        inconclusive = next((finding for finding in self.context.findings if finding.doubt_reason), None)
-        if inconclusive is not None:
-            return "inconclusive", f"{inconclusive.property} is not decided: {inconclusive.doubt}"
-        if not any(result.checked for result in properties):
-            return "inconclusive", "nothing in the recording decides any property"
-        if self._sequence_gaps:
-            return "inconclusive", self._sequence_gaps[0]
-        if self._damage_remarks:
-            return "inconclusive", "a file is damaged; what is in the others conforms"
+        if reason := self._find_inconclusive_reason(properties, unfinished):
+            return "inconclusive", reason
         holding = sum(result.verdict == "holds" for result in properties)
         return "conforms", f"{holding} of {len(properties)} properties could be decided, and hold"
+
+    def _find_inconclusive_reason(
+        self, properties: tuple[PropertyOutcome, ...], unfinished: str | None
+    ) -> InconclusiveReason | None:
+        """Return the first reason why a recording without violations cannot be said to conform, if there is one."""
+        if unfinished is not None:
+            return InconclusiveReason(InconclusiveCause.UNFINISHED, detail=unfinished)
+        if finding := next((finding for finding in self.context.findings if finding.doubt_reason), None):
+            return InconclusiveReason(
+                InconclusiveCause.INCONCLUSIVE_FINDING, finding.property, finding.doubt_reason
+            )
+        if not any(result.checked for result in properties):
+            return InconclusiveReason(InconclusiveCause.NO_EVIDENCE)
+        if self._sequence_gaps:
+            return InconclusiveReason(InconclusiveCause.SEQUENCE_GAP, doubt=self._sequence_gaps[0])
+        if self._damage_remarks:
+            return InconclusiveReason(InconclusiveCause.DAMAGED_FILE)
+        return None
 
 
 def _get_source(track: str) -> str:

@@ -14,6 +14,7 @@ from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
 from zabcheck.traces.rule_engine import Validator, merge_outcomes
 from zabcheck.traces.step_matching.adapter import validate_step_recording
 
@@ -83,7 +84,8 @@ def add_ingest_remarks(recording: OpenRecording, outcome: Outcome) -> Outcome:
     A conforming verdict becomes inconclusive if any file could not be read.
     """
     if recording.read_errors and outcome.verdict == "conforms":
-        outcome = replace(outcome, verdict="inconclusive", reason="what can be judged conforms")
+        reason = InconclusiveReason(InconclusiveCause.UNREADABLE_INPUT)
+        outcome = replace(outcome, verdict="inconclusive", reason=str(reason), inconclusive_reason=reason)
     return replace(
         outcome,
         remarks=(

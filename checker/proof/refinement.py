@@ -24,7 +24,7 @@ from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
 from zabcheck.checker.proof.finite_model import resolve_step
 from zabcheck.checker.proof.result import RefinementResult, RefinementViolation
-from zabcheck.checker.result import Progress
+from zabcheck.checker.result import Progress, StopCause, StopReason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -105,7 +105,7 @@ class _FailingPath:
 class _RefinementChecker:
     """Runs a model and a theory in lockstep.
 
-    Each search method returns a `_FailingPath`, or else the reason why it is incomplete; "" means complete.
+    Each search method returns a `_FailingPath`, or else the reason why it is incomplete; None means complete.
     """
 
     def __init__(
@@ -141,15 +141,15 @@ class _RefinementChecker:
             )
         return structure_id
 
-    def run(self, explore: Callable[[], _FailingPath | str]) -> RefinementResult:
+    def run(self, explore: Callable[[], _FailingPath | StopReason | None]) -> RefinementResult:
         """Run one of the search methods under the problem's limits and build the result."""
-        outcome: _FailingPath | str
         try:
             with self._problem.enable_polling(self._measure_progress):
                 outcome = explore()
         except StopSearch as stop:
-            outcome = stop.reason
+            outcome = stop.stop_reason
         failure = outcome if isinstance(outcome, _FailingPath) else None
+        stop_reason = outcome if isinstance(outcome, StopReason) else None
         return RefinementResult(
             model=self._problem.model.name,
             scope={
@@ -157,8 +157,9 @@ class _RefinementChecker:
             },
             variants=self._problem.variants,
             theory=self._theory.name,
-            verdict="violated" if failure else "incomplete" if outcome else "holds",
-            reason=outcome if isinstance(outcome, str) else "",
+            verdict="violated" if failure else "incomplete" if stop_reason else "holds",
+            reason=str(stop_reason or ""),
+            stop_reason=stop_reason,
             edges=self._edges,
             pairs=len(self._parents),
             structures=len(self._structures),
@@ -185,7 +186,7 @@ class _RefinementChecker:
             )
         return RefinementViolation(str(failure.path[-1].instance), mismatches, description, trace)
 
-    def search_breadth_first(self) -> _FailingPath | str:
+    def search_breadth_first(self) -> _FailingPath | None:
         """Explore all reachable pairs of a model state and a theory state."""
         roots = self._problem.evaluator.initial
         frontier: deque[StatePair] = deque(
@@ -205,9 +206,9 @@ class _RefinementChecker:
                         frontier.append((after, structure_id))
                     self._frontier_size = len(frontier)
                     self._poll()
-        return ""
+        return None
 
-    def walk_randomly(self, random: Random) -> _FailingPath | str:
+    def walk_randomly(self, random: Random) -> _FailingPath:
         """Take random walks from an initial to a terminal state, until a violation or a limit."""
         while True:
             root = random.choice(self._problem.evaluator.initial)
@@ -230,7 +231,7 @@ class _RefinementChecker:
                     return _FailingPath(root, tuple(path), mismatches)
                 self._poll()
 
-    def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | str:
+    def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | StopReason:
         """Check each step of one model run."""
         structure_id = self._map_root(root)
         states = replay_path(self._problem.evaluator, root, path)
@@ -238,7 +239,7 @@ class _RefinementChecker:
             mismatches, structure_id = self._check_step(states[i], states[i + 1], step.instance, structure_id)
             if mismatches:
                 return _FailingPath(root, tuple(path[: i + 1]), mismatches)
-        return "only one run was followed"
+        return StopReason(StopCause.OTHER, detail="only one run was followed")
 
     def _poll(self) -> None:
         """Report progress, and raise `StopSearch` if a limit has been reached."""

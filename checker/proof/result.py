@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.checker.result import Trace
+    from zabcheck.checker.result import StopReason, Trace
     from zabcheck.checker.result import Verdict as Decision
 
 Verdict = Literal["proved", "refuted", "unknown"]
@@ -141,3 +141,5 @@ class RefinementResult:
     seconds: float
     # The model's description, as a noun phrase for reports.
     subject: str = ""
+    # The typed form of `reason`; None unless the verdict is "incomplete".
+    stop_reason: StopReason | None = None

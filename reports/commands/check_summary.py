@@ -77,7 +77,7 @@ def describe_verdict(result: CheckResult) -> str:
         violated = result.properties[trace.property]
         return f"{subject} {describe_violation(trace.property, violated.fault, violated.sentence)}"
     if result.verdict == "incomplete":
-        return describe_incomplete(subject, "no violation found", result.reason)
+        return describe_incomplete(subject, "no violation found", result.stop_reason or result.reason)
     names_by_verdict = {
         verdict: [name for name, outcome in result.properties.items() if outcome.verdict == verdict]
         for verdict in ("unreached", "holds", "reached")

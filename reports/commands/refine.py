@@ -27,7 +27,9 @@ def summarize_refinement(result: RefinementResult) -> Summary:
         step = sanitize_line(violation.trace.steps[-1].words)
         headline = f"{subject} takes a step that the proved protocol does not allow: {step}"
     elif result.verdict == "incomplete":
-        headline = describe_incomplete(subject, "no forbidden step found", result.reason)
+        headline = describe_incomplete(
+            subject, "no forbidden step found", result.stop_reason or result.reason
+        )
     return Summary(
         result.verdict,
         headline,

@@ -45,10 +45,9 @@ _MAX_EVENTS_PER_FINDING = 12
 
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     """Build the short report on the inputs ``names``: whether there is a leader, whether data was lost, and why."""
-    headline, *details = describe_incident(outcome) or (outcome.reason,)
-    details += describe_matching_bug(outcome)
     # A lifecycle already shows the findings, so sentences that restate one are omitted.
-    observations = tuple(finding.observed for finding in outcome.findings) if outcome.followed else ()
+    headline, *details = describe_incident(outcome, with_finding=not outcome.followed) or (outcome.reason,)
+    omitted_remarks = outcome.finding_remarks if outcome.followed else ()
     reason = outcome.reason
     if violated := dict.fromkeys(
         finding.property for finding in outcome.findings if not finding.doubt_reason
@@ -57,11 +56,11 @@ def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     return Summary(
         outcome.verdict,
         sanitize_line(f"{' '.join(names)}: {headline.rstrip('.')}"),
-        details=tuple(sentence for sentence in details if not sentence.startswith(observations)),
+        details=(*details, *describe_matching_bug(outcome)),
         print_body=partial(_show_first_finding, outcome=outcome, names=names) if outcome.first else None,
         caveats=(
             *((reason,) if reason != headline else ()),
-            *(remark for remark in outcome.remarks if not remark.startswith(observations)),
+            *(remark for remark in outcome.remarks if remark not in omitted_remarks),
         ),
         statistics=f"{format_count(outcome.events, 'event')}, {format_duration(outcome.seconds)}",
     )

@@ -59,7 +59,7 @@ def build_outcome_diagram(outcome: Outcome) -> Diagram:
         headline=f"{sanitize_name(first.property)} is {'not decided' if first.doubt else 'violated'}",
         clause=sanitize_line(first.observed),
         facts=tuple(
-            (name, sanitize_line(text)) for name, text in list_finding_facts(first) if name != "observed"
+            (name, sanitize_line(text)) for name, text in list_finding_facts(first, with_observation=False)
         ),
         lanes=tuple(format_lane_title(lane) for lane in lanes),
         initial=(),
@@ -73,7 +73,9 @@ def _build_row(
     event: Base, description: str, findings: Sequence[Finding], lane: int, down: frozenset[int]
 ) -> Row:
     """Build the row of ``event``. ``down`` holds the lanes that were not running before the event."""
-    is_stop, detail = format_event_kind(event) == "stopped", sanitize_line(format_event_fields(event))
+    # `ProcessStopped` is defined in a layer that reports may not import, so compare its JSON kind.
+    is_stop = event_types.get_kind_name(type(event)) == "Stopped"
+    detail = sanitize_line(format_event_fields(event))
     location = "the last sign of life before it starts again" if is_stop else event.at or event.track
     # For each finding with this event as evidence: was the violation detected here?
     is_violation_at = {

@@ -73,10 +73,10 @@ def format_track_title(event: Base) -> str:
     return f"server {event.server}, {' '.join(reversed(parts))}"
 
 
-def list_finding_facts(finding: Finding) -> list[tuple[str, str]]:
+def list_finding_facts(finding: Finding, *, with_observation: bool = True) -> list[tuple[str, str]]:
     """Return the (label, text) pairs that describe a finding, omitting empty ones."""
     facts = (
-        ("observed", finding.observed),
+        ("observed", finding.observed if with_observation else ""),
         ("allowed", finding.allowed),
         ("required", finding.guard),
         ("unless", finding.doubt),

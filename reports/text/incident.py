@@ -60,13 +60,18 @@ ADVICE_TEMPLATES = {
 }
 
 
-def describe_incident(outcome: Outcome) -> tuple[str, ...]:
-    """Return the summary as sentences, the first on leadership and data loss. Empty if there is no incident."""
+def describe_incident(outcome: Outcome, *, with_finding: bool = True) -> tuple[str, ...]:
+    """Return the summary as sentences, the first on leadership and data loss. Empty if there is no incident.
+
+    Unless ``with_finding`` is false, the summary restates the finding that shows the loss of a committed transaction.
+    """
     incident = outcome.incident
-    return () if incident is None else tuple(_generate_sentences(incident, outcome))
+    return (
+        () if incident is None else tuple(_generate_sentences(incident, outcome, with_finding=with_finding))
+    )
 
 
-def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
+def _generate_sentences(incident: Incident, outcome: Outcome, *, with_finding: bool) -> Iterator[str]:
     """Yield the sentences of the summary: status, replaced and damaged disks, errors, quorum size, and advice."""
     missing = (
         f for f in outcome.findings if f.property == "P1s" and not f.doubt and not outcome.has_returned
@@ -92,7 +97,7 @@ def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
         yield f"{followers_clause or 'It leads'}{_format_time_clause(', since', incident.since)}."
         for sid, when in incident.parted:
             yield f"Server {sid} followed it{_format_time_clause(' until', when)}, and did not come back."
-    if lost:
+    if lost and with_finding:
         yield f"{lost.observed}."
     yield from _describe_replaced_disks(incident)
     damaged = {damage.server: damage for damage in incident.damages}
@@ -151,7 +156,7 @@ def _describe_one_way_partitions(incident: Incident) -> Iterator[str]:
     blocked = {
         (error.server, error.to)
         for error in incident.complaints
-        if error.about == "reach" and "refused" not in error.reason
+        if error.about == "reach" and "refused" not in error.server_message
     }
     for server, to in sorted((a, b) for a, b in blocked if b in incident.out and (b, a) not in blocked):
         yield f"Server {to} does reach server {server}: the way from {server} to {to} is blocked."

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 MAX_UNMERGED_EVENTS = 10
 ROOT_CAUSE_LABEL = "here it goes wrong"
 EXPECTED_LABEL = "should have been"
+# The kind that a model passes to `Model.follow` for transactions.
+TRANSACTION_KIND = "transaction"
 
 
 class _Actor(NamedTuple):
@@ -39,6 +41,16 @@ class _Actor(NamedTuple):
         if match := re.fullmatch(r"(?:s|server )?(\d+)", lane):
             return cls(f"server {match[1]}", match[1])
         return cls(sanitize_line(lane), None)
+
+
+class _Clause(NamedTuple):
+    """A predicate and its grammatical subject. Without an actor, the predicate is the whole clause."""
+
+    actor: _Actor | None
+    predicate: str
+
+    def __str__(self) -> str:
+        return f"{self.actor.name} {self.predicate}" if self.actor else self.predicate
 
 
 def format_lifecycle(lifecycle: Lifecycle, width: int) -> list[str]:
@@ -67,7 +79,9 @@ def format_lifecycle_heading(lifecycle: Lifecycle) -> str:
 
 def format_subject(lifecycle: Lifecycle) -> str:
     """Return the subject's short name for use in a sentence. For a transaction, that is its zxid."""
-    return sanitize_line(lifecycle.subject.removeprefix("transaction "))
+    # A zxid identifies a transaction on its own. Other names, which a model chooses, may need their kind.
+    is_transaction = lifecycle.subject == f"{TRANSACTION_KIND} {lifecycle.subject_name}"
+    return sanitize_line(lifecycle.subject_name if is_transaction else lifecycle.subject)
 
 
 def format_root_cause(lifecycle: Lifecycle) -> str:
@@ -192,22 +206,30 @@ class _ChangeDescriber:
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
         clauses = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
-        effect = "; ".join(filter(None, (", ".join(clauses), status)))
+        effect = _join_clauses(clauses, status) if clauses else self._split_subject(status)
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         crashes = any(new.down and not old.down for _, old, new in changed)
         needs_cause = (
             lost or crashes or stays_active or after.number == self._root_cause_number or not clauses
         )
-        return sanitize_line(self._join_cause_and_effect(after.happening, effect) if needs_cause else effect)
+        return sanitize_line(
+            self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)
+        )
 
-    def _join_cause_and_effect(self, cause: str, effect: str) -> str:
-        """Join a cause and its effect in one sentence, without repeating a shared subject or the effect."""
-        if effect and effect in cause:
-            return cause
+    def _split_subject(self, sentence: str) -> _Clause:
+        """Split off the actor whose name starts a sentence. Models supply their steps and statuses only as text."""
         for actor in self._actors:
-            if cause.startswith(f"{actor.name} ") and effect.startswith(f"{actor.name} "):
-                return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(actor.name)}"
-        return ": ".join(filter(None, (cause, effect)))
+            if sentence.startswith(f"{actor.name} "):
+                return _Clause(actor, sentence.removeprefix(f"{actor.name} "))
+        return _Clause(None, sentence)
+
+    def _join_cause_and_effect(self, cause: str, effect: _Clause) -> str:
+        """Join a cause and its effect in one sentence, without repeating a shared subject or the effect."""
+        if str(effect) in cause:
+            return cause
+        if effect.actor and effect.actor == self._split_subject(cause).actor:
+            return f"{cause}{',' * (' and ' in cause)} and {effect.predicate}"
+        return f"{cause}: {effect}" if cause else str(effect)
 
     def _describe_new_role(
         self, subject_actor: _Actor, before: LifecycleEvent, after: LifecycleEvent, new: Standing
@@ -223,15 +245,22 @@ class _ChangeDescriber:
         return f"{new.role} while {' and '.join(others)}" if others else new.role
 
 
-def _group_by_action(actions: Iterable[tuple[_Actor, str]]) -> list[str]:
+def _group_by_action(actions: Iterable[tuple[_Actor, str]]) -> list[_Clause]:
     """Return one clause per distinct action in (actor, action) pairs, naming all actors that perform it."""
     actors_by_action: dict[str, list[_Actor]] = {}
     for actor, action in actions:
         actors_by_action.setdefault(action, []).append(actor)
     return [
-        f"{first.name} {action}" + (f", {_join_actors(others)} too" if others else "")
+        _Clause(first, f"{action}, {_join_actors(others)} too" if others else action)
         for action, (first, *others) in actors_by_action.items()
     ]
+
+
+def _join_clauses(clauses: Sequence[_Clause], status: str) -> _Clause:
+    """Append the other clauses and the ``status``, if any, to the first clause."""
+    first, *others = clauses
+    predicate = ", ".join((first.predicate, *map(str, others)))
+    return _Clause(first.actor, f"{predicate}; {status}" if status else predicate)
 
 
 def _join_actors(actors: Sequence[_Actor]) -> str:

@@ -39,10 +39,10 @@ class Summary:
         return replace_controls(f"{self.verdict}: {self.headline}")
 
 
-def describe_incomplete(subject: str, not_found: str, reason: str) -> str:
+def describe_incomplete(subject: str, not_found: str, reason: StopReason | str) -> str:
     """Return the headline of a search that stopped early: ``{subject}: {not_found}, but {reason}``."""
-    # A refinement result has only the text of its stop reason.
-    is_interrupted = reason == str(StopReason(StopCause.INTERRUPTED))
+    # A simulation's reason also counts its walks, so it is printed in full.
+    is_interrupted = reason == StopReason(StopCause.INTERRUPTED)
     return f"{subject}: {not_found}, but {'it was interrupted' if is_interrupted else reason}"
 
 

@@ -67,6 +67,7 @@ LOST = Lifecycle(
     turning_point=25,
     reason="its epoch is on disk, and the transactions of that epoch's beginning are not",
     expected="server 3 writes the transactions first, then the epoch",
+    subject_name="2.1",
 )
 
 _HOLDS, _WAITS = Standing("holds the lock", active=True), Standing("waits")

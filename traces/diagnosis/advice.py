@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.traces.results.incident import Advice, AdviceKind, ConflictKind
+from zabcheck.traces.results.incident import Advice, AdviceKind, ConflictKind, ErrorCause
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,14 +20,17 @@ if TYPE_CHECKING:
 
 
 class Remedy(NamedTuple):
-    """The advice for server errors that match a regular expression."""
+    """The advice for server errors that match a regular expression or have a given cause."""
 
-    # Searched in "ABOUT REASON ADDRESS", from the fields of a `ReportedError`.
+    # Searched in "ABOUT SERVER_MESSAGE ADDRESS", from the fields of a `ReportedError`.
     pattern: str
     advice: AdviceKind
+    # The `about` and `cause` of errors that match regardless of the pattern.
+    cause: tuple[str, ErrorCause] | None = None
 
     def matches(self, error: ReportedError) -> bool:
-        return bool(re.search(self.pattern, f"{error.about} {error.reason} {error.address}"))
+        text = f"{error.about} {error.server_message} {error.address}"
+        return (error.about, error.cause) == self.cause or bool(re.search(self.pattern, text))
 
 
 # In order of priority.
@@ -47,14 +50,18 @@ REMEDIES = (
         "^start (?:Error processing |myid file is missing|[^ ]+ is not set|serverid |Unrecognised |Address unresolved)",
         AdviceKind.FIX_CONFIGURATION,
     ),
-    Remedy("^reach (?:unknown host|Unresolved|.*service not known)", AdviceKind.FIX_NAME_RESOLUTION),
+    Remedy(
+        "^reach (?:unknown host|Unresolved|.*service not known)",
+        AdviceKind.FIX_NAME_RESOLUTION,
+        ("reach", ErrorCause.UNKNOWN_HOST),
+    ),
     Remedy(r"^reach.* 0\.0\.0\.0:", AdviceKind.REPLACE_WILDCARD_ADDRESS),
     Remedy("^reach Connection refused", AdviceKind.START_PEER),
     Remedy(
         "^reach (?:[Cc]onnect(?:ion)? timed out|No route to host|(?:Network|Host) is unreachable)",
         AdviceKind.CHECK_NETWORK,
     ),
-    Remedy("^join.*initLimit", AdviceKind.RAISE_INIT_LIMIT),
+    Remedy("^join.*initLimit", AdviceKind.RAISE_INIT_LIMIT, ("join", ErrorCause.SYNC_TIMEOUT)),
 )
 
 

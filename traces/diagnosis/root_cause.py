@@ -55,13 +55,14 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
     findings = sorted(
         outcome.findings, key=lambda finding: (bool(finding.doubt), _compute_finding_time(finding, timeline))
     )
-    subject, meaning, tracker = _track_lifecycle(findings, timeline)
+    kind, name, meaning, tracker = _track_lifecycle(findings, timeline)
     steps, faulty = _select_steps(tracker, findings[0], _compute_finding_time(findings[0], timeline))
     shown = _merge_displayed_events(steps, findings[:MAX_FINDINGS], timeline)
     event_numbers = {(event.track, event.seq): number for number, (_, event) in enumerate(shown, 1)}
     lifecycle_events = _build_lifecycle_events(steps, event_numbers)
     lifecycle = Lifecycle(
-        subject=subject,
+        subject=f"{kind} {name}" if kind else name,
+        subject_name=name,
         lanes=tuple(map(str, steps[-1].actor_states)),
         moments=lifecycle_events,
         meaning=meaning,
@@ -81,10 +82,12 @@ def add_finding_events(outcome: Outcome) -> Outcome:
     return replace(outcome, shown=_merge_displayed_events([], outcome.findings[:MAX_FINDINGS], None))
 
 
-def _track_lifecycle(findings: Sequence[Finding], timeline: Timeline) -> tuple[str, str, LifecycleTracker]:
+def _track_lifecycle(
+    findings: Sequence[Finding], timeline: Timeline
+) -> tuple[str, str, str, LifecycleTracker]:
     """Follow the subject of the findings, a lock or else a transaction, along the timeline.
 
-    Returns the subject's name, a short description of it, and the finished tracker.
+    Returns the subject's kind (empty for a lock), its name, a short description of it, and the finished tracker.
     """
     members = timeline.recording.members
     lock_path = next((event.of for event in findings[0].events if isinstance(event, Claim)), None)
@@ -93,14 +96,15 @@ def _track_lifecycle(findings: Sequence[Finding], timeline: Timeline) -> tuple[s
     if lock_path is not None:
         tracker = LifecycleTracker((), members.is_quorum, None, lock_path)
         entries = [entry for entry in entries if isinstance(entry[1], (Claim, SessionState))]
-        subject, description = lock_path, ""
+        kind, name, description = "", lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
         tracker = LifecycleTracker(members.sids, members.for_zxid(zxid or 0).is_quorum, zxid, path)
-        subject, description = f"transaction {zxid}" if zxid else "", f"a write to {path}" if path else ""
+        kind, name = ("transaction", f"{zxid}") if zxid else ("", "")
+        description = f"a write to {path}" if path else ""
     for time, event in entries:
         tracker.process_event(time, event)
-    return subject, description, tracker
+    return kind, name, description, tracker
 
 
 def _build_lifecycle_events(

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.details.anomalies import AnomalyDetail, AnomalyKind
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.details.kinds import FindingDetail, FindingKind
+    from zabcheck.traces.results.outcome import InconclusiveReason
 
 
 class FindingText(NamedTuple):
@@ -35,6 +36,8 @@ class DetailRenderer(Protocol):
     def describe_anomaly(self, detail: AnomalyDetail, /) -> str: ...
 
     def describe_doubt(self, doubt: Doubt, /) -> str: ...
+
+    def describe_inconclusive(self, reason: InconclusiveReason, /) -> str: ...
 
     def describe_under_replication(
         self, detail: FindingDetail, /, *, is_lost: bool, has_other_violations: bool

@@ -29,6 +29,15 @@ class ConflictKind(Enum):
     DUPLICATE_ID = auto()
 
 
+class ErrorCause(Enum):
+    """The cause of an error whose `ReportedError.reason` is zabcheck's description rather than the server's message."""
+
+    UNKNOWN_HOST = auto()
+    SYNC_TIMEOUT = auto()  # the learner was not synchronized within initLimit
+    DUPLICATE_ID = auto()
+    UNSPECIFIED = auto()  # the server logged no message
+
+
 class AdviceKind(Enum):
     """An action recommended to the operator. None of them removes, replaces or skips stored data."""
 
@@ -83,6 +92,13 @@ class ReportedError:
     """The log location of the first occurrence."""
     to: int | None = None
     address: str | None = None
+    cause: ErrorCause | None = None
+    """``None`` if `reason` quotes the server."""
+
+    @property
+    def server_message(self) -> str:
+        """`reason` if it quotes the server, otherwise empty. Match patterns against this text only."""
+        return "" if self.cause else self.reason
 
 
 @dataclass(frozen=True)
@@ -170,7 +186,7 @@ class Incident:
         def is_symptom(error: ReportedError) -> bool:
             return (
                 error.to in stopped
-                or (self.is_outage and NO_QUORUM_PATTERN.search(error.reason) is not None)
+                or (self.is_outage and NO_QUORUM_PATTERN.search(error.server_message) is not None)
                 or (error.about == "start" and error.server in damaged)
             )
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from zabcheck.model.properties import RECORDING_GLOSSARY
+from zabcheck.traces.results.finding import load_renderer
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lifecycle import Lifecycle
     from zabcheck.traces.event import Base
+    from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.trace_property import TraceProperty
@@ -20,6 +23,32 @@ DISCARDED = "discarded"  # it had not been committed
 
 Verdict = Literal["conforms", "violates", "inconclusive"]
 PropertyVerdict = Literal["holds", "violated", "inconclusive", "not decidable"]
+
+
+class InconclusiveCause(Enum):
+    """The reason why a validation is inconclusive. The comments name the `InconclusiveReason` fields that are set."""
+
+    UNFINISHED = auto()  # a limit, an interrupt or the caller left events unread; detail
+    INCONCLUSIVE_FINDING = auto()  # missing evidence could explain a finding; property, doubt
+    NO_EVIDENCE = auto()  # no property was checked
+    SEQUENCE_GAP = auto()  # a track's event numbers jump; doubt
+    DAMAGED_FILE = auto()  # a file of a data directory is corrupt
+    UNREADABLE_INPUT = auto()  # the recording has read errors
+    STEP_MATCHING = auto()  # the search for a matching run of the model did not decide; detail
+
+
+@dataclass(frozen=True)
+class InconclusiveReason:
+    """An `InconclusiveCause` with its details. ``str()`` returns the text of `Outcome.reason`."""
+
+    cause: InconclusiveCause
+    property: str = ""
+    doubt: Doubt | None = None
+    detail: str = ""
+    """free text from the code that ended the validation"""
+
+    def __str__(self) -> str:
+        return load_renderer().describe_inconclusive(self)
 
 
 @dataclass(frozen=True)
@@ -99,6 +128,11 @@ class Outcome:
     in `shown`"""
     shown: tuple[RelevantEvent, ...] = ()
     """the events of the findings and of that lifecycle, in order"""
+
+    inconclusive_reason: InconclusiveReason | None = None
+    """the typed form of `reason`; ``None`` unless the verdict is ``inconclusive``"""
+    finding_remarks: tuple[str, ...] = ()
+    """the subset of `remarks` that restate a finding"""
 
     @property
     def has_lost(self) -> bool:

@@ -103,6 +103,7 @@ def _find_stopped_peers(status: ServerStatus, statuses: Mapping[int, ServerStatu
         other = statuses.get(peer[0]) if kind == "reach" else None
         if (
             other is not None
+            and occurrences.cause is None
             and "refused" in reason
             and (occurrences.last.wall or 0) > (other.log_end_time or 0)
         ):

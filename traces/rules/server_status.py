@@ -49,6 +49,7 @@ from zabcheck.traces.results.details.anomalies import (
 from zabcheck.traces.results.incident import (
     DamagedFile,
     DataLoss,
+    ErrorCause,
     Incident,
     ReplacedDisk,
     ReportedError,
@@ -67,6 +68,12 @@ MAX_DISTINCT_ERRORS = 100  # per server
 # Fragments of the exception messages with which ZooKeeper ends a role.
 TIMEOUT_MESSAGE = "timed out"
 ROLLOVER_MESSAGE = "rolled over"
+REASON_BY_CAUSE = {
+    ErrorCause.UNKNOWN_HOST: "unknown host",
+    ErrorCause.SYNC_TIMEOUT: "it was not synchronized within initLimit",
+    ErrorCause.DUPLICATE_ID: "another server has the same id",
+    ErrorCause.UNSPECIFIED: "no reason given",
+}
 
 
 @dataclass
@@ -76,6 +83,7 @@ class ErrorOccurrences:
     first: Base
     last: Base
     count: int = 1
+    cause: ErrorCause | None = None
 
 
 @dataclass
@@ -136,13 +144,15 @@ class ServerStatus:
             if isinstance(event, LearnerLost)
         }
 
-    def record_error(self, event: Base, activity: str, reason: str | None, *peer: Any) -> None:
+    def record_error(self, event: Base, activity: str, reason: str | ErrorCause | None, *peer: Any) -> None:
         """Count an occurrence of an error in an activity such as ``"start"``, ``"join"`` or ``"reach"``."""
-        key = activity, strip_exception_class(reason or "no reason given"), *peer
+        parsed = reason if isinstance(reason, ErrorCause) else parse_error_message(reason)
+        text, cause = (REASON_BY_CAUSE[parsed], parsed) if isinstance(parsed, ErrorCause) else (parsed, None)
+        key = activity, text, *peer
         if occurrences := self.errors.get(key):
             occurrences.last, occurrences.count = event, occurrences.count + 1
         elif len(self.errors) < MAX_DISTINCT_ERRORS:
-            self.errors[key] = ErrorOccurrences(event, event)
+            self.errors[key] = ErrorOccurrences(event, event, cause=cause)
 
     def count_most_repeated_error(self, activity: str) -> int:
         """Return how often the most frequent error of an activity has occurred."""
@@ -161,10 +171,22 @@ class ServerStatus:
                 format_log_time(occurrences.first.wall),
                 format_log_time(occurrences.last.wall),
                 occurrences.first.at,
-                *peer,
+                to=peer[0] if peer else None,
+                address=peer[1] if peer else None,
+                cause=occurrences.cause,
             )
             for (activity, reason, *peer), occurrences in self.errors.items()
         ]
+
+
+def parse_error_message(message: str | None) -> str | ErrorCause:
+    """Return a server's message without its exception class, or a cause if the remainder would be uninformative."""
+    if not message:
+        return ErrorCause.UNSPECIFIED
+    class_name = message.partition(": ")[0]
+    if " " not in class_name and class_name.endswith("UnknownHostException"):
+        return ErrorCause.UNKNOWN_HOST  # the message is only the host name
+    return strip_exception_class(message)
 
 
 def strip_exception_class(reason: str) -> str:
@@ -172,8 +194,6 @@ def strip_exception_class(reason: str) -> str:
     class_name, colon, message = reason.partition(": ")
     if " " in class_name or not class_name.endswith(("Exception", "Error")):
         return reason
-    if class_name.endswith("UnknownHostException"):
-        return "unknown host"
     return message if colon and message else class_name.rpartition(".")[2]
 
 
@@ -248,7 +268,7 @@ class ServerStatusRule(Rule):
         )
         status = self._get_status(event)
         if event.what == "same id":
-            status.record_error(event, "id", "another server has the same id")
+            status.record_error(event, "id", ErrorCause.DUPLICATE_ID)
         elif event.what == "out of memory":
             status.out_of_memory_alarm = event
         elif event.what == "log thread died":
@@ -324,9 +344,9 @@ class ServerStatusRule(Rule):
     def _on_role_left(self, event: Left) -> None:
         """Mark the server as leaderless, count a failed attempt to join, and flag a zxid rollover."""
         status = self._get_status(event)
-        reason = event.reason
-        if status.is_synchronizing and TIMEOUT_MESSAGE in (reason or ""):
-            reason = "it was not synchronized within initLimit"
+        reason: str | ErrorCause | None = event.reason
+        if status.is_synchronizing and TIMEOUT_MESSAGE in (event.reason or ""):
+            reason = ErrorCause.SYNC_TIMEOUT
         if not status.is_serving:
             status.record_error(event, "join", reason)
         status.mark_leaderless(event)

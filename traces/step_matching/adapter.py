@@ -8,7 +8,14 @@ from zabcheck.traces.event import Step, get_kind_name
 from zabcheck.traces.results.details.doubts import ExternalDoubt
 from zabcheck.traces.results.details.steps import ModelPropertyViolated, StepRejected
 from zabcheck.traces.results.finding import Finding
-from zabcheck.traces.results.outcome import ModelCoverage, Outcome, PropertyOutcome, RelevantEvent
+from zabcheck.traces.results.outcome import (
+    InconclusiveCause,
+    InconclusiveReason,
+    ModelCoverage,
+    Outcome,
+    PropertyOutcome,
+    RelevantEvent,
+)
 from zabcheck.traces.results.trace_property import TraceProperty
 from zabcheck.traces.rules.base import declare_property
 from zabcheck.traces.step_matching.validate import validate_steps
@@ -39,6 +46,9 @@ def validate_step_recording(model: Model[Any], events: list[Base], limits: Limit
     return Outcome(
         verdict=verdicts.get(result.verdict, "violates"),  # type: ignore[arg-type]
         reason=result.reason or f"a run of the model explains it; {result.states} states were visited",
+        inconclusive_reason=InconclusiveReason(InconclusiveCause.STEP_MATCHING, detail=result.reason)
+        if result.verdict == "inconclusive"
+        else None,
         properties=(
             PropertyOutcome(REFINEMENT_PROPERTY, run_verdict, len(steps)),  # type: ignore[arg-type]
             *(

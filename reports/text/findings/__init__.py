@@ -1,7 +1,8 @@
 """The sentences that describe the findings, anomalies and doubts of trace validation.
 
 Each module renders the classes in the module of the same name in `zabcheck.traces.results.details`, and registers its
-functions with the single-dispatch functions in `base`. Callers import `render`, which loads all of them.
+functions with the single-dispatch functions in `base`. `inconclusive` renders the reasons for an inconclusive
+verdict. Callers import `render`, which loads all of them.
 
 May import `zabcheck.traces.results` and `zabcheck.model.formatting`. No third-party libraries: programs that
 only read ``finding.observed`` load this package.

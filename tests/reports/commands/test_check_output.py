@@ -46,7 +46,9 @@ def test_summary_shows_the_lifecycle_instead_of_the_steps(golden: Any, samples: 
         LifecycleEvent(0, "", (Standing("leads epoch 1"),)),
         LifecycleEvent(3, "s1 crashes", (Standing(down=True),)),
     )
-    trace = dataclasses.replace(samples.trace, followed=Lifecycle("transaction 2.1", ("s1",), moments))
+    trace = dataclasses.replace(
+        samples.trace, followed=Lifecycle("transaction 2.1", ("s1",), moments, subject_name="2.1")
+    )
     bug = KnownBug("ZOOKEEPER-1", "not fixed yet")
     result = dataclasses.replace(
         samples.violated, counterexample=trace, remarks=("the bounds are narrow", str(bug)), known_bugs=(bug,)

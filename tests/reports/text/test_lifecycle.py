@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 
+import msgspec
 import pytest
 
 from tests.reports.courses import HELD_TWICE, LOST, leads
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
-from zabcheck.reports.text.lifecycle import format_lifecycle
+from zabcheck.reports.json_keys import LIFECYCLE, serialize
+from zabcheck.reports.result_reader import StoredTrace
+from zabcheck.reports.text.lifecycle import format_lifecycle, format_subject
 
 
 def test_formats_lost_transaction(golden) -> None:
@@ -53,7 +56,12 @@ def build_long_lifecycle(changes: int) -> Lifecycle:
         )
     events.append(LifecycleEvent(changes, "", (leads(changes), events[-1].standings[1]), "committed"))
     return Lifecycle(
-        "transaction 1.1", ("s1", "s2"), tuple(events), turning_point=changes // 3, reason="it may not"
+        "transaction 1.1",
+        ("s1", "s2"),
+        tuple(events),
+        turning_point=changes // 3,
+        reason="it may not",
+        subject_name="1.1",
     )
 
 
@@ -72,3 +80,20 @@ def test_describes_initial_leader_and_copies(golden) -> None:
 def test_escapes_control_characters() -> None:
     hostile = dataclasses.replace(HELD_TWICE, subject="\x1b[31m\nx", reason="\x1b[0m\r", expected="\u202e")
     assert all(line.isprintable() for line in format_lifecycle(hostile, 80))
+
+
+@pytest.mark.parametrize(
+    ("subject", "name", "expected"),
+    [
+        ("transaction 2.1", "2.1", "2.1"),
+        ("item box", "box", "item box"),
+        ("/lock", "/lock", "/lock"),
+        ("", "", ""),
+    ],
+)
+def test_only_transactions_are_named_without_their_kind(subject: str, name: str, expected: str) -> None:
+    lifecycle = Lifecycle(subject, (), (), subject_name=name)
+    assert format_subject(lifecycle) == expected
+    document = {"property": "", "arguments": {}, "clause": "", "evidence": {}, "initial": {}, "steps": ()}
+    stored = msgspec.convert(document | {"followed": serialize(lifecycle, LIFECYCLE)}, StoredTrace)
+    assert format_subject(stored.to_trace().followed) == expected
