@@ -109,13 +109,13 @@ def test_url_restores_position(page: Page, server: PageServer) -> None:
     assert tab.inner_text("#taken [aria-current] code") == COUNTEREXAMPLE[-1]
 
 
-def test_url_with_unknown_step_replays_valid_prefix(page: Page, server: PageServer) -> None:
+def test_url_with_unknown_step_replays_valid_prefix(page: Page, server: PageServer, golden) -> None:
     tab = open_explorer(page, server, "#3:prepare(rm1)/prepare(rm9)/prepare(rm2)")
     wait_for_position(tab, "step 1 of 1")
-    assert "has no step prepare(rm9)" in tab.inner_text("#status")
+    golden(tab.inner_text("#status"))
 
 
-def test_steps_are_taken_by_clicking(page: Page, server: PageServer) -> None:
+def test_steps_are_taken_by_clicking(page: Page, server: PageServer, golden) -> None:
     tab = open_explorer(page, server, "#0:")
     wait_for_position(tab, "step 0 of 0")
     tab.fill("#filter", "abort(rm2)")
@@ -126,7 +126,7 @@ def test_steps_are_taken_by_clicking(page: Page, server: PageServer) -> None:
     assert tab.locator("#state tr.changed").count() == 1
     tab.click("#back")
     wait_for_position(tab, "step 0 of 1")
-    assert "changed no such field" in tab.inner_text("#state")
+    golden(tab.inner_text("#state"))
 
 
 def test_search_and_random_walk_extend_trace(page: Page, server: PageServer) -> None:

@@ -97,10 +97,10 @@ def test_finding_links_to_second_log_of_server(tmp_path: Path) -> None:
         assert "s1/log" not in {event["track"] for event in window["events"]}
 
 
-def test_opens_at_finding_and_validates_up_to_current_event(page: Page, rejected: PageServer) -> None:
+def test_opens_at_finding_and_validates_up_to_current_event(page: Page, rejected: PageServer, golden) -> None:
     tab = page.open(rejected.address)
     tab.wait_for_selector("#events .marked[aria-current]")
-    assert "VoteOrder is violated" in tab.inner_text("#findings")
+    golden(tab.inner_text("#findings"))
     at = tab.inner_text("#position")
     assert "s1/log" in tab.inner_text("#event")
     tab.click("#first")

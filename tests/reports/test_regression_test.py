@@ -36,11 +36,9 @@ def test_expects_injected_defect_and_forbids_discovered_one(violated: CheckResul
     assert get_assertion(found) == 'question.along(*STEPS, search=True).keeps("consistent")'
 
 
-def test_the_header_has_both_versions(violated):
+def test_the_header_has_both_versions(violated, golden):
     header = ast.get_docstring(ast.parse(generate_regression_test(violated, "zab")))
-    assert header.endswith(
-        f"Written by zabcheck check --write-test.\nzabcheck {__version__}, format version 2."
-    )
+    golden(header.replace(__version__, "<version>"))
 
 
 def test_the_search_keeps_symmetry_reduction(violated):

@@ -25,10 +25,10 @@ def test_statistics_of_complete_search(samples: Samples, golden: Any) -> None:
         golden("\n".join(f"{label}: {value}" for label, value in list_search_statistics(result)))
 
 
-def test_simulation_has_no_level_charts(samples: Samples) -> None:
+def test_simulation_has_no_level_charts(samples: Samples, golden) -> None:
     simulated = dataclasses.replace(samples.incomplete, distinct_states=0, depth=0, states_by_depth=())
-    assert list_search_statistics(simulated) == (("steps of random walks", "2,600,000"),)
-    assert [chart.title for chart in build_search_charts(simulated)] == ["How often each transition fired"]
+    golden(list_search_statistics(simulated))
+    golden([chart.title for chart in build_search_charts(simulated)])
 
 
 def parse_queue_points(svg: str) -> list[tuple[float, float]]:

@@ -11,6 +11,8 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from tests.reports.conftest import rejected
+from tests.reports.diagram.test_lifecycle_svg import list_texts
+from zabcheck import __version__
 from zabcheck.checker import play
 from zabcheck.checker.result import Message
 from zabcheck.format_versions import EXPORT
@@ -97,13 +99,12 @@ def test_root_cause_remark_is_wrapped_not_truncated(orphan: Diagram) -> None:
     assert remark in " ".join(" ".join(render_lines(dataclasses.replace(orphan, rows=rows))).split())
 
 
-def test_every_format_marks_cycle_of_lasso(samples: Samples) -> None:
+def test_every_format_marks_cycle_of_lasso(samples: Samples, golden) -> None:
     lasso = dataclasses.replace(build_diagram(samples), cycle_from=2)
-    assert "repeated for ever" in svg.render_sequence_svg(lasso)
-    assert render_lines(lasso)[5].strip() == "then for ever:"
-    assert "    loop for ever" in export.render_mermaid(lasso)
-    stops = dataclasses.replace(lasso, cycle_from=4)
-    assert "nothing more has to happen" in svg.render_sequence_svg(stops)
+    golden("\n".join(render_lines(lasso)))
+    golden(export.render_mermaid(lasso).replace(__version__, "<version>"))
+    for diagram in (lasso, dataclasses.replace(lasso, cycle_from=4)):
+        golden("\n".join(list_texts(svg.render_sequence_svg(diagram))))
     assert json.loads(export.render_itf(lasso))["loop"] == 2
 
 

@@ -11,6 +11,7 @@ import pytest
 from tests.reports.courses import HELD_TWICE, LOST
 from zabcheck.reports.diagram import export, lifecycle_svg
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
+from zabcheck.reports.text.lifecycle import ROOT_CAUSE_LABEL
 
 if TYPE_CHECKING:
     from tests.reports.conftest import Samples
@@ -27,16 +28,10 @@ def list_texts(svg: str, css_class: str = "") -> list[str]:
     ]
 
 
-def test_standalone_svg_shows_verdict_root_cause_and_expected_step(samples: Samples) -> None:
+def test_standalone_svg_shows_verdict_root_cause_and_expected_step(samples: Samples, golden) -> None:
     diagram = build_trace_diagram(dataclasses.replace(samples.trace, followed=LOST))
-    content = " ".join(list_texts(export.EXPORTERS[".svg"](diagram)))
-    for phrase in (
-        "Agreement is false",
-        "here it goes wrong: its epoch is on disk",
-        "should have been: server 3",
-    ):
-        assert phrase in content
-    assert "here it goes wrong" not in export.EXPORTERS[".steps.svg"](diagram)
+    golden("\n".join(list_texts(export.EXPORTERS[".svg"](diagram))))
+    assert ROOT_CAUSE_LABEL not in export.EXPORTERS[".steps.svg"](diagram)
 
 
 def test_mermaid_includes_lifecycle_and_root_cause_once(samples: Samples) -> None:

@@ -18,6 +18,7 @@ from zabcheck.model.zookeeper import scenarios
 from zabcheck.reports.diagram.page import render_page
 from zabcheck.reports.html import build_check_page, build_scenario_page
 from zabcheck.reports.json import serialize_check_result
+from zabcheck.reports.text.lifecycle import ROOT_CAUSE_LABEL
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -71,18 +72,19 @@ def test_arrows_match_messages_in_json_report(page: Page, file: Path, violated: 
     assert tab.locator(".step .name").all_inner_texts() == [step["story"] for step in trace["steps"]]
 
 
-def test_keyboard_navigates_and_filters_steps(page: Page, file: Path, violated: CheckResult) -> None:
+def test_keyboard_navigates_and_filters_steps(page: Page, file: Path, violated: CheckResult, golden) -> None:
     tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     chosen = tab.locator("[aria-current=step] .number")
     assert violated.counterexample
     assert violated.counterexample.followed
     assert chosen.inner_text() == str(violated.counterexample.followed.turning_point)
     tab.keyboard.press("Home")
-    assert tab.locator(".detail h2").inner_text() == "Before the first step"
+    golden(tab.locator(".detail h2").inner_text())
     for _ in range(22):
         tab.keyboard.press("j")
     assert chosen.inner_text() == "22"
-    assert "epoch 2 began without transaction 1.1" in tab.locator(".detail").inner_text()
+    golden(violated.counterexample.clause)
+    assert violated.counterexample.clause in tab.locator(".detail").inner_text()
     assert "ghosts.established[2]" in tab.locator("tr.evidence").all_inner_texts()[1]
     tab.keyboard.press("k")
     assert chosen.inner_text() == "21"
@@ -121,7 +123,7 @@ def test_opens_with_lifecycle_diagram_for_viewport(page: Page, file: Path, sampl
         page, file, render_page(build_check_page(dataclasses.replace(samples.violated, counterexample=trace)))
     )
     assert [story.is_visible() for story in tab.locator(".story").all()] == [True, False]
-    assert "here it goes wrong" in (tab.locator(".story").first.text_content() or "")
+    assert ROOT_CAUSE_LABEL in (tab.locator(".story").first.text_content() or "")
     assert not tab.locator(".step").first.is_visible()
     page.tab.set_viewport_size({"width": 375, "height": 800})
     assert [story.is_visible() for story in tab.locator(".story").all()] == [False, True]
@@ -141,7 +143,7 @@ def test_folds_steps_between_lifecycle_events(page: Page, file: Path, violated: 
     assert tab.locator(".more").count() == 0
 
 
-def test_watch_adds_and_removes_columns(page: Page, file: Path, violated: CheckResult) -> None:
+def test_watch_adds_and_removes_columns(page: Page, file: Path, violated: CheckResult, golden) -> None:
     tab = open_unfolded(page, file, render_page(build_check_page(violated)))
     tab.fill(".watch", "role")
     tab.keyboard.press("Enter")
@@ -157,7 +159,7 @@ def test_watch_adds_and_removes_columns(page: Page, file: Path, violated: CheckR
     assert {*values.all_inner_texts()} == {"True", "False"}
     tab.fill(".watch", "nonsense")
     tab.keyboard.press("Enter")
-    assert tab.evaluate("document.querySelector('.watch').validationMessage") == "no field is called so"
+    golden(tab.evaluate("document.querySelector('.watch').validationMessage"))
 
 
 def test_filters_steps_by_kind_and_lane(page: Page, file: Path) -> None:
@@ -244,9 +246,9 @@ def test_long_trace_keeps_selection_and_header_visible(
     assert tab.locator(".heads").bounding_box()["y"] < tab.locator("[aria-current=step]").bounding_box()["y"]
 
 
-def test_passing_check_shows_summary_and_charts(page: Page, file: Path, samples: Samples) -> None:
+def test_passing_check_shows_summary_and_charts(page: Page, file: Path, samples: Samples, golden) -> None:
     tab = open_report(page, file, render_page(build_check_page(samples.holds)))
-    assert "every reachable state" in tab.locator("header").inner_text()
+    golden(tab.locator("header").inner_text())
     assert tab.locator(".charts section:first-child .bar").count() == 3
     assert tab.locator(".charts h2").count() == 4
     assert page.axe() == []

@@ -39,11 +39,13 @@ def test_collapse_merges_states_with_equal_fields(graph: StateGraph) -> None:
 
 
 @pytest.mark.slow
-def test_rejects_oversized_graph_and_unknown_field() -> None:
-    with pytest.raises(UsageError, match="more than 2,000 nodes"):
+def test_rejects_oversized_graph_and_unknown_field(golden) -> None:
+    with pytest.raises(UsageError) as error:
         build_state_graph(ZAB, ZAB.scope())
-    with pytest.raises(UsageError, match="no field matches nothing"):
+    golden(error.value)
+    with pytest.raises(UsageError) as error:
         build_state_graph(ZAB, SMALL, ["nothing"])
+    golden(error.value)
 
 
 def test_graphml_and_json_round_trip(graph: StateGraph) -> None:

@@ -53,12 +53,15 @@ def diagnose(logs, tmp_path):
         "/etc/resolver/myid.jks (Permission denied)",
         "Receive timed out",
     ],
+    ids=["snapshot", "length", "epoch", "crc", "jaas", "permission", "timeout"],
 )
-def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_path):
+def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_path, golden):
     incident, text = diagnose(fail_to_start(before(), wrap(message)), tmp_path)
-    assert f"Server 1 does not start: {message} (" in text
+    assert (1, "start", message) in {
+        (error.server, error.about, error.reason) for error in incident.complaints
+    }
     assert incident.advice is None
-    assert "Next:" not in text
+    golden(text)
 
 
 @pytest.mark.parametrize("refusals", [0, 2])

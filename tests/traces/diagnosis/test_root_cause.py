@@ -30,21 +30,27 @@ def lost() -> Outcome:
     return validate_recording(open_recording([f"{RECORDINGS}/lost-write.zip"]))
 
 
-def test_tracks_lost_write_from_commit_to_loss(lost: Outcome) -> None:
+def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     lifecycle = lost.followed
     assert lifecycle is not None
-    assert (lifecycle.subject, lifecycle.meaning) == ("transaction 0x100000003", "a write to /t")
+    assert lifecycle.subject_name == "0x100000003"
     assert lifecycle.clock == "2026-12-17, UTC"
     assert lifecycle.lanes == ("server 1", "server 2", "server 3", "client a")
     numbers = [step.number for step in lifecycle.moments]
     index = numbers.index(lifecycle.turning_point or 0)
-    root_cause, happenings = lifecycle.moments[index], [step.happening for step in lifecycle.moments]
+    root_cause = lifecycle.moments[index]
     assert (root_cause.time, root_cause.status) == ("16:04:35", "committed")
     assert [s.durable for s in root_cause.standings] == [False, False, True, False]
-    truncation = happenings.index("server 1 is told to cut its log")
+    events = {number: shown.event for number, shown in enumerate(lost.shown, 1)}
+    truncation = next(
+        position
+        for position, event in enumerate(map(events.get, numbers))
+        if isinstance(event, SyncReceived) and (event.server, event.mode) == (1, "trunc")
+    )
     assert truncation < index
     assert [s.place for s in lifecycle.moments[truncation - 1].standings[:3]] == ["on disk", "", "in memory"]
-    assert "client a is told that it is written" in happenings[index + 1 :]
+    golden(f"{lifecycle.subject}: {lifecycle.meaning}")
+    golden("\n".join(f"{'*' if step is root_cause else '-'} {step.happening}" for step in lifecycle.moments))
     assert lifecycle.moments[-1].status == "lost"
     assert not any(standing.place for standing in lifecycle.moments[-1].standings)
 

@@ -94,7 +94,7 @@ def test_events_without_timestamps_add_no_constraints() -> None:
 
 
 @pytest.mark.slow
-def test_prints_sorted_times_and_reports_skew_once(real_events: list[Base], tmp_path: Path) -> None:
+def test_prints_sorted_times_and_reports_skew_once(real_events: list[Base], tmp_path: Path, golden) -> None:
     """Times are sorted, and the notes on the time zone and on a skewed clock appear once."""
 
     def render(skews: dict[str, float]) -> str:
@@ -109,6 +109,4 @@ def test_prints_sorted_times_and_reports_skew_once(real_events: list[Base], tmp_
 
     first = [line.split()[0] for line in render({}).splitlines()]
     assert first == sorted(first)
-    output = render({"s2": 30})
-    assert output.count("the clock of server 2 is 30 s ahead") == 1
-    assert output.count("times as in the logs") == 1
+    golden("\n".join(line for line in render({"s2": 30}).splitlines() if line.startswith("--")))

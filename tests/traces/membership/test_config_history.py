@@ -11,6 +11,7 @@ from zabcheck.model.transaction import Zxid
 from zabcheck.traces.event import ElectionBegan, Hex, SyncInputs
 from zabcheck.traces.membership.config_history import ConfigHistory
 from zabcheck.traces.membership.members import build_recorded_ensemble
+from zabcheck.traces.results.details.logs import UnknownLearnerZxid
 from zabcheck.traces.rule_engine import Validator
 
 OLD = Configuration(Majority(frozenset({1, 2, 3})), version=Zxid(1, 0))
@@ -51,4 +52,6 @@ def test_reconfiguration_excuses_only_learners_that_skipped_the_election(*, has_
         )
     )
     validator.feed(story.events())
-    assert any("began an election with" in f.guard for f in validator.build_outcome().findings) == has_voted
+    assert (
+        any(isinstance(f.detail, UnknownLearnerZxid) for f in validator.build_outcome().findings) == has_voted
+    )

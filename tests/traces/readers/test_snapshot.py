@@ -64,7 +64,7 @@ def test_truncated_snapshot_is_invalid() -> None:
         assert kinds(more) == ([] if len(part) in ends else ["Unrecognised"])
 
 
-def test_trailing_data_must_end_with_a_seal() -> None:
+def test_trailing_data_must_end_with_a_seal(golden) -> None:
     """A later release may append another sealed section. Any other trailing data makes ZooKeeper skip the file."""
     for more, valid in (
         (bytes(9) + b"\0\0\0\1/", True),
@@ -76,7 +76,7 @@ def test_trailing_data_must_end_with_a_seal() -> None:
         assert isinstance(first, Snapshot)
         assert isinstance(last, Unrecognised)
         assert first.valid == valid
-        assert ("bytes behind the snapshot" in last.what) == valid
+        golden(last.what)
 
 
 def test_detects_every_corrupted_byte() -> None:

@@ -70,13 +70,15 @@ def test_reads_header_only_and_empty_files() -> None:
     assert kinds(read_bytes(b"")) == ["LogFile", "Torn"]
 
 
-def test_truncation_keeps_complete_records() -> None:
+def test_truncation_keeps_complete_records(golden) -> None:
     data = log(record(payload(FIRST)), record(payload(FIRST + 1)), zeros=0)
     complete = len(log(record(payload(FIRST)), zeros=0))
+    header_errors = set()
     for part in cut(data):
         if 0 < len(part) < 16:
-            with pytest.raises(UnreadableError, match="ends within its header"):
+            with pytest.raises(UnreadableError) as error:
                 read_bytes(part)
+            header_errors.add(str(error.value))
             continue
         result = read_bytes(part)
         assert len(zxids(result)) == (len(part) >= complete)
@@ -84,6 +86,7 @@ def test_truncation_keeps_complete_records() -> None:
             b"\0"
         )
         assert ("Torn" in kinds(result)) == bool(torn or not part)
+    golden("\n".join(sorted(header_errors)))
 
 
 def test_partly_written_record_is_torn() -> None:

@@ -349,15 +349,16 @@ def test_restart_resets_parser_state() -> None:
     )
 
 
-def test_log_starting_mid_run_begins_with_missing() -> None:
+def test_log_starting_mid_run_begins_with_missing(golden) -> None:
     parsed = parse(
         ("Follower", "Disconnected from leader (with address: /127.0.0.13:2888). Was connected for 1ms."),
         ("Follower", "shutdown Follower"),
         ("QuorumPeer", "LOOKING"),
         after_start=False,
     )
+    golden(parsed[0].what)
     assert summarize(parsed) == [
-        ("missing", {"what": "the log begins in the middle of a life"}),
+        ("missing", {"what": parsed[0].what}),
         ("left", {"role": "following", "reason": "disconnected"}),
         ("looking", {}),
     ]
