@@ -18,6 +18,7 @@ static void Graph_dealloc(GraphObject *self) {
     free_object((PyObject *)self);
 }
 
+/* Attaches an empty graph to a core whose search is complete. */
 static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
     static char *keywords[] = {"core", "roles", "states", "memory_limit", NULL};
     PyObject *owner, *sequence;
@@ -59,10 +60,13 @@ static PyObject *run_phase(GraphObject *self, PyObject *args, bool build) {
     return PyLong_FromLong(outcome);
 }
 
+/* Continues building the graph for one time slice; returns a STOP_* code. */
 static PyObject *Graph_build(GraphObject *self, PyObject *args) { return run_phase(self, args, true); }
 
+/* Continues deciding the query for one time slice; returns a STOP_* code. */
 static PyObject *Graph_decide(GraphObject *self, PyObject *args) { return run_phase(self, args, false); }
 
+/* Asks whether `goal` stays reachable (a recovery), or is reached by every fair run, wherever `when` holds. */
 static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
     int is_recovery, exempt_bounds;
     unsigned goal;
@@ -76,12 +80,14 @@ static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
     Py_RETURN_NONE;
 }
 
+/* Returns the tree and the state that caused STOP_MISSES. */
 static PyObject *Graph_last_miss(GraphObject *self, PyObject *Py_UNUSED(unused)) {
     Graph *graph = &self->graph;
     graph_read_state(graph, graph->missed_state, graph->scratch_rows);
     return build_miss_tuple(graph->core, graph->missed_tree, graph->scratch_rows);
 }
 
+/* Returns the state in [first, end) with the least fingerprint that violates the decided query. */
 static PyObject *Graph_find_violation(GraphObject *self, PyObject *args) {
     unsigned from, to;
     if (!PyArg_ParseTuple(args, "II", &from, &to) || !check_index(to, (size_t)self->graph.state_count + 1, "state"))
@@ -108,6 +114,7 @@ static bool is_valid_trie(const Core *core, const u32 *trie, Py_ssize_t words) {
     return valid;
 }
 
+/* Marks the states that match a trie from bound_trie.encode_trie. Requires an earlier call of decide. */
 static PyObject *Graph_mark_bounds(GraphObject *self, PyObject *sequence) {
     Py_ssize_t words;
     u32 *trie = parse_u32_array(sequence, &words);
@@ -123,6 +130,7 @@ static PyObject *Graph_mark_bounds(GraphObject *self, PyObject *sequence) {
     Py_RETURN_NONE;
 }
 
+/* Returns the outgoing edges as (transition instance, target state). */
 static PyObject *Graph_edges(GraphObject *self, PyObject *number) {
     const Graph *graph = &self->graph;
     int64_t state = parse_state(self, number);
@@ -133,6 +141,7 @@ static PyObject *Graph_edges(GraphObject *self, PyObject *number) {
     return edges;
 }
 
+/* Returns a state as one value id per field. */
 static PyObject *Graph_value_ids(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     if (state < 0) return NULL;
@@ -140,11 +149,13 @@ static PyObject *Graph_value_ids(GraphObject *self, PyObject *number) {
     return rows_to_value_ids(self->graph.core, self->graph.scratch_rows);
 }
 
+/* Returns whether the state reaches a fair component while avoiding the goal; for a recovery, the goal. */
 static PyObject *Graph_reaches_target(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     return state < 0 ? NULL : PyBool_FromLong(self->graph.marks[state] & MARK_REACHES);
 }
 
+/* Returns the number of the state's component if a fair run can stay in that component. */
 static PyObject *Graph_fair_component(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     if (state < 0) return NULL;

@@ -107,6 +107,7 @@ static void Core_dealloc(CoreObject *self) {
     free_object((PyObject *)self);
 }
 
+/* Creates the tables and workers for one query; _core.pyi describes the arguments. */
 static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
     static char *keywords[] = {"block_of",  "transitions", "kinds", "permutations", "workers", "exact",
                                "symmetric", "failed",      "rank",  "ranks",        NULL};
@@ -188,6 +189,7 @@ static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
 
 /* ---- Table updates ---- */
 
+/* Registers a field's next value with its 16-byte hash under each permutation; returns the value id. */
 static PyObject *Core_add_value(CoreObject *self, PyObject *args) {
     unsigned field;
     Py_buffer hashes;
@@ -200,6 +202,7 @@ static PyObject *Core_add_value(CoreObject *self, PyObject *args) {
     return PyLong_FromUnsignedLong(id);
 }
 
+/* Returns the slot and the lookup table of a new projection. */
 static PyObject *Core_add_projection(CoreObject *self, PyObject *args) {
     unsigned field;
     if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
@@ -207,12 +210,14 @@ static PyObject *Core_add_projection(CoreObject *self, PyObject *args) {
     return Py_BuildValue("II", slot, self->core.map_count - 1);
 }
 
+/* Returns a new lookup table for use with WRITE_APPLY. */
 static PyObject *Core_add_effect(CoreObject *self, PyObject *args) {
     unsigned field;
     if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
     return PyLong_FromUnsignedLong(core_add_map(&self->core, field));
 }
 
+/* Adds the entry before -> after to a lookup table. */
 static PyObject *Core_set_map(CoreObject *self, PyObject *args) {
     unsigned map, from_id, to_id;
     if (!PyArg_ParseTuple(args, "III", &map, &from_id, &to_id) || !check_index(map, self->core.map_count, "map"))
@@ -222,6 +227,7 @@ static PyObject *Core_set_map(CoreObject *self, PyObject *args) {
     Py_RETURN_NONE;
 }
 
+/* Registers flattened (field, kind, argument) writes to one block; returns the op id. */
 static PyObject *Core_add_op(CoreObject *self, PyObject *args) {
     unsigned block;
     PyObject *writes;
@@ -234,6 +240,7 @@ static PyObject *Core_add_op(CoreObject *self, PyObject *args) {
     return PyLong_FromUnsignedLong(op);
 }
 
+/* Registers a sequence of ops as the writes of one step; returns the leaf id. */
 static PyObject *Core_add_leaf(CoreObject *self, PyObject *args) {
     PyObject *sequence;
     Py_ssize_t count;
@@ -245,6 +252,7 @@ static PyObject *Core_add_leaf(CoreObject *self, PyObject *args) {
     return PyLong_FromUnsignedLong(leaf);
 }
 
+/* Adds a path that ends in a leaf, -1 (false) or -2 (true); returns false if it contradicts an earlier path. */
 static PyObject *Core_add_path(CoreObject *self, PyObject *args) {
     unsigned tree;
     PyObject *sequence;
@@ -277,6 +285,7 @@ static u32 *intern_value_ids(Core *core, PyObject *sequence) {
     return rows;
 }
 
+/* Registers an initial state, given as value ids. */
 static PyObject *Core_add_initial(CoreObject *self, PyObject *ids) {
     Core *core = &self->core;
     u32 *rows = intern_value_ids(core, ids);
@@ -340,11 +349,13 @@ static PyObject *Core_has_initial_states(CoreObject *self, PyObject *Py_UNUSED(u
     return PyBool_FromLong(core->visited.count == states);
 }
 
+/* Makes the queued states the current level and returns their number. */
 static PyObject *Core_next_level(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     advance_level(&self->core);
     return PyLong_FromUnsignedLongLong(self->core.current_level_size);
 }
 
+/* Continues expanding the current level for one time slice; returns a STOP_* code. */
 static PyObject *Core_run(CoreObject *self, PyObject *args) {
     double seconds;
     unsigned long long states, memory;
@@ -378,12 +389,14 @@ static u32 tree_of(const Core *core, const Miss *miss) {
     return miss->kind == MISS_TRANSITION ? miss->instance : core->transition_count + miss->instance;
 }
 
+/* Returns the tree and the state of the first miss that Python must still evaluate. */
 static PyObject *Core_next_miss(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     const Miss *miss = next_miss(&self->core);
     if (!miss) Py_RETURN_NONE;
     return build_miss_tuple(&self->core, tree_of(&self->core, miss), miss->rows);
 }
 
+/* Enables or disables the evaluation of a predicate. */
 static PyObject *Core_set_active(CoreObject *self, PyObject *args) {
     unsigned predicate;
     int active;
@@ -424,6 +437,7 @@ static PyObject *Core_take_hits(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     return list;
 }
 
+/* Returns the number of steps taken by each transition instance. */
 PyObject *Core_fire_counts(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
     PyObject *list = PyList_New(core->transition_count);
@@ -527,6 +541,7 @@ static PyObject *Core_sample_rows(CoreObject *self, PyObject *args) {
 
 /* ---- Random simulation ---- */
 
+/* Prepares `count` walks of at most `length` states each. */
 static PyObject *Core_start_simulation(CoreObject *self, PyObject *args) {
     unsigned long long seed, walk_count;
     unsigned length;
@@ -543,6 +558,7 @@ static PyObject *Core_start_simulation(CoreObject *self, PyObject *args) {
     Py_RETURN_NONE;
 }
 
+/* Continues the walks for one time slice; returns a WALK_* code. */
 static PyObject *Core_simulate(CoreObject *self, PyObject *args) {
     double seconds;
     if (!PyArg_ParseTuple(args, "d", &seconds)) return NULL;
@@ -619,6 +635,7 @@ static PyMethodDef methods[] = {
     {NULL, NULL, 0, NULL},
 };
 
+/* Shrinks the engine's id limits and quotient by this many bits, so that tests reach them with small models. */
 static PyObject *narrow(PyObject *Py_UNUSED(module), PyObject *bits) {
     unsigned long narrowed = PyLong_AsUnsignedLong(bits);
     if (PyErr_Occurred() || !check_index((Py_ssize_t)narrowed, 32, "number of bits")) return NULL;
