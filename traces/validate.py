@@ -45,7 +45,7 @@ def validate_recording(
         limits: reaching the time or memory limit makes the verdict inconclusive. The state limit applies only to
             recordings of a model's own steps.
         listener: called every `LIMIT_CHECK_INTERVAL` events with the event count and the next event. It may raise
-            `Stop` to end the validation with the findings so far.
+            `StopSearch` to end the validation with the findings so far.
     """
     limits = limits or Limits()
     if recording.model_name is not None:
@@ -132,7 +132,7 @@ def _iter_within_limits(
 
 
 def check_limits(limits: Limits, start_time: float) -> None:
-    """Raise `Stop` if the time since ``start_time`` (monotonic clock) or the memory use exceeds its limit."""
+    """Raise `StopSearch` if the time since ``start_time`` (monotonic clock) or the memory use exceeds its limit."""
     if limits.seconds is not None and time.monotonic() - start_time > limits.seconds:
         raise StopSearch(f"{limits.seconds:g} seconds were over")
     if limits.memory is not None and read_current_memory() > limits.memory:
