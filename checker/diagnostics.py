@@ -98,7 +98,7 @@ class RemedyKind(Enum):
 
 
 @dataclass(frozen=True)
-class Remedy:
+class LimitAdvice:
     """Advice for a search that reached its time or memory limit."""
 
     kind: RemedyKind
@@ -135,7 +135,7 @@ class SearchNote:
     kind: NoteKind
     path: str = ""
     detail: str = ""
-    remedies: tuple[Remedy, ...] = ()
+    remedies: tuple[LimitAdvice, ...] = ()
     states: int = 0
     ranks: int = 1
     peak_memory_bytes: int = 0

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from zabcheck.reports.ci_formats.suite import Suite
-    from zabcheck.reports.diagram.page import Page
+    from zabcheck.reports.diagram.page import ReportPage
 
 README_NAME, DIAGRAM_NAME = "README.txt", "picture.svg"
 # Separates the README's description of the failure from its list of files. The gate splits the README here.
@@ -29,7 +29,7 @@ _FILE_DESCRIPTIONS = {
 
 
 def build_evidence_files(
-    suites: Sequence[Suite], page: Page, data_files: Mapping[str, bytes]
+    suites: Sequence[Suite], page: ReportPage, data_files: Mapping[str, bytes]
 ) -> dict[str, bytes]:
     """Return the contents of an evidence directory by file name. ``data_files`` holds the trace or the recording."""
     files = {"page.html": render_page(page)}

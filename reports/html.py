@@ -16,7 +16,7 @@ from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
-from zabcheck.reports.diagram.page import Column, Page, Table
+from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, ScenarioResult
     from zabcheck.traces.results.outcome import Outcome
 
-_VERDICT = Column("verdict", "verdict")
-_MEANING = Column("meaning", "prose")
+_VERDICT = ReportColumn("verdict", "verdict")
+_MEANING = ReportColumn("meaning", "prose")
 
 
-def build_check_page(result: CheckResult) -> Page:
+def build_check_page(result: CheckResult) -> ReportPage:
     """Build the HTML report of an exhaustive search or a simulation."""
-    properties = Table(
+    properties = ReportTable(
         "Properties",
         (_VERDICT, "property", "level", _MEANING),
         tuple(
@@ -48,7 +48,7 @@ def build_check_page(result: CheckResult) -> Page:
             for name, checked in result.properties.items()
         ),
     )
-    transitions = Table(
+    transitions = ReportTable(
         "Transitions",
         ("transition", "fired", _MEANING),
         tuple(
@@ -56,7 +56,7 @@ def build_check_page(result: CheckResult) -> Page:
             for name, coverage in result.transitions.items()
         ),
     )
-    search = Table("The search", ("number", "value"), list_search_statistics(result))
+    search = ReportTable("The search", ("number", "value"), list_search_statistics(result))
     trace, diagram = result.counterexample or result.witness, None
     if trace:
         diagram = build_trace_diagram(
@@ -71,7 +71,7 @@ def build_check_page(result: CheckResult) -> Page:
             if trace.since is not None
             else sanitize_line(trace.clause) or diagram.clause,
         )
-    return Page(
+    return ReportPage(
         verdict=result.verdict,
         query=result.title,
         diagram=diagram,
@@ -85,12 +85,12 @@ def build_check_page(result: CheckResult) -> Page:
     )
 
 
-def build_refinement_page(result: RefinementResult) -> Page:
+def build_refinement_page(result: RefinementResult) -> ReportPage:
     """Build the HTML report of a refinement check."""
     headline, diagram = summarize_refinement(result).headline, None
     if result.misstep:
         diagram = replace(build_trace_diagram(result.misstep.trace), headline=sanitize_line(headline))
-    return Page(
+    return ReportPage(
         verdict=result.verdict,
         query=f"refine {result.model}",
         diagram=diagram,
@@ -99,26 +99,26 @@ def build_refinement_page(result: RefinementResult) -> Page:
     )
 
 
-def build_scenario_page(scenario: ScenarioResult) -> Page:
+def build_scenario_page(scenario: ScenarioResult) -> ReportPage:
     """Build the HTML report of a scripted scenario (``zabcheck demo``)."""
-    return Page(
+    return ReportPage(
         verdict="holds" if scenario.holds else "violated",
         query=f"demo {scenario.name}",
         diagram=build_scenario_diagram(scenario),
     )
 
 
-def build_validation_page(outcome: Outcome, names: Sequence[str]) -> Page:
+def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     """Build the HTML report of validating the recording at the paths ``names``, with one diagram for all findings."""
     row_numbers = {
         (event.track, event.seq): str(number) for number, (_, event) in enumerate(outcome.shown, 1)
     }
-    findings = Table(
+    findings = ReportTable(
         "Findings",
         (
-            Column("events", "rows"),
+            ReportColumn("events", "rows"),
             "property",
-            *(Column(title, "prose told") for title in ("observed", "allowed", "required")),
+            *(ReportColumn(title, "prose told") for title in ("observed", "allowed", "required")),
         ),
         tuple(
             (
@@ -131,12 +131,12 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> Page:
             for finding in merge_duplicate_findings(outcome.findings)
         ),
     )
-    anomalies = Table(
+    anomalies = ReportTable(
         "Anomalies",
         ("kind", "description"),
         tuple((anomaly.kind, anomaly.text) for anomaly in outcome.anomalies),
     )
-    properties = Table(
+    properties = ReportTable(
         "Properties",
         (_VERDICT, "property", "places", _MEANING),
         tuple(
@@ -144,14 +144,14 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> Page:
             for checked in outcome.properties
         ),
     )
-    notes = Table("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
+    notes = ReportTable("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
     incident = tuple(map(sanitize_line, describe_incident(outcome)))
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
     if diagram and incident:
         diagram = replace(
             diagram, headline=incident[0], notes=(*incident[1:], *describe_matching_bug(outcome))
         )
-    return Page(
+    return ReportPage(
         verdict=outcome.verdict,
         query=" ".join(names),
         diagram=diagram,

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 
-class Key(NamedTuple):
+class JsonKey(NamedTuple):
     """A JSON key whose value is nested, or comes from an attribute with a different name."""
 
     name: str
@@ -21,7 +21,7 @@ class Key(NamedTuple):
 
 
 # A plain string is a key whose value is the attribute of the same name.
-Keys = tuple[str | Key, ...]
+Keys = tuple[str | JsonKey, ...]
 
 
 def serialize(record: object, keys: Keys) -> dict[str, Any]:
@@ -29,7 +29,7 @@ def serialize(record: object, keys: Keys) -> dict[str, Any]:
 
     To convert a value in another way, override it with ``|``, which keeps the key's position.
     """
-    expanded = (Key(key) if isinstance(key, str) else key for key in keys)
+    expanded = (JsonKey(key) if isinstance(key, str) else key for key in keys)
     return {
         key.name: _serialize_value(getattr(record, key.attribute or key.name), key.nested) for key in expanded
     }
@@ -48,20 +48,20 @@ def _serialize_value(value: object, keys: Keys | None) -> object:
 # checker/result.py
 
 ACTOR_STATUS: Keys = ("role", "place", "active", "idle", "durable", "down")
-LIFECYCLE_EVENT: Keys = ("number", "happening", Key("standings", ACTOR_STATUS), "status", "time")
+LIFECYCLE_EVENT: Keys = ("number", "happening", JsonKey("standings", ACTOR_STATUS), "status", "time")
 LIFECYCLE: Keys = (
-    *("subject", "lanes", Key("moments", LIFECYCLE_EVENT)),
+    *("subject", "lanes", JsonKey("moments", LIFECYCLE_EVENT)),
     *("meaning", "turning_point", "reason", "expected", "clock"),
 )
 CHANGE: Keys = ("field", "before", "after")
 STEP_WITH_SENTENCE: Keys = (
-    *("transition", "arguments", Key("changes", CHANGE), "choices", "sentence", "story"),
+    *("transition", "arguments", JsonKey("changes", CHANGE), "choices", "sentence", "story"),
     *("lanes", "environment", "fault", "durable", "down"),
 )
 # "coverage" already has each transition's sentence.
 STEP: Keys = tuple(key for key in STEP_WITH_SENTENCE if key != "sentence")
 MESSAGE: Keys = ("sender", "receiver", "text", "channel", "sent", "ended", "received")
-BASELINE_COMPARISON: Keys = ("title", Key("steps", STEP_WITH_SENTENCE), "parted", "refused", "instead")
+BASELINE_COMPARISON: Keys = ("title", JsonKey("steps", STEP_WITH_SENTENCE), "parted", "refused", "instead")
 TRACE: Keys = (
     *(
         "property",
@@ -69,17 +69,22 @@ TRACE: Keys = (
         "clause",
         "evidence",
         "initial",
-        Key("steps", STEP),
+        JsonKey("steps", STEP),
         "since",
         "cycle_from",
         "when",
     ),
-    *("lanes", Key("messages", MESSAGE), Key("followed", LIFECYCLE), Key("compared", BASELINE_COMPARISON)),
+    *(
+        "lanes",
+        JsonKey("messages", MESSAGE),
+        JsonKey("followed", LIFECYCLE),
+        JsonKey("compared", BASELINE_COMPARISON),
+    ),
 )
 COVERAGE_GOAL: Keys = ("name", "sentence", "reached", "unmet")
 PROPERTY_RESULT: Keys = (
     *("verdict", "kind", "sentence", "depth", "note", "where", "fault", "vacuous"),
-    Key("coverage_goal", COVERAGE_GOAL),
+    JsonKey("coverage_goal", COVERAGE_GOAL),
 )
 TRANSITION_COVERAGE: Keys = ("fired", "evaluations", "sentence", "advice", "where")
 KNOWN_BUG: Keys = ("name", "history", "url")
@@ -89,21 +94,21 @@ CHECK_RESULT: Keys = (
     *("distinct_states", "generated_states", "depth", "states_by_depth", "transitions", "properties"),
     *("counterexample", "witness", "terminal_states", "deadlocks", "seconds", "peak_memory_bytes"),
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
-    *(Key("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
-    *("guarantees", "vacuous", Key("suggestions", SUGGESTION)),
+    *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
+    *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION)),
 )
-SCENARIO_STAGE: Keys = ("remark", Key("steps", STEP))
+SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")
 SCENARIO_RESULT: Keys = (
     *(
         "name",
         "sentence",
         "initial",
-        Key("acts", SCENARIO_STAGE),
+        JsonKey("acts", SCENARIO_STAGE),
         "stopped",
-        Key("claims", SCENARIO_EXPECTATION),
+        JsonKey("claims", SCENARIO_EXPECTATION),
     ),
-    *("lanes", Key("messages", MESSAGE), Key("followed", LIFECYCLE), "holds"),
+    *("lanes", JsonKey("messages", MESSAGE), JsonKey("followed", LIFECYCLE), "holds"),
 )
 
 # checker/exploration/simulation.py
@@ -137,8 +142,8 @@ DAMAGED_FILE: Keys = ("server", "what", "last")
 DATA_LOSS: Keys = ("after", "until", "when", "still_on")
 INCIDENT: Keys = (
     *("leader", "is_outage", "since", "followers", "parted", "voters", "needed", "left", "out"),
-    *(Key("complaints", REPORTED_ERROR), Key("replaced", REPLACED_DISK), Key("loss", DATA_LOSS)),
-    *(Key("damages", DAMAGED_FILE), "sound", "changed"),
+    *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),
+    *(JsonKey("damages", DAMAGED_FILE), "sound", "changed"),
 )
 
 # model/zookeeper/catalog/bugs.py
@@ -149,7 +154,7 @@ BUG: Keys = ("name", "sentence", "needs", "caught_by", "source", "affects", "har
 
 DIAGRAM_ROW: Keys = (
     *("name", "detail", "sentence", "kind", "lanes", "fault"),
-    *(Key("changes", (*CHANGE, "durable")), "down", "remark", Key("story", attribute="description")),
+    *(JsonKey("changes", (*CHANGE, "durable")), "down", "remark", JsonKey("story", attribute="description")),
 )
 DIAGRAM_ARROW: Keys = ("sender", "receiver", "text", "sent", "ended", "received")
 DIAGRAM: Keys = (
@@ -159,9 +164,9 @@ DIAGRAM: Keys = (
         "facts",
         "lanes",
         "initial",
-        Key("rows", DIAGRAM_ROW),
-        Key("arrows", DIAGRAM_ARROW),
+        JsonKey("rows", DIAGRAM_ROW),
+        JsonKey("arrows", DIAGRAM_ARROW),
     ),
-    *("evidence", "cycle_from", Key("followed", attribute="lifecycle")),
-    *(Key("beside", ("title", "notes"), attribute="baseline"), Key("known", attribute="notes")),
+    *("evidence", "cycle_from", JsonKey("followed", attribute="lifecycle")),
+    *(JsonKey("beside", ("title", "notes"), attribute="baseline"), JsonKey("known", attribute="notes")),
 )

@@ -33,7 +33,8 @@ LAYERS = {
         " | diagnosis | step_matching | validate | live"
     ),
     "zabcheck.implementation": (
-        "errors replication status_lines | clients | configuration peer_configuration | disk | wire | tracing | quorum | local | *"
+        "errors replication status_lines | clients | configuration peer_configuration"
+        " | disk | wire | tracing | quorum | local | *"
     ),
     "zabcheck.conformance": "* | in_process | recipes | apache",
     "zabcheck.reports": (

@@ -12,8 +12,8 @@ from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.diagnostics import (
     INTERRUPTED,
+    LimitAdvice,
     NoteKind,
-    Remedy,
     RemedyKind,
     SearchNote,
     StopCause,
@@ -380,18 +380,18 @@ class NativeSearch:
         stats.advice = self.fallback_monitor.advice
         return stats
 
-    def _suggest_remedies(self) -> Iterator[Remedy]:
+    def _suggest_remedies(self) -> Iterator[LimitAdvice]:
         """Yield options that would let the search get further in the same time and memory."""
         problem, options = self.problem, self.problem.options
         if options.store == "exact":
-            yield Remedy(RemedyKind.FINGERPRINT_STORE)
+            yield LimitAdvice(RemedyKind.FINGERPRINT_STORE)
         with suppress(UsageError):
             if (
                 not options.symmetry
                 and (group_order := len(build_symmetry_group(problem.evaluator, symmetry=True))) > 1
             ):
-                yield Remedy(RemedyKind.SYMMETRY, group_order)
-        yield Remedy(RemedyKind.MORE_MACHINES)
+                yield LimitAdvice(RemedyKind.SYMMETRY, group_order)
+        yield LimitAdvice(RemedyKind.MORE_MACHINES)
 
     def _find_changing_fields(self) -> set[int]:
         """Return the indexes of the fields that took several values, closed under the symmetry group."""

@@ -13,7 +13,7 @@ from zabcheck.checker.proof.formula import Quantified
 from zabcheck.checker.proof.formula_compiler import compile_witness_search
 from zabcheck.checker.proof.obligations import INITIAL_STAGE
 from zabcheck.checker.proof.result import Refutation
-from zabcheck.checker.proof.solver import Budget, SolverResult, Z3Encoder, solve
+from zabcheck.checker.proof.solver import SolverBudget, SolverResult, Z3Encoder, solve
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -30,7 +30,7 @@ def minimize_model(
     encoder: Z3Encoder,
     obligation: Obligation,
     result: SolverResult,
-    budget: Budget,
+    budget: SolverBudget,
     bounds: Mapping[Sort, int],
 ) -> SolverResult:
     """Return a model of a refuted obligation with few individuals, minimizing one sort at a time in order."""

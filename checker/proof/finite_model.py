@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from zabcheck.checker.proof.formula import Formula
-    from zabcheck.checker.proof.theory import NamedFormula, Theory, Transition, Update
+    from zabcheck.checker.proof.theory import NamedFormula, Theory, TheoryTransition, Update
 
 Tuples = frozenset[tuple[int, ...]]
 
@@ -49,7 +49,7 @@ class Structure:
 class TheoryStep:
     """A transition of a theory, with the indexes of the individuals that are its arguments."""
 
-    transition: Transition
+    transition: TheoryTransition
     arguments: tuple[int, ...]
 
     def format_call(self, domain: Domain) -> str:

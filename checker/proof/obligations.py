@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.checker.proof.theory import NamedFormula, Theory, Transition
+    from zabcheck.checker.proof.theory import NamedFormula, Theory, TheoryTransition
 
 INITIAL_STAGE, SAFETY_STAGE = "initial state", "safety"
 
@@ -23,7 +23,7 @@ class Obligation:
     # The name of a transition, INITIAL_STAGE or SAFETY_STAGE.
     stage: str
     claim: NamedFormula
-    transition: Transition | None = None
+    transition: TheoryTransition | None = None
     # Whether the claim is evaluated in the state after the transition.
     in_post_state: bool = False
 

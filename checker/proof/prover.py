@@ -12,7 +12,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.proof.counterexample import extract_refutation, minimize_model, name_by_index
 from zabcheck.checker.proof.obligations import generate_obligations
 from zabcheck.checker.proof.result import INTERRUPTED, ObligationResult, ProofResult, Refutation
-from zabcheck.checker.proof.solver import Budget, SolverResult, Z3Encoder, solve
+from zabcheck.checker.proof.solver import SolverBudget, SolverResult, Z3Encoder, solve
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -103,7 +103,7 @@ class _Prover:
     ) -> None:
         self._encoder = Z3Encoder(theory)
         self._seed = limits.seed
-        self._budget = Budget(limits.rlimit, limits.seconds)
+        self._budget = SolverBudget(limits.rlimit, limits.seconds)
         self._name_individuals = name_individuals
         self._bounds: dict[Sort, int] = {} if limits.servers is None else {theory.sorts[0]: limits.servers}
         self.refutation: Refutation | None = None

@@ -86,7 +86,7 @@ def check_refinement_of_run(
 StatePair = tuple["StateIds", int]
 
 
-class Mismatch(NamedTuple):
+class RefinementMismatch(NamedTuple):
     """A reason why the theory rejects a step, in the theory's terms and in plain words."""
 
     formal: str
@@ -99,7 +99,7 @@ class _FailingPath:
 
     root: State
     path: tuple[PathStep, ...]
-    mismatches: tuple[Mismatch, ...]
+    mismatches: tuple[RefinementMismatch, ...]
 
 
 class _RefinementChecker:
@@ -123,7 +123,9 @@ class _RefinementChecker:
         self._after_view = problem.schema.build_proxy(ReadOnlyAccessor(self._after))
         self._structures: list[Structure] = []
         self._structure_ids: dict[tuple[Any, ...], int] = {}
-        self._step_cache: dict[tuple[int, tuple[tuple[str, ...], ...]], tuple[tuple[Mismatch, ...], int]] = {}
+        self._step_cache: dict[
+            tuple[int, tuple[tuple[str, ...], ...]], tuple[tuple[RefinementMismatch, ...], int]
+        ] = {}
         self._claim_cache: dict[tuple[Any, ...], bool] = {}
         self._parents: dict[StatePair, tuple[StatePair, PathStep] | None] = {}
         self._level_sizes: list[int] = []
@@ -260,7 +262,7 @@ class _RefinementChecker:
 
     def _expand(
         self, ids: StateIds, structure_id: int
-    ) -> Iterator[tuple[PathStep, StateIds, tuple[Mismatch, ...], int]]:
+    ) -> Iterator[tuple[PathStep, StateIds, tuple[RefinementMismatch, ...], int]]:
         """Yield each model step from a pair, with the successor, the mismatches and the resulting theory state's id."""
         state = self._memoized.decode_state(ids)
         for step, after in self._memoized.successors(ids):
@@ -272,7 +274,7 @@ class _RefinementChecker:
 
     def _check_step(
         self, before: State, after: State, instance: Instance, structure_id: int
-    ) -> tuple[tuple[Mismatch, ...], int]:
+    ) -> tuple[tuple[RefinementMismatch, ...], int]:
         """Map a model step to the theory; return its mismatches and the id of the resulting theory state."""
         self._edges += 1
         self._before.values, self._after.values = list(before), list(after)
@@ -284,12 +286,12 @@ class _RefinementChecker:
         mismatches, target_id = self._step_cache[structure_id, steps]
         if not mismatches:
             differences = self._refinement.differences(self._after_view, self._structures[target_id])
-            mismatches = tuple(Mismatch(item, item) for item in differences)
+            mismatches = tuple(RefinementMismatch(item, item) for item in differences)
         return mismatches, target_id
 
     def _apply_theory_steps(
         self, structure_id: int, steps: Iterable[tuple[str, ...]]
-    ) -> tuple[tuple[Mismatch, ...], int]:
+    ) -> tuple[tuple[RefinementMismatch, ...], int]:
         """Execute theory steps from a state; return any mismatches and the id of the resulting state."""
         structure = self._structures[structure_id]
         for name, *arguments in steps:
@@ -297,19 +299,19 @@ class _RefinementChecker:
                 step = resolve_step(self._theory, structure.domain, name, arguments)
             except UsageError:
                 missing = f"the protocol does not have the step {name}({', '.join(arguments)})"
-                return (Mismatch(missing, missing),), structure_id
+                return (RefinementMismatch(missing, missing),), structure_id
             if failure := _check_guards_and_assertions(self._theory, structure, step):
                 return failure, structure_id
             structure = step.apply_to(structure)
         return tuple(self._check_claims(structure)), self._intern_structure(structure)
 
-    def _check_claims(self, structure: Structure) -> list[Mismatch]:
+    def _check_claims(self, structure: Structure) -> list[RefinementMismatch]:
         """Return the invariant conjuncts and safety properties that are false; a state seen before is skipped."""
         if self._structure_key(structure) in self._structure_ids:
             return []
         claims = (*self._theory.invariant, *self._theory.safety)
         return [
-            Mismatch(f"{claim.name} is false: {claim.sentence}", claim.sentence)
+            RefinementMismatch(f"{claim.name} is false: {claim.sentence}", claim.sentence)
             for claim in claims
             if not self._holds(claim, structure)
         ]
@@ -344,14 +346,14 @@ class _RefinementChecker:
 
 def _check_guards_and_assertions(
     theory: Theory, structure: Structure, step: TheoryStep
-) -> tuple[Mismatch, ...]:
+) -> tuple[RefinementMismatch, ...]:
     """Return a mismatch for each false guard of a theory step or, if it is enabled, for each false assertion."""
     transition, names = step.transition, step.name_arguments(structure.domain)
     call = step.format_call(structure.domain)
 
-    def make_mismatch(name: str, formal: str) -> Mismatch:
+    def make_mismatch(name: str, formal: str) -> RefinementMismatch:
         mistake = theory.mistakes.get(name)
-        return Mismatch(formal, mistake.format_map(names) if mistake else formal)
+        return RefinementMismatch(formal, mistake.format_map(names) if mistake else formal)
 
     if false_guards := step.find_false(structure, transition.guards):
         return tuple(

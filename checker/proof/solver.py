@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from zabcheck.checker.proof.result import Verdict
-    from zabcheck.checker.proof.theory import Theory, Transition, Update
+    from zabcheck.checker.proof.theory import Theory, TheoryTransition, Update
 
 Bindings = dict[Variable, Any]
 
@@ -207,22 +207,22 @@ class Z3Encoder:
         given = {u.relation: self._interpret_update(u, {}) for u in self.theory.initially}
         return {**self.relations, **empty, **given}
 
-    def declare_parameters(self, step: Transition) -> Bindings:
+    def declare_parameters(self, step: TheoryTransition) -> Bindings:
         """Bind each parameter of a transition to a z3 constant."""
         return {v: self.declare_constant(v) for v in step.parameters}
 
 
 @dataclass(frozen=True)
-class Budget:
+class SolverBudget:
     """The limit of a solver call: ``seconds`` of wall-clock time if given, otherwise ``rlimit`` resource units."""
 
     rlimit: int
     seconds: float | None = None
 
-    def scale(self, share: float) -> Budget:
+    def scale(self, share: float) -> SolverBudget:
         """Return a fraction of this budget."""
         seconds = None if self.seconds is None else self.seconds * share
-        return Budget(max(1, int(self.rlimit * share)), seconds)  # z3 reads 0 as unlimited
+        return SolverBudget(max(1, int(self.rlimit * share)), seconds)  # z3 reads 0 as unlimited
 
 
 @dataclass(frozen=True)
@@ -241,7 +241,7 @@ class SolverResult:
 def solve(
     encoder: Z3Encoder,
     obligation: Obligation,
-    budget: Budget,
+    budget: SolverBudget,
     seed: int = 0,
     bounds: Mapping[Sort, int] | None = None,
 ) -> SolverResult:
@@ -275,7 +275,7 @@ def solve(
     return SolverResult(verdict, time.monotonic() - started, reason, model, resources)
 
 
-def _explain_unknown(reason: str, budget: Budget, resources: int) -> str:
+def _explain_unknown(reason: str, budget: SolverBudget, resources: int) -> str:
     """Name the limit that stopped z3, whose own message depends on the phase in which it stopped."""
     if budget.seconds is None:
         return RESOURCE_LIMIT if resources >= budget.rlimit else reason

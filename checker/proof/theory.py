@@ -93,7 +93,7 @@ class TransitionBuilder:
 
 
 @dataclass(frozen=True)
-class Transition:
+class TheoryTransition:
     """A parameterized action of a theory: guards, assertions and simultaneous updates."""
 
     name: str
@@ -115,13 +115,13 @@ def split_docstring(function: Callable[..., object]) -> tuple[str, str]:
     return " ".join(first.split()), " ".join(rest.split())
 
 
-def build_transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> Transition:
+def build_transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> TheoryTransition:
     """Run ``function`` on a `TransitionBuilder` and the variables that its other parameters name."""
     _, *names = inspect.signature(function).parameters
     variables = tuple(parameters[name] for name in names)
     step = TransitionBuilder(variables)
     function(step, *variables)
-    return Transition(
+    return TheoryTransition(
         function.__name__,
         split_docstring(function)[0],
         variables,
@@ -145,7 +145,7 @@ class Theory:
     relations: tuple[Relation, ...]
     axioms: tuple[NamedFormula, ...]
     initially: tuple[Update, ...]
-    transitions: Mapping[str, Transition]
+    transitions: Mapping[str, TheoryTransition]
     invariant: tuple[NamedFormula, ...] = ()
     safety: tuple[NamedFormula, ...] = ()
     # By guard or assertion name: a message for when it is false, with parameter names in braces.
@@ -169,7 +169,7 @@ class Mutant:
     source: str = ""
     without_guards: tuple[tuple[str, str], ...] = ()
     without_axioms: tuple[str, ...] = ()
-    replaced: tuple[Transition, ...] = ()
+    replaced: tuple[TheoryTransition, ...] = ()
 
     def apply(self, theory: Theory) -> Theory:
         """Return a copy of ``theory`` with the mutation applied."""

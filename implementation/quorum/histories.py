@@ -118,7 +118,7 @@ class CommittedWindow(CommittedLog):
         self._latest.append(txn)
 
 
-class DiskHistory(WindowedHistory):
+class FileBackedHistory(WindowedHistory):
     """The model's on-disk history, backed by snapshots and the transaction log.
 
     The model treats `append` as instantly durable. To uphold that, the caller must wait for the future returned by
@@ -220,7 +220,7 @@ class DiskHistory(WindowedHistory):
 class AppliedHistory(WindowedHistory):
     """The model's applied history, backed by the database: appending a transaction applies it."""
 
-    def __init__(self, machine: StateMachine, disk: DiskHistory, keep: int) -> None:
+    def __init__(self, machine: StateMachine, disk: FileBackedHistory, keep: int) -> None:
         super().__init__(keep)
         self.machine = machine
         self._disk = disk

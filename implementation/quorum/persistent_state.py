@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.disk.storage import Storage, read_epoch_files
-from zabcheck.implementation.quorum.histories import AppliedHistory, CommittedWindow, DiskHistory
+from zabcheck.implementation.quorum.histories import AppliedHistory, CommittedWindow, FileBackedHistory
 from zabcheck.implementation.quorum.queues import MutableQueue, ProposalsByZxid
 from zabcheck.implementation.tracing.trace_file import TraceWriter
 from zabcheck.implementation.tracing.tracer import Tracer
@@ -35,7 +35,7 @@ class PersistentServer:
         machine: StateMachine,
         scope: Scope,
         keep: int,
-        disk_class: type[DiskHistory] = DiskHistory,
+        disk_class: type[FileBackedHistory] = FileBackedHistory,
         clock: Callable[[], float] = time.time,
     ) -> None:
         members = configuration.members

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.proof.finite_model import Structure
     from zabcheck.checker.proof.formula import Term
-    from zabcheck.checker.proof.theory import Theory, Transition
+    from zabcheck.checker.proof.theory import Theory, TheoryTransition
 
 StepSequence = tuple[tuple[str, ...], ...]
 PROMISE_GUARD = "promised to this epoch"
@@ -120,7 +120,7 @@ def start_of(theory: Theory, mutant: Mutant) -> Structure:
     return ensemble(theory)
 
 
-def override_transition(name: str, function: Callable[..., None]) -> tuple[Transition]:
+def override_transition(name: str, function: Callable[..., None]) -> tuple[TheoryTransition]:
     """Build the transition that replaces the one called ``name``."""
     return (replace(build_transition(function, PARAMETERS), name=name),)
 

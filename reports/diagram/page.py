@@ -43,7 +43,7 @@ _TRACE_LEGEND = (
 )
 
 
-class Column(NamedTuple):
+class ReportColumn(NamedTuple):
     """A table column with its own formatting."""
 
     title: str
@@ -53,20 +53,20 @@ class Column(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Table:
+class ReportTable:
     """A table on an HTML report, below the diagram."""
 
     title: str
-    header: tuple[str | Column, ...]
+    header: tuple[str | ReportColumn, ...]
     rows: tuple[tuple[str, ...], ...]
 
     @property
-    def columns(self) -> tuple[Column, ...]:
-        return tuple(Column(column) if isinstance(column, str) else column for column in self.header)
+    def columns(self) -> tuple[ReportColumn, ...]:
+        return tuple(ReportColumn(column) if isinstance(column, str) else column for column in self.header)
 
 
 @dataclass(frozen=True)
-class Page:
+class ReportPage:
     """The content of an HTML report: the verdict on a query, an optional diagram, tables and charts."""
 
     verdict: str
@@ -75,7 +75,7 @@ class Page:
     title: str = ""  # title and summary are used only without a diagram
     summary: str = ""
     remarks: tuple[str, ...] = ()  # qualify the verdict, such as the bounds of a pass
-    tables: tuple[Table, ...] = ()
+    tables: tuple[ReportTable, ...] = ()
     charts: tuple[Chart, ...] = ()
 
 
@@ -83,7 +83,7 @@ class Page:
 SCRIPTS = ("folding.js", "expression.js", "watch_columns.js", "page.js")
 
 
-def render_page(page: Page) -> bytes:
+def render_page(page: ReportPage) -> bytes:
     """Render ``page`` as a self-contained HTML file."""
     diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
     style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE
@@ -155,11 +155,11 @@ def compute_csp_hash(text: str) -> str:
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
-def _sanitize_table(table: Table) -> Table:
+def _sanitize_table(table: ReportTable) -> ReportTable:
     return dataclasses.replace(table, rows=tuple(tuple(map(sanitize_line, row)) for row in table.rows))
 
 
-def _build_step_table(diagram: Diagram | None) -> tuple[Table, ...]:
+def _build_step_table(diagram: Diagram | None) -> tuple[ReportTable, ...]:
     """Return the diagram's rows as a table for printing and screen readers, or nothing without a diagram."""
     if diagram is None:
         return ()
@@ -173,7 +173,7 @@ def _build_step_table(diagram: Diagram | None) -> tuple[Table, ...]:
         (str(number), row.name, ", ".join(diagram.lanes[lane] for lane in row.lanes), detail)
         for number, (row, detail) in enumerate(zip(diagram.rows, details, strict=True), 1)
     )
-    return (Table(title, (Column("#", "number"), *header), rows),)
+    return (ReportTable(title, (ReportColumn("#", "number"), *header), rows),)
 
 
 def _format_change(change: RowChange) -> str:

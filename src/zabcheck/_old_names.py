@@ -260,7 +260,7 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         {
             "CLAIM": "REFINEMENT_PROPERTY",
             "Pair": "StatePair",
-            "Reason": "Mismatch",
+            "Reason": "RefinementMismatch",
             "follow_run": "check_refinement_of_run",
             "walk_refinement": "check_refinement_randomly",
         },
@@ -275,13 +275,14 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     ),
     "zabcheck.checker.proof.solving": (
         "zabcheck.checker.proof.solver",
-        {"Language": "Z3Encoder", "Solved": "SolverResult", "Values": "Bindings"},
+        {"Budget": "SolverBudget", "Language": "Z3Encoder", "Solved": "SolverResult", "Values": "Bindings"},
     ),
     "zabcheck.checker.proof.theory": (
         "zabcheck.checker.proof.theory",
         {
             "Named": "NamedFormula",
             "Step": "TransitionBuilder",
+            "Transition": "TheoryTransition",
             "sentence_and_reason": "split_docstring",
             "transition": "build_transition",
         },
@@ -1012,7 +1013,7 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         {
             "LEAST": "MIN_CHECK_MEMORY",
             "LIMITS": "CGROUP_LIMIT_FILES",
-            "Part": "Allocation",
+            "Part": "ResourceAllocation",
             "Pool": "ResourcePool",
             "usual_memory": "compute_default_memory",
         },
@@ -1391,7 +1392,7 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     ),
     "zabcheck.implementation.quorum.histories": (
         "zabcheck.implementation.quorum.histories",
-        {"LongHistory": "WindowedHistory", "floor": "find_evicted_zxid"},
+        {"DiskHistory": "FileBackedHistory", "LongHistory": "WindowedHistory", "floor": "find_evicted_zxid"},
     ),
     "zabcheck.implementation.quorum.leader_role": (
         "zabcheck.implementation.quorum.leader_role",
@@ -2233,7 +2234,9 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         "zabcheck.reports.diagram.page",
         {
             "FRAME": "FRAME_STYLE",
+            "Page": "ReportPage",
             "SHEET": "PAGE_STYLE",
+            "Table": "ReportTable",
             "document": "render_page",
             "policy_hash": "compute_csp_hash",
         },
@@ -2618,7 +2621,10 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         },
     ),
     "zabcheck.testing": ("zabcheck.testing", {}),
-    "zabcheck.testing.checking": ("zabcheck.testing.check_fixture", {"Check": "CheckFixture"}),
+    "zabcheck.testing.checking": (
+        "zabcheck.testing.check_fixture",
+        {"Check": "CheckFixture", "Claims": "ModelAssertions"},
+    ),
     "zabcheck.testing.kazoo": ("zabcheck.testing.kazoo", {}),
     "zabcheck.testing.kazoo.connection": (
         "zabcheck.testing.kazoo.connection",
@@ -2658,6 +2664,7 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
             "HEAP": "HEAP_TYPE_FLAG",
             "ITERATORS": "ITERATOR_TYPES",
             "METHOD": "METHOD_DESCRIPTOR",
+            "Unseen": "OpaqueObject",
             "WRITTEN_IN_C": "C_FUNCTION_TYPES",
             "picture": "hash_state",
         },
@@ -2691,7 +2698,9 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         {
             "Name": "DeterministicUUID",
             "OURS": "LIBRARY_PACKAGES",
+            "Over": "ReplayFinished",
             "Pictured": "StateHashable",
+            "Refused": "UnexplorableCode",
             "Thread": "CooperativeThread",
             "line": "locate_user_line",
             "place": "locate_user_call",

@@ -1,6 +1,6 @@
 """The text of stop reasons and search notes, which results and their JSON contain."""
 
-from zabcheck.checker.diagnostics import NoteKind, Remedy, RemedyKind, SearchNote, StopCause, StopReason
+from zabcheck.checker.diagnostics import LimitAdvice, NoteKind, RemedyKind, SearchNote, StopCause, StopReason
 from zabcheck.checker.exploration.problem import StopSearch
 
 STOP_REASONS = [
@@ -28,7 +28,7 @@ NOTES = [
     SearchNote(NoteKind.CHECKPOINT_RENAMED, path="run.ckpt.old"),
     SearchNote(NoteKind.CHECKPOINT_STALE, path="run.ckpt", detail="tick behaves differently"),
     SearchNote(NoteKind.RESUMABLE),
-    SearchNote(NoteKind.REMEDIES, remedies=tuple(Remedy(kind, 6) for kind in RemedyKind)),
+    SearchNote(NoteKind.REMEDIES, remedies=tuple(LimitAdvice(kind, 6) for kind in RemedyKind)),
     SearchNote(NoteKind.DISTRIBUTED, ranks=4, peak_memory_bytes=1500 << 20),
 ]
 

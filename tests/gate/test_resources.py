@@ -16,7 +16,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import Expectation
 from zabcheck.gate.matrix import GateCheck
-from zabcheck.gate.resources import MIN_CHECK_MEMORY, Allocation, ResourcePool, compute_default_memory
+from zabcheck.gate.resources import MIN_CHECK_MEMORY, ResourceAllocation, ResourcePool, compute_default_memory
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -69,13 +69,13 @@ class ObservedPool(ResourcePool):
 
         self._changed.wait = record_wait
 
-    def acquire(self, allocation: Allocation) -> None:
+    def acquire(self, allocation: ResourceAllocation) -> None:
         with self._changed:
             super().acquire(allocation)
             self.running += 1
             self.concurrency.append(self.running)
 
-    def release(self, allocation: Allocation) -> None:
+    def release(self, allocation: ResourceAllocation) -> None:
         waiting.wait_until(
             lambda: self.is_blocked or len(self.concurrency) == self.checks, "the runner is idle"
         )
@@ -103,16 +103,24 @@ def run_gate(tmp_path: Path, text: str, *options: str) -> tuple[int, list[dict[s
 
 def test_allocation_is_proportional_to_workers() -> None:
     pool = ResourcePool(4, 4 * GIB)
-    assert pool.compute_allocation(make_check()) == Allocation(1, GIB)
-    assert pool.compute_allocation(make_check(workers=2)) == Allocation(2, 2 * GIB)
-    assert pool.compute_allocation(make_check(workers=9)) == Allocation(4, 4 * GIB)
-    assert pool.compute_allocation(make_check(memory=3 * GIB)) == Allocation(1, 3 * GIB)
+    assert pool.compute_allocation(make_check()) == ResourceAllocation(1, GIB)
+    assert pool.compute_allocation(make_check(workers=2)) == ResourceAllocation(2, 2 * GIB)
+    assert pool.compute_allocation(make_check(workers=9)) == ResourceAllocation(4, 4 * GIB)
+    assert pool.compute_allocation(make_check(memory=3 * GIB)) == ResourceAllocation(1, 3 * GIB)
 
 
 def test_allocation_becomes_limit_options() -> None:
-    assert make_check().format_limit_options(Allocation(1, 7)) == ("--workers", "1", "--max-memory", "7")
-    assert make_check(memory=5).format_limit_options(Allocation(2, 5)) == ("--workers", "2")
-    assert make_check(command="validate").format_limit_options(Allocation(1, 7)) == ("--max-memory", "7")
+    assert make_check().format_limit_options(ResourceAllocation(1, 7)) == (
+        "--workers",
+        "1",
+        "--max-memory",
+        "7",
+    )
+    assert make_check(memory=5).format_limit_options(ResourceAllocation(2, 5)) == ("--workers", "2")
+    assert make_check(command="validate").format_limit_options(ResourceAllocation(1, 7)) == (
+        "--max-memory",
+        "7",
+    )
 
 
 def test_low_memory_reduces_workers(golden: Any) -> None:
@@ -127,16 +135,16 @@ def test_default_memory_admits_a_check() -> None:
 
 
 def test_pool_is_never_oversubscribed() -> None:
-    pool, lock, taken = ResourcePool(3, 3 * GIB), threading.Lock(), Allocation(0, 0)
+    pool, lock, taken = ResourcePool(3, 3 * GIB), threading.Lock(), ResourceAllocation(0, 0)
 
-    def work(allocation: Allocation) -> bool:
+    def work(allocation: ResourceAllocation) -> bool:
         nonlocal taken
         pool.acquire(allocation)
         with lock:
-            taken = Allocation(taken.workers + allocation.workers, taken.memory + allocation.memory)
+            taken = ResourceAllocation(taken.workers + allocation.workers, taken.memory + allocation.memory)
             within = taken.workers <= 3 and taken.memory <= 3 * GIB
         with lock:
-            taken = Allocation(taken.workers - allocation.workers, taken.memory - allocation.memory)
+            taken = ResourceAllocation(taken.workers - allocation.workers, taken.memory - allocation.memory)
         pool.release(allocation)
         return within
 

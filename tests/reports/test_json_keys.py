@@ -9,7 +9,7 @@ import pytest
 
 from zabcheck.checker.result import FieldChange, Lifecycle, LifecycleEvent, Standing, Step
 from zabcheck.reports import json_keys
-from zabcheck.reports.json_keys import Key, serialize
+from zabcheck.reports.json_keys import JsonKey, serialize
 
 
 @dataclass(frozen=True)
@@ -24,7 +24,7 @@ def test_writes_only_listed_keys_in_table_order() -> None:
 
 
 def test_renamed_field_keeps_its_key() -> None:
-    assert serialize(Record(), (Key("old", attribute="second"),)) == {"old": 2}
+    assert serialize(Record(), (JsonKey("old", attribute="second"),)) == {"old": 2}
 
 
 def test_missing_field_raises() -> None:
@@ -42,7 +42,7 @@ def test_missing_field_raises() -> None:
     ],
 )
 def test_nested_keys_apply_to_records_tuples_and_mappings(child: object, expected: object) -> None:
-    assert serialize(replace(Record(), child=child), (Key("child", ("first",)),)) == {"child": expected}
+    assert serialize(replace(Record(), child=child), (JsonKey("child", ("first",)),)) == {"child": expected}
 
 
 @pytest.mark.parametrize(

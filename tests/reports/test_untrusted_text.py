@@ -125,8 +125,8 @@ def build_recording_diagram(text: str) -> Diagram:
     return build_outcome_diagram(rejected(finding, (event,)))
 
 
-def build_table(text: str) -> page.Table:
-    return page.Table("Properties", ("verdict", "observed"), ((text, text),))
+def build_table(text: str) -> page.ReportTable:
+    return page.ReportTable("Properties", ("verdict", "observed"), ((text, text),))
 
 
 def capture_console(show: Callable[[Any], None]) -> str:
@@ -149,7 +149,7 @@ RENDERERS: dict[str, Callable[[str], str]] = {
         text, [("1-x", Case(text, "failed", text, text, diagram_path=text))]
     ).decode(),
     "html of a recording": lambda text: page.render_page(
-        page.Page("violates", text, build_recording_diagram(text), tables=(build_table(text),))
+        page.ReportPage("violates", text, build_recording_diagram(text), tables=(build_table(text),))
     ).decode(),
     "svg": lambda text: svg.render_sequence_svg(build_trace_diagram(text)),
     "course": lambda text: export.render_overview_svg(build_trace_diagram(text)),

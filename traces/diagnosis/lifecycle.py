@@ -49,21 +49,21 @@ class ProcessStopped(Base, tag="stopped"):
     """A synthetic event for the end of a process, which logs do not record. Its time is the server's last activity."""
 
 
-class Actor(NamedTuple):
+class LifecycleActor(NamedTuple):
     """A server or client that takes part in a lifecycle."""
 
     kind: Literal["server", "client"]
     name: str
 
     @classmethod
-    def from_sid(cls, sid: int | None) -> Actor:
+    def from_sid(cls, sid: int | None) -> LifecycleActor:
         return cls("server", str(sid))
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
 
 
-class Action(Enum):
+class LifecycleAction(Enum):
     """The kind of a lifecycle step, with its phrase for one actor and for several. ``{}`` is the step's argument."""
 
     STOP = "stops", "stop"
@@ -102,15 +102,15 @@ class Action(Enum):
 class LifecycleStep:
     """One step of a lifecycle, with the state of all actors after it."""
 
-    action: Action
+    action: LifecycleAction
     # The epoch, leader or claim that completes the action's phrase.
     argument: object
-    actors: list[Actor]
+    actors: list[LifecycleActor]
     # Whether the step changed the subject's location or status.
     affects_subject: bool
     events: list[Base]
     time: float | None = None
-    actor_states: dict[Actor, Standing] = field(default_factory=dict)
+    actor_states: dict[LifecycleActor, Standing] = field(default_factory=dict)
     status: str = ""
 
     @property
@@ -138,13 +138,13 @@ class LifecycleTracker:
         self._acknowledged: set[int] = set()
         self._zxid = zxid
         self._path = path
-        self._actor_states = dict.fromkeys(map(Actor.from_sid, servers), Standing())
+        self._actor_states = dict.fromkeys(map(LifecycleActor.from_sid, servers), Standing())
         self._servers = frozenset(self._actor_states)
         self._status = ""
-        self._leader: Actor | None = None
-        self._leader_epochs: dict[Actor, int] = {}
+        self._leader: LifecycleActor | None = None
+        self._leader_epochs: dict[LifecycleActor, int] = {}
         # Servers that took a snapshot while they had the transaction.
-        self._snapshot_holders: set[Actor] = set()
+        self._snapshot_holders: set[LifecycleActor] = set()
         self._time: float | None = None
         # Whether the current event created or extended a step.
         self._step_recorded = False
@@ -152,7 +152,7 @@ class LifecycleTracker:
         self._failed_read_recorded = False
         self.steps: list[LifecycleStep] = []
         # The actor states before the first step that affects the subject.
-        self.initial_states: dict[Actor, Standing] | None = None
+        self.initial_states: dict[LifecycleActor, Standing] | None = None
 
     def process_event(self, time: float | None, event: Base) -> None:
         """Apply the next event. ``time`` is its display time."""
@@ -171,21 +171,21 @@ class LifecycleTracker:
     def _is_tracked_zxid(self, zxid: int | None) -> bool:
         return zxid is not None and self._zxid is not None and int(zxid) == self._zxid
 
-    def _has_transaction(self, actor: Actor | None) -> bool:
+    def _has_transaction(self, actor: LifecycleActor | None) -> bool:
         return actor is not None and actor in self._actor_states and bool(self._actor_states[actor].place)
 
-    def _update_actor(self, actor: Actor, **changes: object) -> None:
+    def _update_actor(self, actor: LifecycleActor, **changes: object) -> None:
         self._actor_states[actor] = replace(self._actor_states.get(actor, Standing()), **changes)  # type: ignore[arg-type]
 
-    def _set_location(self, actor: Actor, place: str) -> None:
+    def _set_location(self, actor: LifecycleActor, place: str) -> None:
         """Set where the actor holds the transaction. An empty ``place`` means that it has no copy."""
         self._update_actor(actor, place=place, durable=place in (DISK, SNAPSHOT))
 
     def _record_step(
         self,
         event: Base,
-        actor: Actor,
-        action: Action,
+        actor: LifecycleActor,
+        action: LifecycleAction,
         argument: object = None,
         *,
         affects_subject: bool = True,
@@ -210,31 +210,31 @@ class LifecycleTracker:
 
     def on_stopped(self, event: ProcessStopped) -> None:
         """Mark the server as down. Its disk contents become known when it restarts."""
-        actor = Actor.from_sid(event.server)
+        actor = LifecycleActor.from_sid(event.server)
         self._clear_role(actor, down=True)
-        self._record_step(event, actor, Action.STOP, affects_subject=False)
+        self._record_step(event, actor, LifecycleAction.STOP, affects_subject=False)
 
-    def _clear_role(self, actor: Actor, *, down: bool = False) -> None:
+    def _clear_role(self, actor: LifecycleActor, *, down: bool = False) -> None:
         """Mark the server as LOOKING or down."""
         self._update_actor(actor, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
         self._leader_epochs.pop(actor, None)
 
     def on_loaded(self, event: Loaded) -> None:
         """Update the server's copy from the history that it loaded at startup or after TRUNC."""
-        actor = Actor.from_sid(event.server)
+        actor = LifecycleActor.from_sid(event.server)
         before = self._actor_states.get(actor, Standing())
         has_transaction = self._history_contains_transaction(event.zxid, before)
         if before.down:
             self._clear_role(actor)
             self._set_location(actor, DISK if has_transaction else "")
-            self._record_step(event, actor, Action.RESTART, affects_subject=bool(before.place))
+            self._record_step(event, actor, LifecycleAction.RESTART, affects_subject=bool(before.place))
         elif has_transaction and not before.place:
             in_snapshot = actor in self._snapshot_holders
             self._set_location(actor, SNAPSHOT if in_snapshot else DISK)
             self._record_step(
                 event,
                 actor,
-                Action.LOAD_FROM_SNAPSHOT if in_snapshot else Action.LOAD,
+                LifecycleAction.LOAD_FROM_SNAPSHOT if in_snapshot else LifecycleAction.LOAD,
             )
 
     def _history_contains_transaction(self, zxid: int, before: Standing) -> bool:
@@ -248,68 +248,74 @@ class LifecycleTracker:
 
     def on_election_began(self, event: ElectionBegan) -> None:
         """Clear the server's role, and drop its copy if it votes with an older zxid."""
-        actor = Actor.from_sid(event.server)
+        actor = LifecycleActor.from_sid(event.server)
         self._clear_role(actor)
         if self._has_transaction(actor) and self._zxid is not None and event.zxid < self._zxid:
             self._set_location(actor, "")
-            self._record_step(event, actor, Action.LEAVE_LEADER)
+            self._record_step(event, actor, LifecycleAction.LEAVE_LEADER)
 
     def on_role_taken(self, event: RoleTaken) -> None:
         """Remember the most recently elected leader."""
         if event.role == "leading":
-            self._leader = Actor.from_sid(event.server)
+            self._leader = LifecycleActor.from_sid(event.server)
 
     def on_activated(self, event: Activated) -> None:
         """Establish an epoch. An earlier transaction is committed if the leader has it, otherwise lost or discarded."""
-        actor, epoch = Actor.from_sid(event.server), int(event.epoch)
+        actor, epoch = LifecycleActor.from_sid(event.server), int(event.epoch)
         if self._leader_epochs.get(actor) == epoch:
             return
         for other, state in self._actor_states.items():
             if state.active:
                 self._update_actor(other, role=LOOKING, active=False, idle=True)
         for sid in event.supporters:
-            self._update_actor(Actor.from_sid(sid), role="follows", active=False, idle=False, down=False)
+            self._update_actor(
+                LifecycleActor.from_sid(sid), role="follows", active=False, idle=False, down=False
+            )
         self._leader, self._leader_epochs = actor, {actor: epoch}
         self._update_actor(actor, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
         before = self._status
         if self._zxid is not None and epoch > self._zxid >> 32 and self.initial_states is not None:
             lost = LOST if before in (COMMITTED, LOST) else DISCARDED
             self._status = COMMITTED if self._has_transaction(actor) else lost
-        self._record_step(event, actor, Action.ESTABLISH_EPOCH, epoch, affects_subject=self._status != before)
+        self._record_step(
+            event, actor, LifecycleAction.ESTABLISH_EPOCH, epoch, affects_subject=self._status != before
+        )
 
     def on_uptodate(self, event: UptodateReceived) -> None:
         """Mark the server as following."""
-        self._update_actor(Actor.from_sid(event.server), role="follows", active=False, idle=False, down=False)
+        self._update_actor(
+            LifecycleActor.from_sid(event.server), role="follows", active=False, idle=False, down=False
+        )
 
     # Copies of the transaction
 
     def on_snapshot_taken(self, event: SnapshotTaken) -> None:
         """Remember that a snapshot contains the transaction, which then survives log truncation."""
-        if self._has_transaction(actor := Actor.from_sid(event.server)):
+        if self._has_transaction(actor := LifecycleActor.from_sid(event.server)):
             self._snapshot_holders.add(actor)
 
     def on_sync_received(self, event: SyncReceived) -> None:
         """Add or remove the learner's copy according to DIFF, TRUNC or SNAP."""
-        actor = Actor.from_sid(event.server)
+        actor = LifecycleActor.from_sid(event.server)
         learner_has, leader_has = self._has_transaction(actor), self._has_transaction(self._leader)
         if self._zxid is None:
             return
         if event.mode == "trunc" and event.zxid < self._zxid and learner_has:
             self._set_location(actor, "")
-            self._record_step(event, actor, Action.RECEIVE_TRUNC)
+            self._record_step(event, actor, LifecycleAction.RECEIVE_TRUNC)
         elif event.mode == "snap" and learner_has and not leader_has:
             self._set_location(actor, "")
-            self._record_step(event, actor, Action.RECEIVE_SNAP)
+            self._record_step(event, actor, LifecycleAction.RECEIVE_SNAP)
         elif event.mode != "trunc" and leader_has and not learner_has and event.zxid >= self._zxid:
             self._set_location(actor, MEMORY if event.mode == "diff" else SNAPSHOT)
-            self._record_step(event, actor, Action.RECEIVE_BY_SYNC, self._leader)
+            self._record_step(event, actor, LifecycleAction.RECEIVE_BY_SYNC, self._leader)
 
     def on_first_proposal(self, event: FirstProposal) -> None:
         """Give the learner an in-memory copy if this proposal is the transaction."""
-        actor = Actor.from_sid(event.server)
+        actor = LifecycleActor.from_sid(event.server)
         if self._is_tracked_zxid(event.zxid) and not self._has_transaction(actor):
             self._set_location(actor, MEMORY)
-            self._record_step(event, actor, Action.RECEIVE_PROPOSAL)
+            self._record_step(event, actor, LifecycleAction.RECEIVE_PROPOSAL)
 
     def on_proposed(self, event: Record | Proposed | Sent) -> None:
         """Give the leader an in-memory copy. Its own disk write is inferred later."""
@@ -320,7 +326,7 @@ class LifecycleTracker:
             and not self._has_transaction(self._leader)
         ):
             self._set_location(self._leader, MEMORY)
-            self._record_step(event, self._leader, Action.PROPOSE)
+            self._record_step(event, self._leader, LifecycleAction.PROPOSE)
 
     def on_logged(self, event: Logged) -> None:
         self._record_ack(event, event.zxid, event.server)
@@ -332,11 +338,11 @@ class LifecycleTracker:
         """Record that server ``sid`` has the transaction on disk, if ``zxid`` is the tracked zxid."""
         if not self._is_tracked_zxid(zxid) or sid is None:
             return
-        actor = Actor.from_sid(sid)
+        actor = LifecycleActor.from_sid(sid)
         self._acknowledged.add(sid)
         if not self._actor_states.get(actor, Standing()).durable:
             self._set_location(actor, DISK)
-            self._record_step(event, actor, Action.PERSIST)
+            self._record_step(event, actor, LifecycleAction.PERSIST)
 
     def on_committed(self, event: Committed | Sent) -> None:
         """Mark the transaction as committed.
@@ -354,8 +360,8 @@ class LifecycleTracker:
             self._status = COMMITTED
             self._record_step(
                 event,
-                self._leader or Actor.from_sid(event.server),
-                Action.COMMIT,
+                self._leader or LifecycleActor.from_sid(event.server),
+                LifecycleAction.COMMIT,
             )
 
     def on_packet(self, event: Sent) -> None:
@@ -367,7 +373,7 @@ class LifecycleTracker:
             return
         if event.type == "ACK":
             self._record_ack(event, event.zxid, event.server)
-        elif self._leader_epochs.get(Actor.from_sid(event.server)) == event.zxid >> 32:
+        elif self._leader_epochs.get(LifecycleActor.from_sid(event.server)) == event.zxid >> 32:
             if event.type == "PROPOSAL":
                 self.on_proposed(event)
             elif event.type == "COMMIT":
@@ -377,40 +383,43 @@ class LifecycleTracker:
 
     def on_claim(self, event: Claim) -> None:
         """Record that a client acquired or released the tracked lock."""
-        actor = Actor("client", event.client)
+        actor = LifecycleActor("client", event.client)
         if event.of == self._path:
             self._update_actor(actor, role=event.belief if event.holds else "", active=event.holds)
             self._record_step(
-                event, actor, Action.CLAIM if event.holds else Action.WITHDRAW_CLAIM, event.belief
+                event,
+                actor,
+                LifecycleAction.CLAIM if event.holds else LifecycleAction.WITHDRAW_CLAIM,
+                event.belief,
             )
 
     def on_session_state(self, event: SessionState) -> None:
         """Record that the client holding the lock learned that its session expired."""
-        actor = Actor("client", event.client)
+        actor = LifecycleActor("client", event.client)
         if event.state == "LOST" and actor in self._actor_states and self._actor_states[actor].active:
             self._update_actor(actor, role="", active=False)
-            self._record_step(event, actor, Action.LOSE_SESSION)
+            self._record_step(event, actor, LifecycleAction.LOSE_SESSION)
 
     def on_operation(self, event: Operation) -> None:
         """Record a client's write or read of the transaction, a missing response, or a read that failed to find it."""
-        actor = Actor("client", event.client)
+        actor = LifecycleActor("client", event.client)
         wrote = self._is_tracked_zxid(event.zxid)
         if event.ok and (wrote or self._is_tracked_zxid(event.mzxid)):
             if actor not in self._actor_states:
                 self._update_actor(actor, role="was told that it is written" if wrote else "has read it")
                 self._status = self._status or COMMITTED
-                self._record_step(event, actor, Action.WRITE if wrote else Action.READ)
+                self._record_step(event, actor, LifecycleAction.WRITE if wrote else LifecycleAction.READ)
         elif event.path != self._path or self._path is None:
             return
         elif event.ok is None and event.op in {"create", "set"} and not self._status:
-            self._record_step(event, actor, Action.MISS_RESPONSE)
+            self._record_step(event, actor, LifecycleAction.MISS_RESPONSE)
         elif (
             event.error == "NoNodeError"
             and self._status in {LOST, DISCARDED}
             and not self._failed_read_recorded
         ):
             self._failed_read_recorded = True
-            self._record_step(event, actor, Action.FAIL_TO_READ)
+            self._record_step(event, actor, LifecycleAction.FAIL_TO_READ)
 
 
 EVENT_HANDLERS: dict[type[Base], Callable[[LifecycleTracker, Any], None]] = {

@@ -12,8 +12,8 @@ from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
-    Action,
-    Actor,
+    LifecycleAction,
+    LifecycleActor,
     LifecycleStep,
     LifecycleTracker,
     ProcessStopped,
@@ -230,14 +230,16 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
     decisive = (cause.cause,) if cause.cause else cause.events
     matching = [step for step in steps if any(event in decisive for event in step.events)]
     server_steps = [
-        step for step in steps if step.affects_subject and Actor.from_sid(cause.server) in step.actors
+        step
+        for step in steps
+        if step.affects_subject and LifecycleActor.from_sid(cause.server) in step.actors
     ]
     faulty = next(reversed(matching or [step for step in server_steps if (step.time or 0) <= time]), None)
     if faulty is None:
         index = sum((step.time or 0) <= time for step in steps)
         states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")
         faulty = LifecycleStep(
-            Action.VIOLATE,
+            LifecycleAction.VIOLATE,
             # Reports have always shown a leading "servers" in the singular here.
             re.sub("^servers ", "server ", cause.observed),
             [],

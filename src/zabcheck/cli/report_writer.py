@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from zabcheck.reports.ci_formats.suite import Suite
-    from zabcheck.reports.diagram.page import Page
+    from zabcheck.reports.diagram.page import ReportPage
     from zabcheck.reports.tty.summary import Summary
     from zabcheck.traces.event import Base
 
@@ -119,7 +119,7 @@ class ReportWriter:
         document: object,
         text: Callable[[Console], None],
         suites: Sequence[Suite] = (),
-        page: Callable[[], Page] | None = None,
+        page: Callable[[], ReportPage] | None = None,
         events: Callable[[], Iterable[Base]] = tuple,
         brief: Summary | None = None,
         names: Iterable[str] = (),
@@ -144,7 +144,7 @@ class ReportWriter:
     def show(
         self,
         text: Callable[[Console], None],
-        page: Page | None = None,
+        page: ReportPage | None = None,
         brief: Summary | None = None,
         names: Iterable[str] = (),
     ) -> None:
@@ -174,7 +174,7 @@ class ReportWriter:
         self,
         document: object,
         suites: Sequence[Suite] = (),
-        page: Page | None = None,
+        page: ReportPage | None = None,
         events: Callable[[], Iterable[Base]] = tuple,
     ) -> None:
         """Write every requested file. ``events`` produces the events of the trace that ``page`` renders."""
@@ -209,7 +209,7 @@ class ReportWriter:
 
 
 def _build_evidence_files(
-    document: object, suites: Sequence[Suite], page: Page, events: Callable[[], Iterable[Base]]
+    document: object, suites: Sequence[Suite], page: ReportPage, events: Callable[[], Iterable[Base]]
 ) -> dict[str, bytes]:
     """Return the files of ``--evidence`` by name: the reports, plus the model trace or the recording's events."""
     from zabcheck.reports.artifacts import build_evidence_files

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from zabcheck.gate.config import GateTable
-    from zabcheck.gate.resources import Allocation
+    from zabcheck.gate.resources import ResourceAllocation
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class GateCheck:
     def title(self) -> str:
         return " ".join(self.display_arguments)
 
-    def format_limit_options(self, allocation: Allocation) -> tuple[str, ...]:
+    def format_limit_options(self, allocation: ResourceAllocation) -> tuple[str, ...]:
         """Return the options that limit the command to its allocated workers and memory."""
         workers = ("--workers", str(allocation.workers)) if self.command[0] == "check" else ()
         return workers if self.memory else (*workers, "--max-memory", str(allocation.memory))

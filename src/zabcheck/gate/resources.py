@@ -21,7 +21,7 @@ CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory
 
 
 @dataclass(frozen=True)
-class Allocation:
+class ResourceAllocation:
     """A number of worker threads and bytes of memory."""
 
     workers: int
@@ -36,28 +36,28 @@ class ResourcePool:
             raise UsageError(f"--max-memory: a check needs {MIN_CHECK_MEMORY >> 20}M to begin")
         self.workers = min(jobs, memory // MIN_CHECK_MEMORY)
         self.memory = memory
-        self._free = Allocation(self.workers, memory)
+        self._free = ResourceAllocation(self.workers, memory)
         self._changed = threading.Condition()
 
-    def compute_allocation(self, check: GateCheck) -> Allocation:
+    def compute_allocation(self, check: GateCheck) -> ResourceAllocation:
         """Return the check's requested workers, capped by the pool, and its own memory limit or a pro rata share."""
         workers = min(check.workers, self.workers)
-        return Allocation(workers, check.memory or self.memory * workers // self.workers)
+        return ResourceAllocation(workers, check.memory or self.memory * workers // self.workers)
 
-    def acquire(self, allocation: Allocation) -> None:
+    def acquire(self, allocation: ResourceAllocation) -> None:
         """Block until ``allocation`` is available, and reserve it."""
         with self._changed:
             self._changed.wait_for(
                 lambda: allocation.workers <= self._free.workers and allocation.memory <= self._free.memory
             )
-            self._free = Allocation(
+            self._free = ResourceAllocation(
                 self._free.workers - allocation.workers, self._free.memory - allocation.memory
             )
 
-    def release(self, allocation: Allocation) -> None:
+    def release(self, allocation: ResourceAllocation) -> None:
         """Return ``allocation`` to the pool."""
         with self._changed:
-            self._free = Allocation(
+            self._free = ResourceAllocation(
                 self._free.workers + allocation.workers, self._free.memory + allocation.memory
             )
             self._changed.notify_all()

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.gate.matrix import GateCheck
-    from zabcheck.gate.resources import Allocation, ResourcePool
+    from zabcheck.gate.resources import ResourceAllocation, ResourcePool
 
 CONCLUSIVE_STATUSES = (ExitStatus.HOLDS, ExitStatus.VIOLATED)  # only these results are cached
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
@@ -49,7 +49,7 @@ class GateRunner:
         """
         results = [NOT_RUN] * len(checks)
 
-        def run_one(index: int, allocation: Allocation) -> None:
+        def run_one(index: int, allocation: ResourceAllocation) -> None:
             try:
                 on_progress(index, None)
                 results[index] = self._run_check(checks[index], allocation)
@@ -79,7 +79,7 @@ class GateRunner:
             for process in self._running:
                 process.kill()
 
-    def _run_check(self, check: GateCheck, allocation: Allocation) -> GateResult:
+    def _run_check(self, check: GateCheck, allocation: ResourceAllocation) -> GateResult:
         """Return the cached result of ``check``, or run the check and cache a conclusive result."""
         key = cache.make_result_key(check, self._directory) if self._uses_cache else None
         if key and (cached := cache.load_result(key, self._directory)):
@@ -113,7 +113,12 @@ class GateRunner:
         return replace(_evaluate_result(check, result), seconds=seconds, evidence=evidence_files)
 
     def _run_subprocess(
-        self, check: GateCheck, allocation: Allocation, report_fd: int, evidence: Path, inputs: Path | None
+        self,
+        check: GateCheck,
+        allocation: ResourceAllocation,
+        report_fd: int,
+        evidence: Path,
+        inputs: Path | None,
     ) -> tuple[int, str]:
         """Run ``check`` with its JSON report going to ``report_fd``. Return its exit status and last error line."""
         command = [

@@ -35,13 +35,13 @@ if TYPE_CHECKING:
 
 
 class CheckFixture:
-    """The value of the ``zabcheck`` fixture. Call it with a model and options to get `Claims`."""
+    """The value of the ``zabcheck`` fixture. Call it with a model and options to get `ModelAssertions`."""
 
     def __init__(self, folder: Path, item: pytest.Item) -> None:
         self._folder = folder
         self._item = item
 
-    def __call__(self, model: ModelSource, **options: Any) -> Claims:
+    def __call__(self, model: ModelSource, **options: Any) -> ModelAssertions:
         """Prepare the query that ``zabcheck check`` would run with the same options.
 
         Args:
@@ -65,11 +65,11 @@ class CheckFixture:
             model_argument = model if isinstance(model, str) else ""
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))
-            return Claims(loaded, scope, options, self._item, model_argument)
+            return ModelAssertions(loaded, scope, options, self._item, model_argument)
 
 
 @dataclass(frozen=True)
-class Claims:
+class ModelAssertions:
     """The assertions on one model with a scope and options. Each assertion runs its own search."""
 
     model: Model[Any]
@@ -111,7 +111,7 @@ class Claims:
         with fail_on_checker_error():
             return Schedule(self._build_query(), steps, initial, self.item, self._restrict_to, search=search)
 
-    def _restrict_to(self, name: str) -> Claims:
+    def _restrict_to(self, name: str) -> ModelAssertions:
         """Return the same query, restricted to the property ``name``."""
         return replace(self, words=self.words | {"property": name})
 
@@ -127,7 +127,7 @@ class Claims:
             return query, run_and_explain(query, self.words.get("engine"))
 
 
-def _fail_check(claims: Claims, query: Query, result: CheckResult, claim: str) -> NoReturn:
+def _fail_check(claims: ModelAssertions, query: Query, result: CheckResult, claim: str) -> NoReturn:
     """Fail the test for a false or undecided ``claim``, with the result's details and a command that reproduces it."""
     command = ""
     if claims.word:

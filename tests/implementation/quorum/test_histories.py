@@ -16,7 +16,7 @@ from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import list_snapshots
 from zabcheck.implementation.disk.storage import Storage, read_epoch_files
 from zabcheck.implementation.peer_configuration import PeerConfiguration
-from zabcheck.implementation.quorum.histories import DiskHistory
+from zabcheck.implementation.quorum.histories import FileBackedHistory
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn, Zxid
 
@@ -46,7 +46,7 @@ def txn(counter: int) -> Txn:
     return Txn(Zxid(1, counter), entry)
 
 
-def make_disk_history(folder: Path, machine: TinyStateMachine, factor: float = 0.33) -> DiskHistory:
+def make_disk_history(folder: Path, machine: TinyStateMachine, factor: float = 0.33) -> FileBackedHistory:
     data = folder / "version-2"
     data.mkdir()
     endpoints = {1: PeerAddress("127.0.0.1", 1, 2)}
@@ -54,10 +54,10 @@ def make_disk_history(folder: Path, machine: TinyStateMachine, factor: float = 0
         PeerConfiguration(1, data, data, ensemble(1), endpoints, snapshot_size_factor=factor),
         uses_epoch_marker=True,
     )
-    return DiskHistory(storage, machine, 100, lambda _: None)
+    return FileBackedHistory(storage, machine, 100, lambda _: None)
 
 
-def log_txns(disk: DiskHistory, *counters: int) -> None:
+def log_txns(disk: FileBackedHistory, *counters: int) -> None:
     txns = tuple(map(txn, counters))
     wait([disk.write_ahead(txns)], SECONDS)
     disk.thread.raise_if_failed()

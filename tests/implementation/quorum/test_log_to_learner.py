@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from zabcheck.implementation.quorum.histories import DiskHistory
+    from zabcheck.implementation.quorum.histories import FileBackedHistory
 
 DIVERGENT_ENTRY = TxnEntry(9, 9, 9, OpCode.SET_DATA, body("/foreign", b""))
 
@@ -82,7 +82,7 @@ def make_history(rng: random.Random) -> list[Txn]:
     return [txn(item) for item in zxids if item == zxids[0] or rng.random() < 0.75]
 
 
-def write_log_files(disk: DiskHistory, txns: list[Txn], rng: random.Random) -> None:
+def write_log_files(disk: FileBackedHistory, txns: list[Txn], rng: random.Random) -> None:
     """Write the records to up to three log files, duplicating some."""
     cuts = sorted(rng.choices(range(len(txns) + 1), k=2))
     for begin, end in pairwise([0, *cuts, len(txns)]):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from rich.text import Text
 
-from zabcheck.checker.diagnostics import NoteKind, Remedy, RemedyKind, SearchNote
+from zabcheck.checker.diagnostics import LimitAdvice, NoteKind, RemedyKind, SearchNote
 from zabcheck.checker.result import KnownBug, Lifecycle, LifecycleEvent, PropertyResult, Standing
 from zabcheck.reports.commands.check_summary import summarize_check
 from zabcheck.reports.commands.check_verbose import show_result
@@ -129,7 +129,7 @@ def test_summary_estimates_the_state_space_only_with_remedies(
     samples: Any, kind: NoteKind, *, has_estimate: bool
 ) -> None:
     result = dataclasses.replace(samples.incomplete, states_by_depth=(1, 10, 100, 5), distinct_states=116)
-    note = SearchNote(kind, remedies=(Remedy(RemedyKind.MORE_MACHINES),))
+    note = SearchNote(kind, remedies=(LimitAdvice(RemedyKind.MORE_MACHINES),))
     noted = dataclasses.replace(result, search_notes=(note,))
     assert (render_summary(noted) != render_summary(result)) == has_estimate
 

@@ -10,7 +10,7 @@ from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import load_newest_snapshot
 from zabcheck.implementation.disk.storage import read_epoch_files
-from zabcheck.implementation.quorum.histories import DiskHistory
+from zabcheck.implementation.quorum.histories import FileBackedHistory
 from zabcheck.implementation.quorum.persistent_state import PersistentServer
 from zabcheck.model.zookeeper.state.log import History, Stored, make_log
 from zabcheck.model.zookeeper.state.messages import Role
@@ -41,7 +41,7 @@ def read_stored_state(folder: Path, *, separate_files: bool) -> Stored:
     return stored if separate_files else Stored(stored.log, stored.zxid, stored.base)
 
 
-class FineStorageHistory(DiskHistory):
+class FineStorageHistory(FileBackedHistory):
     """On-disk history for scopes that model snapshots and logs separately. Log queries use the model's state."""
 
     records_for = History.records_for

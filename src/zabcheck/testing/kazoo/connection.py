@@ -30,7 +30,7 @@ from zabcheck.model.recipes.requests import (
     SetData,
     Sync,
 )
-from zabcheck.testing.kazoo.scheduler import Queue, Refused, Scheduler, StateHashable
+from zabcheck.testing.kazoo.scheduler import Queue, Scheduler, StateHashable, UnexplorableCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -173,19 +173,25 @@ class Stat(ZnodeStat):  # type: ignore[misc] # as above
 
     @property
     def ctime(self) -> int:
-        raise Refused("the time at which a node was made differs from run to run", "compare versions")
+        raise UnexplorableCode(
+            "the time at which a node was made differs from run to run", "compare versions"
+        )
 
     @property
     def mtime(self) -> int:
-        raise Refused("the time at which a node was changed differs from run to run", "compare versions")
+        raise UnexplorableCode(
+            "the time at which a node was changed differs from run to run", "compare versions"
+        )
 
     @property
     def czxid(self) -> int:
-        raise Refused("the model does not number transactions", "use the number of a sequential node")
+        raise UnexplorableCode(
+            "the model does not number transactions", "use the number of a sequential node"
+        )
 
     @property
     def numChildren(self) -> int:  # noqa: N802 - kazoo's name
-        raise Refused("the model's servers do not count children", "use get_children()")
+        raise UnexplorableCode("the model's servers do not count children", "use get_children()")
 
 
 def build_stat(node: Node) -> Stat:
@@ -253,7 +259,9 @@ def translate_request(request: Any) -> Translation:
             return Multi(
                 tuple(model_request for model_request, _ in parts)
             ), lambda answer: _convert_multi_results(parts, answer)
-    raise Refused(f"the model does not know the request {request}", "leave it out of what is checked")
+    raise UnexplorableCode(
+        f"the model does not know the request {request}", "leave it out of what is checked"
+    )
 
 
 def _convert_multi_results(parts: list[Translation], answer: Answer) -> list[Any]:

@@ -25,7 +25,7 @@ from kazoo.client import KazooClient
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import RetryFailedError
 
-from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, Refused, RLock, get_scheduler
+from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, RLock, UnexplorableCode, get_scheduler
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -84,17 +84,19 @@ def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
         get_scheduler().raise_if_shut_down()
         if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - the caller
             return for_kazoo
-        raise Refused(f"{name}() differs from run to run", "leave clocks and chance out of what is checked")
+        raise UnexplorableCode(
+            f"{name}() differs from run to run", "leave clocks and chance out of what is checked"
+        )
 
     return stub
 
 
 def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
-    """Return a replacement that raises `Refused`, for a function that has effects outside the model."""
+    """Return a replacement that raises `UnexplorableCode`, for a function that has effects outside the model."""
 
     def stub(*_: Any, **__: Any) -> Any:
         get_scheduler().raise_if_shut_down()
-        raise Refused(message, remedy)
+        raise UnexplorableCode(message, remedy)
 
     return stub
 
@@ -103,7 +105,7 @@ def _start_client(client: Any, _start: Any = KazooClient.start_async) -> Any:
     """Replace `KazooClient.start_async`: reject a client that the code created itself."""
     if client.connected:
         return _start(client)
-    raise Refused(
+    raise UnexplorableCode(
         "a client of its own would look for real servers", "use the client that the function is given"
     )
 
@@ -170,14 +172,16 @@ RUN_TIMEOUT = 10.0
 
 @contextmanager
 def limit_run_time() -> Iterator[None]:
-    """Raise `Refused` at the current line if the block exceeds `RUN_TIMEOUT`.
+    """Raise `UnexplorableCode` at the current line if the block exceeds `RUN_TIMEOUT`.
 
     The limit uses SIGALRM, so it is skipped outside the main thread and while another timer is set.
     """
 
     def on_timeout(_number: int, frame: FrameType | None) -> None:
         message = f"nothing is asked or waited for within {RUN_TIMEOUT:.0f} seconds"
-        raise Refused(message, "let loops wait, and make locks and events inside the function", frame)
+        raise UnexplorableCode(
+            message, "let loops wait, and make locks and events inside the function", frame
+        )
 
     if threading.current_thread() is not threading.main_thread() or any(signal.getitimer(signal.ITIMER_REAL)):
         yield

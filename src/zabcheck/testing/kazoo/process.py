@@ -22,9 +22,9 @@ from zabcheck.model.recipes.requests import Event, Use
 from zabcheck.testing.kazoo.connection import ModelConnection
 from zabcheck.testing.kazoo.patches import EXPECTED_ERRORS, apply_patches
 from zabcheck.testing.kazoo.scheduler import (
-    Refused,
     Scheduler,
     StateHashable,
+    UnexplorableCode,
     locate_user_call,
     locate_user_line,
     use_scheduler,
@@ -116,7 +116,7 @@ class KazooProcess(Process):
         with use_scheduler(scheduler), apply_patches():
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
-            except Refused as refused:
+            except UnexplorableCode as refused:
                 raise refused.error from None
             finally:
                 testing.observer = None
@@ -176,7 +176,7 @@ class _ClientRun(StateHashable):
             outstanding,
         )
 
-    def _make_nondeterminism_error(self, request: Any, expected: Any) -> Refused:
+    def _make_nondeterminism_error(self, request: Any, expected: Any) -> UnexplorableCode:
         """Return the error for a replay that made ``request`` where an earlier replay made ``expected``."""
         actual, earlier = str(request), str(expected)
         change = f"wanted to {earlier} before" if actual != earlier else "had other data before"
@@ -185,9 +185,9 @@ class _ClientRun(StateHashable):
             "leave out what differs from run to run, and variables outside of the function",
         )
 
-    def _make_error(self, message: str, remedy: str) -> Refused:
+    def _make_error(self, message: str, remedy: str) -> UnexplorableCode:
         """Return an error located at the line where the client's main thread is blocked."""
-        return Refused(f"{self._function.__name__} {message}", remedy, self._main.greenlet.gr_frame)
+        return UnexplorableCode(f"{self._function.__name__} {message}", remedy, self._main.greenlet.gr_frame)
 
     def _run_main_thread(self, client: Any, me: str) -> None:
         """Call the user's function and record how it ended."""
@@ -208,7 +208,7 @@ class _ClientRun(StateHashable):
         except Exception:  # noqa: BLE001 - pickling can raise any exception
             where = locate_function(self._function)
             message = f"{self._function.__name__} returns a {type(value).__name__}, which cannot be kept"
-            raise Refused(message, "return data", where=where) from None
+            raise UnexplorableCode(message, "return data", where=where) from None
 
     def _deliver(self, messages: tuple[Answer, ...]) -> None:
         """Deliver a batch of replies, events, connection errors and timeouts without running any thread."""

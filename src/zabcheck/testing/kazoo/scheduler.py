@@ -47,11 +47,11 @@ def locate_user_line(frame: FrameType | None) -> str:
     return locate_user_call(frame)[0]
 
 
-class Over(BaseException):
+class ReplayFinished(BaseException):
     """Raised in blocked threads to unwind them when a replay is finished."""
 
 
-class Refused(BaseException):
+class UnexplorableCode(BaseException):
     """Reports client code that cannot be explored. It is not an `Exception`, which kazoo would log and swallow."""
 
     def __init__(self, message: str, remedy: str, frame: FrameType | None = None, where: str = "") -> None:
@@ -110,7 +110,7 @@ class Scheduler(StateHashable):
         def run() -> None:
             try:
                 function(*arguments, **keywords)
-            except Over:
+            except ReplayFinished:
                 pass
             except Exception as error:  # noqa: BLE001 - Python would print it
                 self.on_swallowed_error(error)
@@ -156,7 +156,9 @@ class Scheduler(StateHashable):
             return False
         thread = self._current
         if thread is None:
-            raise Refused("a listener waits, and the connection with it", "start a thread in the listener")
+            raise UnexplorableCode(
+                "a listener waits, and the connection with it", "start a thread in the listener"
+            )
         thread.wake_condition, thread.has_timeout = until, timeout is not None and timeout > 0
         self._hub.switch()
         thread.has_timeout = thread.timed_out = False
@@ -173,20 +175,20 @@ class Scheduler(StateHashable):
             self.raise_if_shut_down()
 
     def raise_if_shut_down(self) -> None:
-        """Raise `Over` if the replay is finished."""
+        """Raise `ReplayFinished` if the replay is finished."""
         if self._shutdown_count:
             self._shutdown_count += 1
             # The thread catches every exception and retries forever, so abandon it.
             if self._shutdown_count > 100 * len(self.threads):
                 self._hub.switch()
-            raise Over
+            raise ReplayFinished
 
     def shut_down(self) -> None:
         """Unwind the threads that are still blocked."""
         self._shutdown_count = 1
         for thread in self.threads:
             if thread.greenlet:
-                thread.greenlet.throw(Over)
+                thread.greenlet.throw(ReplayFinished)
                 if thread.greenlet:
                     _UNKILLABLE_THREADS.append(thread)
 

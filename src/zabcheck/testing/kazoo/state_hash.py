@@ -50,7 +50,7 @@ C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
 HEAP_TYPE_FLAG = 1 << 9
 
 
-class Unseen(Exception):  # noqa: N818 - not an error: it only disables state merging
+class OpaqueObject(Exception):  # noqa: N818 - not an error: it only disables state merging
     """The object graph contains an object whose contents cannot be inspected."""
 
 
@@ -61,7 +61,7 @@ def hash_state(*roots: object) -> str | None:
     serializer = _GraphSerializer()
     try:
         serializer.add(roots)
-    except Unseen:
+    except OpaqueObject:
         return None
     return blake2b("\n".join(serializer.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
@@ -94,7 +94,7 @@ class _GraphSerializer:
 
 
 def _list_children(obj: Any) -> list[Any]:
-    """Return the references of ``obj`` on which future behaviour depends; raise `Unseen` if they are hidden."""
+    """Return the references of ``obj`` on which future behaviour depends; raise `OpaqueObject` if they are hidden."""
     children: list[Any]
     match obj:
         case StateHashable():
@@ -136,7 +136,7 @@ def _list_children(obj: Any) -> list[Any]:
         case _ if _is_dict_only(type(obj)):  # type: ignore[arg-type] # a type can be hashed
             children = []
         case _:
-            raise Unseen
+            raise OpaqueObject
     return [*children, *(part for item in sorted(getattr(obj, "__dict__", {}).items()) for part in item)]
 
 
@@ -161,7 +161,7 @@ def _list_frame_state(frame: FrameType | None) -> list[Any]:
             or (isinstance(value, type) and not value.__flags__ & HEAP_TYPE_FLAG)
             for value in stack
         ):
-            raise Unseen  # a C caller, such as sorted(), hides its progress
+            raise OpaqueObject  # a C caller, such as sorted(), hides its progress
         live = compute_live_variables(frame.f_code)[offset]
         state += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, offset, stack]
         state += [part for item in frame.f_locals.items() if item[0] in live for part in item]
