@@ -11,14 +11,14 @@ import zabcheck
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("model", "variant", "step", "lost_at"),
+    ("model", "variant", "step"),
     [
-        ("zookeeper", "ZOOKEEPER-4643", "learner_continue_sync", "leads epoch 4"),
-        ("zab", "leader-keeps-its-history", "leader_process_ackepoch", "leads epoch 2"),
+        ("zookeeper", "ZOOKEEPER-4643", "learner_continue_sync"),
+        ("zab", "leader-keeps-its-history", "leader_process_ackepoch"),
     ],
 )
 def test_root_cause_is_first_step_that_abstract_protocol_forbids(
-    model: str, variant: str, step: str, lost_at: str
+    model: str, variant: str, step: str, golden
 ) -> None:
     """The new leader lacks a committed transaction because of an earlier step."""
     trace = zabcheck.check(model, variant=variant).counterexample
@@ -31,50 +31,37 @@ def test_root_cause_is_first_step_that_abstract_protocol_forbids(
     assert lifecycle.reason
     last = lifecycle.moments[-1]
     assert last.status == "committed"
-    assert (lost_at, "") in [
-        (standing.role, standing.place) for standing in last.standings if standing.active
-    ]
+    golden("\n".join(standing.role for standing in last.standings if standing.active and not standing.place))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("bug", "reason", "status"),
-    [
-        ("ZOOKEEPER-4646", "server 2 enters epoch 3 before", "committed, but on the disk of server 3 only"),
-        ("ZOOKEEPER-1277", "the counter of the zxid runs over into the epoch", ""),
-        ("ZOOKEEPER-1419", "votes compare in a circle", ""),
-        ("ZOOKEEPER-3769", "half a notification ends the thread", ""),
-    ],
-)
-def test_known_bug_has_root_cause_reason(bug: str, reason: str, status: str) -> None:
+@pytest.mark.parametrize("bug", ["ZOOKEEPER-4646", "ZOOKEEPER-1277", "ZOOKEEPER-1419", "ZOOKEEPER-3769"])
+def test_known_bug_has_root_cause_reason(bug: str, golden) -> None:
     """The reason is given even if the abstract protocol has no such step, or the baseline allows the same steps."""
     trace = zabcheck.check("zookeeper", variant=bug).counterexample
     assert trace is not None
     assert trace.followed is not None
-    assert trace.followed.reason.startswith(reason)
-    assert trace.followed.moments[-1].status == status
+    golden(f"reason: {trace.followed.reason}\nfinal status: {trace.followed.moments[-1].status}")
 
 
 @pytest.mark.slow
-def test_expected_step_may_precede_root_cause() -> None:
+def test_expected_step_may_precede_root_cause(golden) -> None:
     """Both models write the epoch, but the baseline writes the log first."""
     trace = zabcheck.check("zookeeper", variant="ZOOKEEPER-4646").counterexample
     assert trace is not None
     assert trace.followed is not None
     assert trace.compared is not None
     assert trace.compared.parted == 26
-    assert (trace.followed.turning_point, trace.followed.expected) == (
-        27,
-        "server 2 writes 2.1 to disk and applies it",
-    )
+    assert trace.followed.turning_point == 27
+    golden(trace.followed.expected)
 
 
 @pytest.mark.slow
-def test_release_check_uses_reason_of_matched_bug() -> None:
+def test_release_check_uses_reason_of_matched_bug(golden) -> None:
     trace = zabcheck.check("zookeeper", {"release": "3.8.3"}).counterexample
     assert trace is not None
     assert trace.followed is not None
-    assert trace.followed.reason.startswith("the log thread acknowledges a proposal before NEWLEADER")
+    golden(trace.followed.reason)
 
 
 def test_recipe_root_cause_comes_from_baseline(golden: Any) -> None:

@@ -17,6 +17,8 @@ from zabcheck.checker.suggestions import suggest_name
     ],
 )
 def test_suggests_similar_names_but_not_other_issue_numbers(
-    typed: str, known: list[str], guess: str | None
+    typed: str, known: list[str], guess: str | None, golden
 ) -> None:
-    assert suggest_name(typed, known) == (f", did you mean {guess}?" if guess else "")
+    suggestion = suggest_name(typed, known)
+    assert guess in suggestion if guess else not suggestion
+    golden(suggestion)

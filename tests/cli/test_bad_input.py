@@ -207,7 +207,9 @@ def test_falls_back_to_ascii(
 
 @pytest.mark.skipif(not native_available(), reason="only the native engine writes checkpoints")
 @pytest.mark.parametrize("damage", ["foreign", "cut", "flipped", "empty", "not a checkpoint"])
-def test_rejects_damaged_checkpoint(zabcheck: Callable[..., Any], tmp_path: Path, damage: str) -> None:
+def test_rejects_damaged_checkpoint(
+    zabcheck: Callable[..., Any], tmp_path: Path, damage: str, golden_error
+) -> None:
     path = tmp_path / "search"
     rms = 4 if damage == "foreign" else 5
     zabcheck("check", TWO_PHASE_COMMIT, "--rms", rms, "--max-depth", 6, "--checkpoint", path)
@@ -220,8 +222,4 @@ def test_rejects_damaged_checkpoint(zabcheck: Callable[..., Any], tmp_path: Path
         path.write_bytes(b"")
     elif damage == "not a checkpoint":
         path.write_text("{}")
-    outcome = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, "--resume", path)
-    assert outcome.status == 2
-    assert outcome.err.startswith("zabcheck: ")
-    assert "checkpoint" in outcome.err
-    assert outcome.err.count("\n") == 1
+    golden_error(zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, "--resume", path))

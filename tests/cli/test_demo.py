@@ -44,25 +44,21 @@ def test_recording_demo_unpacks_and_validates(
 
 
 @pytest.mark.parametrize(
-    ("name", "bug", "summary"),
-    [
-        ("lost-write", "trunc-of-committed", "committed data is lost"),
-        ("returned-write", "ZOOKEEPER-1549", "a write that was discarded is back"),
-    ],
+    ("name", "bug"), [("lost-write", "trunc-of-committed"), ("returned-write", "ZOOKEEPER-1549")]
 )
 def test_recording_demo_identifies_the_bug(
     zabcheck: Callable[..., Any],
     name: str,
     bug: str,
-    summary: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
+    golden,
 ) -> None:
     monkeypatch.chdir(tmp_path)
     result = json.loads(zabcheck("demo", name, "--json", "-").out)
     assert result["release"] == "3.9.4"
     assert result["rejection"]["known_bug"] == bug
-    assert summary in result["answer"][0]
+    golden(result["answer"][0])
 
 
 @pytest.mark.slow
@@ -116,13 +112,15 @@ def test_writes_scenario_as_json(zabcheck: Callable[..., Any], tmp_path: Path) -
     assert json.loads((tmp_path / "played.json").read_text(encoding="utf-8")) == document
 
 
-def test_fails_on_false_expectation(zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fails_on_false_expectation(
+    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, golden_output
+) -> None:
     example = SCENARIOS["startup-election"]
     wrong = Claim("1 leads.", lambda state: state.servers[1].is_leading)
     monkeypatch.setitem(SCENARIOS, example.name, replace(example, claims=(wrong,)))
     outcome = zabcheck("demo", "startup-election")
     assert outcome.status == 1
-    assert "\n\nIn the end\n  ✗ 1 leads.\n" in outcome.out
+    golden_output(outcome)
 
 
 @pytest.mark.parametrize(

@@ -84,6 +84,7 @@ def test_signal_during_a_check_leaves_consistent_state(
     zabcheck: Callable[..., Outcome],
     monkeypatch: pytest.MonkeyPatch,
     signum: signal.Signals,
+    golden,
 ) -> None:
     process = start("gate", folder / "zabcheck.toml", *report_options(folder, "killed"))
     assert process.stderr is not None
@@ -111,7 +112,7 @@ def test_signal_during_a_check_leaves_consistent_state(
         assert written == inputs | {f"killed.{kind}" for kind in REPORTS}
         checks = json.loads((folder / "killed.json").read_bytes())["cells"]
         assert [check["status"] for check in checks] == ["passed", "undecided"]
-        assert out.startswith("gate undecided: 1 of 2 checks not decided, 1 as expected\n")
+        golden(out.splitlines()[0])
     (cache_entry,) = (path for path in (folder / "cache/zabcheck/gate").iterdir())
     assert json.loads(GATE_RESULTS.load(cache_entry.name))["result"]["verdict"] == "holds"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -40,18 +41,14 @@ def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
     golden_output(zabcheck(command, TWO_PHASE_COMMIT))
 
 
-def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any]) -> None:
-    listed = zabcheck("variants", "zookeeper").out
-    assert "\nrecency-unchecked  harmless by design\n" in listed
-    assert "\n    harmless: the check is redundant" in listed
-    assert (
-        "\nchecks-recency=no  configuration switch\n"
-        "    The switch checks_recency is no, whatever the release.\n"
-        "    used by: vote-by-sid, recency-unchecked\n"
-    ) in listed
-    described = " ".join(zabcheck("models", "zookeeper").out.split())
-    assert "recency-unchecked (harmless by design) A leader" in described
-    assert "checks-recency=no (configuration switch) The switch" in described
+def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any], golden) -> None:
+    for command in ("variants", "models"):
+        listed = zabcheck(command, "zookeeper").out
+        for name in ("recency-unchecked", "checks-recency=no"):
+            # An entry is the line with its name and the following lines that are indented further.
+            entry = re.search(rf"^( *){name}\s.*\n(\1 .*\n)*", listed, re.MULTILINE)
+            assert entry, name
+            golden(entry[0])
 
 
 def test_json_includes_variant_labels(zabcheck: Callable[..., Any]) -> None:

@@ -2,6 +2,7 @@
 
 import gzip
 import os
+import re
 import shlex
 import shutil
 import tarfile
@@ -76,13 +77,13 @@ def _workspace(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def refuses(zabcheck):
-    def run(command, reason="refusing to overwrite"):
+def refuses(zabcheck, golden):
+    def run(command):
         before = read_tree()
         outcome = zabcheck(*shlex.split(command))
         assert read_tree() == before, command
         assert (outcome.status, outcome.out) == (2, ""), command
-        assert reason in outcome.err, command
+        golden(re.sub(r"/dev/fd/\d+", "/dev/fd/N", f"$ {command}\n{outcome.err}"))
 
     return run
 
@@ -100,7 +101,7 @@ def test_every_file_option_of_every_command_protects_a_log(refuses):
     pairs = [(command, option) for command, option, _ in list_options() if option in FILE_OUTPUTS]
     assert {option for _, option in pairs} == FILE_OUTPUTS.keys()
     for command, option in pairs:
-        refuses(f"{command} missing {option} zk1.log", f"{option}: refusing to overwrite zk1.log")
+        refuses(f"{command} missing {option} zk1.log")
 
 
 @pytest.mark.parametrize("name", USER_FILES)
@@ -146,44 +147,44 @@ def test_links_are_followed(link, refuses):
     link("zk1.log", "log.json")
     link("old.json", "alias.json")
     refuses("validate healthy --json log.json")
-    refuses("replay old.json --json alias.json", "it is an input")
-    refuses("validate healthy --json old.json --junit alias.json", "name the same file")
+    refuses("replay old.json --json alias.json")
+    refuses("validate healthy --json old.json --junit alias.json")
 
 
 def test_conflicting_outputs_write_nothing(refuses):
-    refuses("validate healthy --json new --junit ./new", "name the same file")
-    refuses("check mine.py --evidence out --checkpoint out/search", "inside the evidence folder")
+    refuses("validate healthy --json new --junit ./new")
+    refuses("check mine.py --evidence out --checkpoint out/search")
 
 
 @pytest.mark.parametrize("command", ["replay x.json --data", "prove --smtlib"])
 def test_folder_inside_the_evidence_folder_is_refused(command, refuses):
-    refuses(f"{command} out/folder --evidence out", "out/folder is inside the evidence folder")
+    refuses(f"{command} out/folder --evidence out")
 
 
 @pytest.mark.parametrize("command", ["replay x.json --data", "prove --smtlib", "check mine.py --evidence"])
 def test_folder_option_protects_a_folder_of_logs(command, refuses):
-    refuses(f"{command} healthy --json old.json", "healthy")
+    refuses(f"{command} healthy --json old.json")
 
 
-def test_redirected_input_is_protected(zabcheck, start):
+def test_redirected_input_is_protected(zabcheck, start, golden):
     assert zabcheck("trace", "healthy", "-o", "events.jsonl").status == 0
     before = read_tree()
     with Path("events.jsonl").open() as stdin:
         process = start("trace", "-", "-o", "events.jsonl", stdin=stdin)
-        assert "it is an input" in process.communicate()[1]
+        golden(process.communicate()[1])
     assert (process.returncode, read_tree()) == (2, before)
 
 
 def test_recording_is_replaced_only_by_a_trace_that_does_not_read_it(zabcheck, refuses):
     assert zabcheck("trace", "healthy", "-o", "healthy/events.jsonl").status == 0
-    refuses("trace healthy -o healthy/events.jsonl", "part of the input healthy")
-    refuses("validate --json healthy/events.jsonl zk1.log", "it is a recording")
+    refuses("trace healthy -o healthy/events.jsonl")
+    refuses("validate --json healthy/events.jsonl zk1.log")
 
 
 def test_checkpoint_is_replaced_only_by_a_checkpoint(zabcheck, refuses):
     search = ("check", "mine.py", "--workers", "1", "--checkpoint", "search.json")
     assert zabcheck(*search, "--max-depth", "1").status == 3
-    refuses("check mine.py --json search.json", "it is a checkpoint")
+    refuses("check mine.py --json search.json")
     assert zabcheck(*search, "--resume", "search.json").status == 1
 
 
@@ -196,19 +197,19 @@ def test_generated_test_with_added_code_is_protected(zabcheck, refuses):
 
 def test_evidence_folder_with_an_input_or_a_log_is_protected(refuses):
     OutputDirectory("out").write({"events.jsonl": b"{}\n"})
-    refuses("validate out/events.jsonl --evidence out", "contains the input")
+    refuses("validate out/events.jsonl --evidence out")
     shutil.copy("zk1.log", "out")
-    refuses("validate healthy --evidence out", "contains out/zk1.log")
+    refuses("validate healthy --evidence out")
 
 
 @pytest.mark.parametrize("ending", ["", "not TOML"])
 def test_inputs_of_a_gate_file_are_protected(ending, refuses):
     OutputDirectory("zabcheck-evidence").write({"1/events.jsonl": b"{}\n"})
     Path("zabcheck.toml").write_text(GATE.format("zabcheck-evidence/*/events.jsonl") + ending)
-    refuses("gate --json old.json", "contains the input")
+    refuses("gate --json old.json")
     Path("pod-0").touch()
     Path("zabcheck.toml").write_text(GATE.format("pod-*") + ending)
-    refuses("gate --json pod-0", "it is an input")
+    refuses("gate --json pod-0")
 
 
 def test_demo_does_not_unpack_over_other_files(refuses):

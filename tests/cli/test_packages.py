@@ -80,6 +80,7 @@ def test_loads_model_by_path(
     monkeypatch: pytest.MonkeyPatch,
     imported: str,
     location: str,
+    golden,
 ) -> None:
     file = write_package(tmp_path, imported)
     (tmp_path / "elsewhere").mkdir()
@@ -87,7 +88,8 @@ def test_loads_model_by_path(
     path = os.path.relpath(file)
     for _ in range(2):  # the second run uses the cached transition tables
         outcome = zabcheck("check", path, "--property", "three", "--quiet")
-        assert (outcome.status, outcome.out, outcome.err) == (0, "holds: counter reaches three\n", "")
+        assert (outcome.status, outcome.err) == (0, "")
+        golden(outcome.out)
 
 
 @pytest.mark.parametrize("imported", ["from .nodes", "from ..common"])

@@ -14,6 +14,7 @@ import pytest
 from tests.cli.interrupting import run_interrupted
 from tests.waiting import wait_until
 from zabcheck.checker import native_available
+from zabcheck.checker.diagnostics import INTERRUPTED
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.result import Progress
 from zabcheck.cli.signals import NOTICE, InterruptHandler
@@ -88,6 +89,7 @@ def test_signal_during_search_reports_partial_result(
     tmp_path: Path,
     engine: str,
     signum: signal.Signals,
+    golden,
 ) -> None:
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
@@ -99,10 +101,10 @@ def test_signal_during_search_reports_partial_result(
     process.send_signal(signum)
     out, err = await_exit(process)
     assert process.returncode == 3
-    assert out.startswith("incomplete: counter: no violation found, but it was interrupted\n")
-    assert "zabcheck: stopping; the partial result follows (again: end at once)\n" in err
+    golden(out.splitlines()[0])
+    golden("\n".join(line for line in err.splitlines() if line.startswith("zabcheck: ")))
     result = json.loads(report.read_text(encoding="utf-8"))
-    assert (result["verdict"], result["reason"]) == ("incomplete", "interrupted")
+    assert (result["verdict"], result["reason"]) == ("incomplete", str(INTERRUPTED))
     assert result["distinct_states"] > 1
 
 

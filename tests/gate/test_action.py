@@ -71,7 +71,7 @@ def test_inputs_and_outputs_are_documented() -> None:
 
 
 @pytest.mark.slow
-def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tmp_path: Path) -> None:
+def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tmp_path: Path, golden) -> None:
     job = run(folder, path)
     assert job.status == 0, job.log
     assert job.outputs == {
@@ -91,7 +91,8 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
         ("actions/cache/save@v4", cache),
     ]
     assert list((tmp_path / "cache" / "zabcheck" / "gate").iterdir()), "the cached path holds no gate results"
-    assert "(as before)" in run(folder, path).log
+    log = run(folder, path).log
+    golden("\n".join(line for line in log.splitlines() if line.startswith("✓")))  # the result is cached
 
 
 @pytest.mark.slow
@@ -155,10 +156,10 @@ def test_a_version_is_installed_from_the_actions_repository(
     ]
 
 
-def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path):
+def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path, golden):
     job = run(folder, path, repository="", version="9.9")
     assert job.status == 2
-    assert "Remove the version input" in job.log
+    golden(job.log.replace(__version__, "<version>"))
     assert run(folder, path, repository="", version=__version__, arguments="--help").status == 0
     assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
 

@@ -109,29 +109,29 @@ def project(tmp_path, monkeypatch):
         edit(0, monkeypatch)
 
 
-def check_edit(name, monkeypatch, capsys):
+def check_edit(name, monkeypatch, capsys, golden):
     table, edit = EDITS[name]
     write("zabcheck.toml", table)
     assert main(["gate"]) == 0, name
     if table != USER_MODEL:
         capsys.readouterr()
         assert main(["gate"]) == 0
-        assert "(as before)" in capsys.readouterr().err, name
+        golden(f"{name}: {capsys.readouterr().err}")  # the result is reported as cached
     edit(1, monkeypatch)
     assert (main(["gate"]), main(["gate", "--no-cache"])) == (1, 1), name
     edit(0, monkeypatch)
 
 
 @pytest.mark.parametrize("name", ["linked folder", "parent package"])
-def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name):
-    check_edit(name, monkeypatch, capsys)
+def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name, golden):
+    check_edit(name, monkeypatch, capsys, golden)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_random_edits_agree_with_no_cache(monkeypatch, capsys, seed):
+def test_random_edits_agree_with_no_cache(monkeypatch, capsys, seed, golden):
     for name in random.Random(seed).sample(sorted(EDITS), len(EDITS)):
-        check_edit(name, monkeypatch, capsys)
+        check_edit(name, monkeypatch, capsys, golden)
 
 
 def test_no_cache_writes_no_cache_and_shipped_checks_import_no_user_code():

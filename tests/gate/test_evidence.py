@@ -10,6 +10,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from tests.cli.masking import mask_measurements
 from zabcheck.cli.main import main
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ def list_names(folder: Path) -> set[str]:
 
 
 @pytest.mark.slow
-def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixture[str], golden) -> None:
     text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "holds"\n'
     text += f'[[check]]\n{TINY}expect = "violated by P1s"\n'
     status, (violated, passed, held) = run_gate(text, "--junit", "gate.xml")
@@ -56,7 +57,8 @@ def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixtur
 
     readme = (folder / "README.txt").read_text(encoding="utf-8")
     command = """cd ci && zabcheck check 'a '"'"'b'"'"' ünd.py' --variant hasty"""
-    assert f"see it again: {command}\n" in readme
+    assert f": {command}\n" in readme
+    golden(mask_measurements(readme))
     failure = ET.parse("gate.xml").find(".//failure")  # noqa: S314 - trusted output
     assert failure is not None
     assert command in (failure.text or "")
@@ -94,14 +96,15 @@ def test_next_run_replaces_or_removes_evidence(capsys: pytest.CaptureFixture[str
 
 
 @pytest.mark.slow
-def test_evidence_directory_comes_from_file_or_option(capsys: pytest.CaptureFixture[str]) -> None:
+def test_evidence_directory_comes_from_file_or_option(capsys: pytest.CaptureFixture[str], golden) -> None:
     text = f'evidence = "out/of"\n{HASTY.format(MODEL, "holds")}'
     assert run_gate(text)[1][0]["evidence"].startswith("ci/out/of/1-")
     assert run_gate(text, "--evidence", "mine")[1][0]["evidence"].startswith("mine/1-")
     Path("ci/out/of/precious").touch()
     Path("ci/out/of/.gitignore").unlink()
+    capsys.readouterr()
     assert main(["gate", "ci/zabcheck.toml"]) == 2
-    assert "was not made by zabcheck" in capsys.readouterr().err
+    golden(capsys.readouterr().err)
     assert Path("ci/out/of/precious").exists()
 
 

@@ -10,8 +10,10 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from tests.cli.masking import mask_measurements
 from tests.reports.consumers import without_times
 from tests.traces.outages import write
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import parse_expectation
 
@@ -33,6 +35,11 @@ def run_gate(tmp_path: Path, text: str, *options: str) -> tuple[int, dict[str, A
 
 def list_statuses(document: dict[str, Any]) -> list[str]:
     return [check["status"] for check in document["cells"]]
+
+
+def sort_progress(stderr: str) -> str:
+    """Sort the progress lines, because parallel checks finish in any order."""
+    return "\n".join(sorted(mask_measurements(stderr).splitlines()))
 
 
 def test_passes_when_every_check_meets_its_expectation(tmp_path: Path) -> None:
@@ -119,7 +126,7 @@ def test_invalid_file_error_names_line_and_key(
 
 @pytest.mark.slow
 def test_second_run_is_cached_and_writes_identical_reports(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], golden
 ) -> None:
     text = (
         f'[[check]]\n{TINY}expect = "holds"\n'
@@ -137,8 +144,7 @@ def test_second_run_is_cached_and_writes_identical_reports(
         ]
         assert main(["gate", str(tmp_path / "zabcheck.toml"), "--jobs", jobs, *options]) == 0
         reports.append([without_times(Path(name).read_bytes()) for name in names])
-        progress = capsys.readouterr().err
-        assert progress.count("(as before)") == (2 if number else 0)
+        golden(sort_progress(capsys.readouterr().err))  # only the second run reports cached results
     assert reports[0] == reports[1]
     assert ET.fromstring(reports[0][1]).iter("testcase")  # noqa: S314 - trusted output
 
@@ -157,14 +163,16 @@ def test_paths_are_relative_to_the_file(tmp_path: Path) -> None:
     (tmp_path / "zoo.cfg").write_text(ensemble, encoding="utf-8")
     text = '[[check]]\nmodel = "zookeeper"\nquorum = "zoo.cfg"\nmax-seconds = 0.001\nexpect = "holds"\n'
     status, document = run_gate(tmp_path, text)
-    assert (status, document["cells"][0]["reason"]) == (3, "the limit of 0.001 seconds was reached")
+    assert (status, document["cells"][0]["reason"]) == (3, str(StopReason(StopCause.TIME_LIMIT, 0.001)))
 
 
-def test_worker_count_is_not_part_of_cache_key(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_worker_count_is_not_part_of_cache_key(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], golden
+) -> None:
     text = f'[[check]]\n{TINY}workers = [1, 2]\nexpect = "holds"\n'
     assert run_gate(tmp_path, text, "--jobs", "1")[0] == 0
     assert main(["gate", str(tmp_path / "zabcheck.toml")]) == 0
-    assert capsys.readouterr().err.count("(as before)") == 2
+    golden(sort_progress(capsys.readouterr().err))
 
 
 def test_init_does_not_overwrite_existing_file(

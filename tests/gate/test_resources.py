@@ -12,6 +12,7 @@ import pytest
 
 from tests import waiting
 from tests.cli.conftest import COUNTER, HEADER
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import Expectation
@@ -200,7 +201,7 @@ WIDE = '[[check]]\nmodel = "zab"\nservers = 3\ntransactions = 2\nepochs = 2\ntim
 def test_out_of_memory_is_undecided_and_not_cached(tmp_path: Path) -> None:
     status, checks = run_gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")
     assert (status, checks[0]["status"]) == (3, "undecided")
-    assert checks[0]["reason"].endswith("bytes of memory was reached")
+    assert checks[0]["reason"] == str(StopReason(StopCause.MEMORY_LIMIT, 128 << 20))
     status, checks = run_gate(tmp_path, WIDE + "restarts = 0\n")
     assert (status, checks[0]["status"]) == (0, "passed")
     assert run_gate(tmp_path, WIDE + "restarts = 0\n", "--max-memory", "128M")[0] == 0, "not cached"

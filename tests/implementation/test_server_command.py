@@ -26,32 +26,49 @@ def test_signal_stops_server(tmp_path: Path, number: signal.Signals, golden) -> 
 
 
 @pytest.mark.parametrize(
+    "lines",
+    [
+        "clientPort=1",
+        "dataDir=DATA",
+        "dataDir=DATA\nclientPort=70000",
+        "dataDir=DATA\nclientPort=x",
+        "dataDir=DATA\nclientPort=1\ntickTime=0",
+        "dataDir=DATA\nclientPort=1\ntickTime=-5",
+        "dataDir=DATA\nclientPort=1\nminSessionTimeout=9000\nmaxSessionTimeout=10",
+        "dataDir=DATA\nclientPort=1\nsnapCount=many",
+        "dataDir=DATA\nclientPort=1\nsnapshotSizeFactor=half",
+        "dataDir=DATA\nclientPort=1\nsnapshotSizeFactor=nan",
+    ],
+)
+def test_invalid_configuration_fails_with_one_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str, golden
+) -> None:
+    golden(get_startup_error(tmp_path, capsys, lines))
+
+
+@pytest.mark.parametrize(
     ("lines", "reason"),
     [
-        ("clientPort=1", "dataDir is not set"),
-        ("dataDir=DATA", "clientPort is not set"),
-        ("dataDir=DATA\nclientPort=70000", "no port 70000"),
-        ("dataDir=DATA\nclientPort=x", "clientPort"),
-        ("dataDir=DATA\nclientPort=1\ntickTime=0", "tickTime"),
-        ("dataDir=DATA\nclientPort=1\ntickTime=-5", "tickTime"),
-        ("dataDir=DATA\nclientPort=1\nminSessionTimeout=9000\nmaxSessionTimeout=10", "minSessionTimeout"),
-        ("dataDir=DATA\nclientPort=1\nsnapCount=many", "snapCount"),
-        ("dataDir=DATA\nclientPort=1\nsnapshotSizeFactor=half", "snapshotSizeFactor"),
-        ("dataDir=DATA\nclientPort=1\nsnapshotSizeFactor=nan", "snapshotSizeFactor"),
         ("dataDir=DATA\nclientPort=1\nclientPortAddress=203.0.113.77", "cannot listen"),
         ("dataDir=/proc/nowhere\nclientPort=1", "cannot use"),
     ],
 )
-def test_invalid_configuration_fails_with_one_line(
+def test_unusable_address_or_directory_fails_with_one_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str, reason: str
 ) -> None:
+    """Not a golden file, because the errno depends on the system."""
+    assert reason in get_startup_error(tmp_path, capsys, lines)
+
+
+def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str) -> str:
+    """Return the one-line error with which the server rejects a zoo.cfg that consists of ``lines``."""
     path = tmp_path / "zoo.cfg"
     path.write_text(lines.replace("DATA", str(tmp_path / "data")), encoding="utf-8")
     assert main(["server", str(path)]) == 2
     output = capsys.readouterr()
     assert output.out == ""
-    assert reason in output.err
     assert output.err.count("\n") == 1
+    return output.err
 
 
 def test_warns_about_unsupported_settings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -109,15 +126,14 @@ def test_missing_or_corrupt_snapshot_prevents_startup(tmp_path: Path, damage: st
 
 
 @pytest.mark.servers
-def test_log_write_failure_stops_server_without_acknowledging(tmp_path: Path) -> None:
+def test_log_write_failure_stops_server_without_acknowledging(tmp_path: Path, golden) -> None:
     """A directory in place of the next log file makes the first write fail."""
     server = ServerProcess(tmp_path).start()
     (server.data / "log.1").mkdir()
     with RawClient(server.port) as client:
         assert not client.connect()
     assert server.wait() == 2
-    assert "the server stopped" in server.lines[-1]
-    assert "log.1" in server.lines[-1]
+    golden(server.lines[-1])
 
 
 def test_single_server_line_is_standalone_unless_disabled(tmp_path: Path) -> None:

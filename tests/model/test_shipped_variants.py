@@ -65,10 +65,12 @@ def test_variant_is_caught_without_options(name: str, variant: str) -> None:
 @needs_core
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "variant"), HARMLESS)
-def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str) -> None:
+def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str, golden) -> None:
     result = check(name, variant=variant)
     assert result.verdict == "holds"
-    assert f"{variant} is harmless by design: {shipped(name).variants[variant].harmless}" in result.remarks
+    reason = shipped(name).variants[variant].harmless
+    (remark,) = (remark for remark in result.remarks if remark.endswith(reason))
+    golden(remark.replace(reason, "<reason>"))
 
 
 @needs_core
@@ -104,7 +106,7 @@ class Counter:
     value: int = 0
 
 
-def test_variant_that_only_a_goal_catches_fails_the_check() -> None:
+def test_variant_that_only_a_goal_catches_fails_the_check(golden) -> None:
     model = Model("counter", "A counter.", CounterScope)
 
     @model.initial
@@ -126,7 +128,5 @@ def test_variant_that_only_a_goal_catches_fails_the_check() -> None:
 
     assert check(model, engine="interpreted").verdict == "holds"
     result = check(model, variant="stuck", engine="interpreted")
-    assert (result.verdict, describe_verdict(result)) == (
-        "violated",
-        "counter with stuck never reaches at_limit",
-    )
+    assert result.verdict == "violated"
+    golden(describe_verdict(result))

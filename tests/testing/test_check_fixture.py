@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from tests.checker.agreement import mask_line_numbers
+from tests.cli.masking import mask_measurements
 from tests.model import two_phase_commit
 from zabcheck.checker import native_available
 from zabcheck.testing.check_fixture import CheckFixture
@@ -85,23 +87,23 @@ def test_incomplete_search_fails_as_undecided(golden: Any, check_model: CheckFix
 
 
 @pytest.mark.parametrize(
-    ("model", "options", "fragment"),
+    ("model", "options"),
     [
-        ("zab", {"sevrers": 3}, "unknown option --sevrers, did you mean --servers?"),
-        ("zab", {"servers": "many"}, "servers"),
-        ("zab", {"json": "x.json"}, "check() takes no json"),
-        ("zba", {}, "unknown model zba, did you mean zab?"),
-        ("./nothing.py", {}, "cannot read"),
-        ("zab", {"variant": "nonsense"}, "no variant nonsense"),
-        ("zookeeper", {"quorum": "nothing.cfg"}, str(HERE / "nothing.cfg")),
+        ("zab", {"sevrers": 3}),
+        ("zab", {"servers": "many"}),
+        ("zab", {"json": "x.json"}),
+        ("zba", {}),
+        ("./nothing.py", {}),
+        ("zab", {"variant": "nonsense"}),
+        ("zookeeper", {"quorum": "nothing.cfg"}),
     ],
 )
 def test_usage_error_fails_with_one_line(
-    check_model: CheckFixture, model: str, options: dict[str, object], fragment: str
+    check_model: CheckFixture, model: str, options: dict[str, object], golden
 ) -> None:
     with pytest.raises(FAILED) as caught:
         check_model(model, **options).holds()
-    assert fragment in get_message(caught)
+    golden(mask_location(get_message(caught)))
     assert "\n" not in get_message(caught)
 
 
@@ -119,7 +121,7 @@ def test_blocked_schedule_reports_the_false_guard(
     good = check_model(two_phase_commit).along(*STEPS)
     good.keeps("consistent")
     (section,) = (text for _, name, text in request.node._report_sections if name == "zabcheck")  # noqa: SLF001
-    assert "step 4 of 5 is not possible any more: decide_commit(): require(promised" in section
+    golden(mask_line_numbers(section))
     with pytest.raises(FAILED) as caught:
         good.violates("consistent")
     golden(mask_location(get_message(caught)))
@@ -135,22 +137,23 @@ def test_a_blocked_schedule_searches_by_default_only_for_violates(check_model):
 
 
 @pytest.mark.parametrize("steps", [BLOCKED, STEPS[:2], STEPS])
-def test_a_requested_search_decides_the_whole_scope(check_model, steps):
+def test_a_requested_search_decides_the_whole_scope(check_model, steps, golden):
     broken = check_model(two_phase_commit, variant="hasty").along(*steps, search=True)
     fixed = check_model(two_phase_commit).along(*steps, search=True)
     broken.violates("consistent")
     fixed.keeps("consistent")
-    with pytest.raises(FAILED, match=r"it does not (hold|keep)"):
-        broken.keeps("consistent")
-    with pytest.raises(FAILED, match="it does not violate"):
-        fixed.violates("consistent")
+    for claim in (broken.keeps, fixed.violates):
+        with pytest.raises(FAILED) as caught:
+            claim("consistent")
+        golden(get_message(caught).splitlines()[0])
 
 
 @pytest.mark.parametrize("claim", ["keeps", "violates"])
-def test_a_search_that_reaches_a_limit_fails(check_model, claim):
+def test_a_search_that_reaches_a_limit_fails(check_model, claim, golden):
     schedule = check_model(two_phase_commit, variant="hasty", max_depth=2).along(*BLOCKED, search=True)
-    with pytest.raises(FAILED, match="not decided"):
+    with pytest.raises(FAILED) as caught:
         getattr(schedule, claim)("consistent")
+    golden(mask_measurements(mask_location(get_message(caught))))
 
 
 def test_harmless_schedule_passes_keeps_and_fails_violates(golden: Any, check_model: CheckFixture) -> None:
@@ -161,15 +164,14 @@ def test_harmless_schedule_passes_keeps_and_fails_violates(golden: Any, check_mo
     golden(mask_location(get_message(caught)))
 
 
-def test_schedule_rejects_an_unknown_step_property_or_initial_state(check_model: CheckFixture) -> None:
-    for claim, fragment in (
-        (
-            lambda: check_model(two_phase_commit).along(*STEPS, "prepare(rm9)").keeps("consistent"),
-            "no step prepare(rm9)",
-        ),
-        (lambda: check_model(two_phase_commit).along(*STEPS).keeps("nonsense"), "nonsense cannot be decided"),
-        (lambda: check_model(two_phase_commit).along(*STEPS, initial=1), "no initial state 1"),
+def test_schedule_rejects_an_unknown_step_property_or_initial_state(
+    check_model: CheckFixture, golden
+) -> None:
+    for claim in (
+        lambda: check_model(two_phase_commit).along(*STEPS, "prepare(rm9)").keeps("consistent"),
+        lambda: check_model(two_phase_commit).along(*STEPS).keeps("nonsense"),
+        lambda: check_model(two_phase_commit).along(*STEPS, initial=1),
     ):
         with pytest.raises(FAILED) as caught:
             claim()
-        assert fragment in get_message(caught)
+        golden(mask_location(get_message(caught)))

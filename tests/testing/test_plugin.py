@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sys
 from pathlib import Path
 
 import pytest
 
+from tests.cli.masking import mask_measurements
 from zabcheck.testing import check_fixture
 
 pytest_plugins = ["pytester"]
@@ -19,6 +21,15 @@ RECORDINGS = ROOT / "tests/data/recordings"
 def run(pytester: pytest.Pytester, *arguments: str) -> pytest.RunResult:
     pytester.makeini("[pytest]\naddopts = --strict-markers -p no:cacheprovider\nfilterwarnings = error\n")
     return pytester.runpytest_subprocess(*arguments)
+
+
+def get_section(result: pytest.RunResult, title: str) -> str:
+    """Return the section of pytest's output that has this title, without pytest's separator lines."""
+    section = re.search(rf"^=+ {title} =+\n(.*?)^=+ ", result.stdout.str(), re.MULTILINE | re.DOTALL)
+    assert section, title
+    text = re.sub(r"^[-_]+ (.*) [-_]+$", r"# \1", section[1], flags=re.MULTILINE)
+    # Only the locations in the generated test files are independent of the machine and of source edits.
+    return mask_measurements(re.sub(r"(?<![\w./-])(?!test_)[\w./-]+\.py:\d+", "<location>", text))
 
 
 @pytest.mark.slow
@@ -36,7 +47,7 @@ def test_plugin_defers_its_imports(pytester: pytest.Pytester) -> None:
     run(pytester).assert_outcomes(passed=1)
 
 
-def test_failures_are_reported_without_tracebacks(pytester: pytest.Pytester) -> None:
+def test_failures_are_reported_without_tracebacks(pytester: pytest.Pytester, golden) -> None:
     shutil.copy(ROOT / "tests/model/two_phase_commit.py", pytester.path)
     pytester.makepyfile(
         test_user="""
@@ -53,11 +64,7 @@ def test_failures_are_reported_without_tracebacks(pytester: pytest.Pytester) -> 
     result = run(pytester)
     result.assert_outcomes(passed=1, failed=2)
     text = result.stdout.str()
-    claim = "it does not hold: two-phase-commit with hasty breaks consistent"
-    assert f"{claim}: No manager has committed while another has aborted.\ntest_user.py:5\n" in text
-    assert "\n4. decide_commit()  <- here it goes wrong: the transaction manager " in text
-    assert "\nto see it again: zabcheck check two_phase_commit.py --variant hasty\n" in text
-    assert "test_user.py:8: unknown option --rsm, did you mean --rms?" in text
+    golden(get_section(result, "FAILURES"))
     assert "Traceback" not in text
     assert "site-packages" not in text
     assert Path(check_fixture.__file__).name not in text
@@ -87,7 +94,7 @@ def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypat
 
 
 @pytest.mark.slow
-def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester) -> None:
+def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester, golden) -> None:
     folder = pytester.mkdir("kept")
     shutil.copy(RECORDINGS / "zxid-rollover.tar.gz", folder)
     folder.joinpath("empty.log").write_text("nothing\n", encoding="utf-8")
@@ -114,14 +121,12 @@ def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester) -> None
     )
     result = run(pytester)
     result.assert_outcomes(passed=1, failed=2, errors=1)
-    text = result.stdout.str()
-    assert "test_it_is_not_rejected[zxid-rollover.tar.gz]" in text
-    assert "it does not violate P1s" in text
-    assert "needs @pytest.mark.recordings" in text
+    golden(get_section(result, "FAILURES"))
+    golden(get_section(result, "ERRORS"))
 
 
 @pytest.mark.slow
-def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -> None:
+def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester, golden) -> None:
     pytester.makepyfile(
         """
         import pytest
@@ -133,7 +138,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
     )
     result = run(pytester)
     assert result.ret != 0
-    assert "no recording matches kept/* in" in result.stdout.str()
+    golden(get_section(result, "ERRORS"))
 
 
 @pytest.mark.slow
@@ -143,9 +148,10 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
         (["--variant", "hasty"], 'question.along(*STEPS, search=True).violates("consistent")'),
         (["--property", "all_committed", "--max-depth", "3"], ""),
     ],
+    ids=["violation", "no violation"],
 )
 def test_generated_regression_test_passes(
-    pytester: pytest.Pytester, arguments: list[str], expected_line: str
+    pytester: pytest.Pytester, arguments: list[str], expected_line: str, golden
 ) -> None:
     folder = pytester.mkdir("models")
     shutil.copy(ROOT / "tests/model/two_phase_commit.py", folder)
@@ -162,7 +168,7 @@ def test_generated_regression_test_passes(
     result = pytester.run(*command, *arguments)
     if not expected_line:
         assert not target.exists()
-        assert "no test is written" in result.stderr.str()
+        golden(result.stderr.str())
         return
     assert result.ret == 1
     source = target.read_text(encoding="utf-8")
@@ -177,4 +183,4 @@ def test_generated_regression_test_passes(
     )
     result = run(pytester, "-rP", str(target))
     result.assert_outcomes(passed=1)
-    assert "is not possible any more: decide_commit()" in result.stdout.str()
+    golden(get_section(result, "PASSES"))

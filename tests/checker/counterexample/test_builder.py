@@ -205,17 +205,19 @@ def test_valid_path_reproduces_the_counterexample() -> None:
 
 
 @pytest.mark.parametrize("position", range(5))
-def test_rejects_a_path_with_a_missing_step(position: int) -> None:
+def test_rejects_a_path_with_a_missing_step(position: int, golden) -> None:
     path = path_to_violation()
     del path[position]
-    with pytest.raises(ReplayError, match=r"is not enabled at step|does not have the reported verdict"):
+    with pytest.raises(ReplayError) as raised:
         build_trace_for(path)
+    golden(raised.value)
 
 
-def test_rejects_a_reversed_path() -> None:
+def test_rejects_a_reversed_path(golden) -> None:
     path = path_to_violation()[::-1]
-    with pytest.raises(ReplayError, match=r"\(.*\) is not enabled at step 1 of the replayed path"):
+    with pytest.raises(ReplayError) as raised:
         build_trace_for(path)
+    golden(raised.value)
 
 
 def test_rejects_a_path_with_an_extra_step(golden: Any) -> None:

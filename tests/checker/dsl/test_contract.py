@@ -82,7 +82,7 @@ BROKEN: dict[str, tuple[Any, str]] = {}
 def breaks(fragment: str = "") -> Callable[[Any], Any]:
     """Register a function that adds an error to a model, on the line that is marked ``# here``.
 
-    The message is compared with a golden file. If it quotes Python, whose wording varies, pass a ``fragment`` instead.
+    The message is compared with a golden file. If it differs between the engines, pass a ``fragment`` instead.
     """
 
     def register(function: Any) -> Any:
@@ -226,7 +226,7 @@ def misspelt_attribute_that_is_written(model: Model[Scope]) -> None:
         s.valeu = 1  # type: ignore[attr-defined]  # here
 
 
-@breaks("has no attribute 'valeu', did you mean value? (correct the name)")
+@breaks()
 def misspelt_attribute_that_is_read(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -240,7 +240,7 @@ def attribute_of_a_cell(model: Model[Scope]) -> None:
         s.channel.secret = 1  # type: ignore[attr-defined]  # here
 
 
-@breaks("has no attribute 'secret'")
+@breaks()
 def attribute_of_a_family(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -278,9 +278,7 @@ def deleted_key(model: Model[Scope]) -> None:
 # -- exceptions --
 
 
-@breaks(
-    "step raised ZeroDivisionError: integer division or modulo by zero (guard with require(), or correct the function"
-)
+@breaks()
 def transition_that_raises(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
@@ -328,7 +326,7 @@ def goal_that_chooses(model: Model[Scope]) -> None:
         return choose((True, False))  # here
 
 
-@breaks("Deadlock raised AttributeError")
+@breaks()
 def final_predicate_that_raises(model: Model[Scope]) -> None:
     add_counter(model)
 
@@ -337,7 +335,7 @@ def final_predicate_that_raises(model: Model[Scope]) -> None:
         return s.no_such_thing  # type: ignore[attr-defined, no-any-return]  # here
 
 
-@breaks("change raised ZeroDivisionError")
+@breaks()
 def step_property_that_raises(model: Model[Scope]) -> None:
     add_counter(model)
 
@@ -346,7 +344,7 @@ def step_property_that_raises(model: Model[Scope]) -> None:
         return after.n // before.n > 0  # here
 
 
-@breaks("the initial state raised ZeroDivisionError")
+@breaks()
 def initial_state_that_raises(model: Model[Scope]) -> None:
     add_counter(model)
 
@@ -355,13 +353,13 @@ def initial_state_that_raises(model: Model[Scope]) -> None:
         return State(1 // 0)  # here
 
 
-@breaks("the domain of step raised ZeroDivisionError")
+@breaks()
 def domain_that_raises(model: Model[Scope]) -> None:
     @model.transition(over=lambda scope: range(1 // 0))  # here
     def step(s: State, i: int) -> None: ...
 
 
-@breaks("step raised TypeError")
+@breaks()
 def transition_with_another_number_of_parameters(model: Model[Scope]) -> None:
     @model.transition(over=lambda scope: range(3))  # here
     def step(s: State) -> None: ...
@@ -462,7 +460,8 @@ def test_error_has_message_line_and_remedy(golden: Any, fault: str, engine: str)
     if fragment:
         assert fragment in str(error)
     else:
-        golden(str(error).removeprefix(f"{error.where}: "))
+        message = str(error).removeprefix(f"{error.where}: ")
+        golden(message.replace("integer division or modulo by", "division by"))  # as Python 3.14 words it
     lines, first = inspect.getsourcelines(add_error)
     marked = {number for number, line in enumerate(lines, first) if "# here" in line}
     if any("or at the operation" in line for line in lines):

@@ -172,7 +172,7 @@ class Wide:
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("nested", [False, True])
-def test_native_engine_rejects_too_many_fields(nested: bool) -> None:  # noqa: FBT001
+def test_native_engine_rejects_too_many_fields(nested: bool, golden) -> None:  # noqa: FBT001
     model = Model("wide", "more fields than 16 bits can number", Scope)
 
     @model.initial
@@ -187,10 +187,9 @@ def test_native_engine_rejects_too_many_fields(nested: bool) -> None:  # noqa: F
         cells[MANY - 1] = 1
 
     assert interpreted(model, Scope()).distinct_states == 2
-    with pytest.raises(
-        UsageError, match=r"^the native core takes at most 65535 .*, not 7000\d; choose smaller "
-    ):
+    with pytest.raises(UsageError) as raised:
         native(model, Scope())
+    golden(raised.value)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -212,7 +211,7 @@ sys.exit(main(["check", sys.argv[2], "--rms", "5", "--no-cache", "--json", "-", 
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("bits", [0, 16, 20, 22, 24, 27])
-def test_narrow_indices_give_the_right_result_or_a_one_line_error(bits: int) -> None:
+def test_narrow_indices_give_the_right_result_or_a_one_line_error(bits: int, golden) -> None:
     """The indices of nodes, leaves, rows and values are narrowed; an overflow must exit with status 2."""
     model = Path(__file__).parents[2] / "model/two_phase_commit.py"
     process = subprocess.run(
@@ -222,6 +221,6 @@ def test_narrow_indices_give_the_right_result_or_a_one_line_error(bits: int) -> 
         assert f'"distinct_states": {TWO_PHASE_COUNTS[5]},' in process.stdout
     else:
         assert (process.returncode, process.stdout) == (2, "")
-        assert process.stderr.startswith("zabcheck: the native core cannot hold more than ")
+        golden(process.stderr)
         assert process.stderr.count("\n") == 1
     assert (process.returncode == 0) == (bits < 24)

@@ -109,13 +109,13 @@ def test_a_stored_run_that_ends_at_a_bound_is_no_counterexample():
     [{"epochs": 2, "election": "coarse"}, {"rounds": 1}, {"epochs": 2}],
     ids=["epochs in a coarse election", "rounds", "epochs in discovery"],
 )
-def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bounds):
+def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bounds, golden):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     scope = {"servers": 2, "transactions": 0, **bounds}
     for _ in ("computed tables", "cached tables"):
         result = check(shipped("failover"), scope, Options(properties=("Recovery", "RecoversEventually")))
         assert result.verdict == "holds"
-        assert "not required of runs that exhaust a bound: Recovery, RecoversEventually" in result.remarks
+        golden("\n".join(result.remarks))
         assert result.vacuous == ("Recovery", "RecoversEventually")  # no second election can finish
 
 

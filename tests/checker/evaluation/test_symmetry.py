@@ -16,6 +16,7 @@ from tests.checker.agreement import (
     bounded,
     first_goal,
     interpreted,
+    mask_line_numbers,
     native,
     needs_core,
     verdicts,
@@ -264,8 +265,9 @@ DECLARATIONS: dict[str, Callable[[Model[Size], Callable[[Clocks], bool]], Any]] 
 
 @pytest.mark.parametrize("predicate", ASYMMETRIC_PREDICATES)
 @pytest.mark.parametrize("declaration", DECLARATIONS)
-def test_rejects_an_asymmetric_function(declaration: str, predicate: str) -> None:
+def test_rejects_an_asymmetric_function(declaration: str, predicate: str, golden) -> None:
     """A violation might occur only with that id, in a state that the reduced search skips."""
+    messages = set()
     for special in names(Size()):
         model = Model("favours", "clocks of which one is special", Size)
         model.identities(names)
@@ -277,8 +279,10 @@ def test_rejects_an_asymmetric_function(declaration: str, predicate: str) -> Non
             s.clocks[name].hours += 1
 
         DECLARATIONS[declaration](model, make_asymmetric_predicate(predicate, special))
-        with pytest.raises(UsageError, match="is not the same for all ids, so --symmetry would be wrong"):
+        with pytest.raises(UsageError) as raised:
             native(model, Size(), symmetry=True)
+        messages.add(mask_line_numbers(raised.value))
+    golden("\n".join(sorted(messages)))
 
 
 def compare(program: Program, states: int) -> None:

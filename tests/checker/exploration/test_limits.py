@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 import time
@@ -231,18 +232,17 @@ def test_interpreted_engine_stays_within_the_memory_limit() -> None:
 
 
 @needs_core
-def test_rejects_a_memory_limit_below_the_minimum() -> None:
-    with pytest.raises(
-        UsageError, match=r"^the memory limit is too small to begin: at least \d+M is needed$"
-    ):
+def test_rejects_a_memory_limit_below_the_minimum(golden) -> None:
+    with pytest.raises(UsageError) as raised:
         check_with_limits(TWO_PHASE_COMMIT, SCOPE, "native", memory=10 << 20)
+    golden(re.sub(r"\d+M", "<size>", str(raised.value)))
 
 
 @needs_core
 def test_reported_minimum_memory_is_sufficient() -> None:
     with pytest.raises(UsageError) as raised:
         check_with_limits(TWO_PHASE_COMMIT, SCOPE, "native", memory=10 << 20)
-    megabytes = int(str(raised.value).rpartition("at least ")[2].partition("M")[0])
+    (megabytes,) = map(int, re.findall(r"(\d+)M\b", str(raised.value)))
     assert (
         check_with_limits(TWO_PHASE_COMMIT, SCOPE, "native", memory=megabytes + 8 << 20).distinct_states > 0
     )

@@ -249,10 +249,11 @@ def test_resumed_search_repeats_no_evaluation(tmp_path: Path) -> None:
     assert again.evaluations == whole.evaluations  # the count covers both runs
 
 
-def test_the_interpreted_engine_has_no_checkpoints(tmp_path: Path) -> None:
+def test_the_interpreted_engine_has_no_checkpoints(tmp_path: Path, golden) -> None:
     for options in (Options(checkpoint=tmp_path / "x"), Options(resume=tmp_path / "x")):
-        with pytest.raises(UsageError, match="needs the native engine"):
+        with pytest.raises(UsageError) as raised:
             check(numbers, Scope(), options, engine="interpreted")
+        golden(raised.value)
 
 
 # Invalid checkpoint files.
@@ -282,8 +283,8 @@ def sample_offsets(first: int, file: bytes, step: int) -> list[int]:
 
 
 @pytest.mark.slow
-def test_flipped_bit_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes) -> None:
-    path = tmp_path / "checkpoint"
+def test_flipped_bit_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes, golden) -> None:
+    path, messages = tmp_path / "checkpoint", set()
     for offset in [
         0,
         5,
@@ -301,13 +302,13 @@ def test_flipped_bit_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint:
             + bytes([valid_checkpoint[offset] ^ 0x40])
             + valid_checkpoint[offset + 1 :]
         )
-        message = resume_error(path)
-        assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
+        messages.add(resume_error(path))
+    golden("\n".join(sorted(messages)))
 
 
 @pytest.mark.slow
-def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes) -> None:
-    path = tmp_path / "checkpoint"
+def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes, golden) -> None:
+    path, messages = tmp_path / "checkpoint", set()
     for size in [
         0,
         1,
@@ -323,8 +324,8 @@ def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: 
         len(valid_checkpoint) - 1,
     ]:
         path.write_bytes(valid_checkpoint[:size])
-        message = resume_error(path)
-        assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
+        messages.add(resume_error(path))
+    golden("\n".join(sorted(messages)))
 
 
 def test_appended_bytes_are_detected(tmp_path: Path, valid_checkpoint: bytes, golden) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -73,14 +74,8 @@ def eager_fallback(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("with_lamps", "name", "reason"),
-    [
-        (False, "say", "reads messages, which has "),
-        (True, "some_dark", "reads lamps[0], lamps[1], lamps[2] and 9 more together, in "),
-    ],
-)
-def test_names_the_function_and_falls_back(with_lamps: bool, name: str, reason: str) -> None:  # noqa: FBT001
+@pytest.mark.parametrize("with_lamps", [False, True])
+def test_names_the_function_and_falls_back(with_lamps: bool, golden) -> None:  # noqa: FBT001
     reports: list[Progress] = []
     model = make_unmemoizable_model(with_lamps=with_lamps)
     result = check(model, Scope(), Options(on_progress=reports.append, cache=False))
@@ -88,8 +83,7 @@ def test_names_the_function_and_falls_back(with_lamps: bool, name: str, reason: 
     assert result.distinct_states == 4_096
     assert facts(result) == facts(native(model, Scope()))
     (remark,) = next(progress.remarks for progress in reports if progress.remarks)
-    assert remark.startswith(f"{name} {reason}")
-    assert remark.endswith(" so far: little is learned of it")
+    golden(re.sub(r"\d[\d,]{2,}", "N", remark))  # the count depends on when progress is reported
 
 
 @pytest.mark.slow

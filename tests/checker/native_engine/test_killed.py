@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -83,11 +84,11 @@ def interrupt_search(states: int) -> list[SearchNote]:
     return list(part.search_notes)
 
 
-def test_interrupted_search_resumes_from_the_cache(cache: Path) -> None:
+def test_interrupted_search_resumes_from_the_cache(cache: Path, golden) -> None:
     assert interrupt_search(3_000) == [SearchNote(NoteKind.RESUMABLE)]
     remarks: set[str] = set()
     again = check(TWO_PHASE_COMMIT, SCOPE, Options(on_progress=lambda p: remarks.update(p.remarks)))
-    assert [remark for remark in remarks if remark.startswith("going on from ")]
+    golden(re.sub(r"\d[\d,]*", "N", "\n".join(sorted(remarks))))
     assert facts(again) == facts(native(TWO_PHASE_COMMIT, SCOPE))
     assert list_autosaves(cache) == []
 

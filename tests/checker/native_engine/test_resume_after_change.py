@@ -132,7 +132,7 @@ import pathlib, sys, zabcheck as z
 sys.version += sys.argv[1]
 options = z.Options(limits=z.Limits(depth=int(sys.argv[2])), **{{sys.argv[1]: pathlib.Path("c")}})
 result = z.check("{name}", None, options)
-print(result.states_by_depth, result.notes[0])
+print(result.states_by_depth, result.search_notes[0].kind.name, result.search_notes[0].path)
 """
     for seed, *arguments in (("0", "checkpoint", "5"), ("7", "resume", "7")):
         environment = {**os.environ, "PYTHONHASHSEED": seed}
@@ -140,4 +140,4 @@ print(result.states_by_depth, result.notes[0])
             [sys.executable, "-c", script, *arguments], cwd=tmp_path, env=environment
         )
     expected = check(load_model(name), None, Options(limits=Limits(depth=7), cache=False))
-    assert output.decode().startswith(f"{expected.states_by_depth} resumed c at ")
+    assert output.decode() == f"{expected.states_by_depth} CHECKPOINT_RESUMED c\n"

@@ -89,9 +89,10 @@ def test_decides_large_majority_systems(members: int) -> None:
     assert {len(loss) for loss in analysis.losses} == {members // 2 + 1}
 
 
-def test_expired_deadline_gives_an_incomplete_verdict() -> None:
+def test_expired_deadline_gives_an_incomplete_verdict(golden) -> None:
     analysis = analyse_quorum_system(range(5), majority, seconds=1e-9)
-    assert (analysis.verdict, analysis.reason) == ("incomplete", "the time limit was reached")
+    assert analysis.verdict == "incomplete"
+    golden(analysis.reason)
 
 
 def test_giving_up_on_losses_keeps_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.checker.agreement import mask_line_numbers
 from tests.model.two_phase_commit import Scope, model
 from zabcheck.checker import Model, require
 from zabcheck.checker.diagnostics import StopCause, StopReason
@@ -46,7 +47,7 @@ def test_describes_the_fields_changes_and_enabled_steps_of_a_state(explorer: Exp
 def test_path_is_followed_up_to_its_first_disabled_step(golden: Any, explorer: Explorer) -> None:
     state = explorer.describe_state(0, (*VIOLATING_PATH[:2], "prepare(rm2)", "prepare(rm3)"))
     assert state.taken == VIOLATING_PATH[:2]
-    assert state.stopped.startswith("step 3, prepare(rm2), is not possible: require(")
+    golden(mask_line_numbers(state.stopped))
     golden(explorer.describe_state(0, ("nonsense()",)).stopped)
 
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.masking import mask_measurements
 from zabcheck.checker import native_available
 
 if TYPE_CHECKING:
@@ -85,16 +86,15 @@ def test_limit_makes_verdict_incomplete(zabcheck, golden, limit: str) -> None:
 @pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the native core is not built")
 def test_memory_limit_suggests_remedies(
-    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
+    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
     monkeypatch.setattr(
         "zabcheck.checker.native_engine.memory_budget.MemoryBudget.bytes_for_core", lambda *_: 20 << 20
     )
     outcome = zabcheck("check", "zab", "--timeouts", 3, "--workers", 1, "--no-cache", "--max-memory", "99G")
-    text = " ".join(outcome.out.split())
     assert outcome.status == 3
-    assert "expect at least twice these states" in text
-    assert "what would help: --symmetry leaves up to 6 times fewer states; N machines hold N times" in text
+    # The point at which memory runs out depends on the size of the engine's data structures.
+    golden(re.sub(r"(?<=×)[\d.]+|[\d,]+(?= states| levels)", "N", mask_measurements(outcome.out)))
 
 
 def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, golden_output) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -74,7 +75,7 @@ def test_interrupt_reports_partial_result_and_cleans_up(
 
 
 def test_host_failure_is_an_error_not_a_divergence(
-    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
     java = tmp_path / "java"
     java.write_text("#!/bin/sh\necho 'Could not reserve enough space for object heap'\nexit 1\n")
@@ -82,5 +83,6 @@ def test_host_failure_is_an_error_not_a_divergence(
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     outcome = zabcheck("conform", "--walks", 2, "--quiet")
     assert (outcome.status, outcome.out) == (2, ""), outcome
-    assert outcome.err.startswith("zabcheck: this machine cannot run the servers: server ")
+    # The set of servers that have failed by the time of the report varies.
+    golden(re.sub(r"\d+", "N", outcome.err.split("; ")[0]))
     assert "Could not reserve enough space for object heap" in outcome.err

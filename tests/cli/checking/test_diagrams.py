@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -97,7 +98,7 @@ def test_export_without_a_trace_writes_nothing(zabcheck, golden_output) -> None:
     golden_output(outcome)
 
 
-def test_diagram_of_a_recording_marks_the_violation(zabcheck, golden_output) -> None:
+def test_diagram_of_a_recording_marks_the_violation(zabcheck, golden_output, golden) -> None:
     Path("bad.jsonl").write_text(
         '{"kind":"recording","track":"recording","seq":0,"voters":[1,2,3],"release":"3.8.0"}\n'
         '{"kind":"epoch_set","track":"s1/log","seq":0,"server":1,"epoch":"0x3"}\n'
@@ -107,7 +108,7 @@ def test_diagram_of_a_recording_marks_the_violation(zabcheck, golden_output) -> 
     outcome = zabcheck("validate", "bad.jsonl", "--html", "x.html", "--diagram")
     assert outcome.status == 1
     golden_output(outcome)
-    assert "the place of a finding" in Path("x.html").read_text(encoding="utf-8")
+    golden("\n".join(re.findall(r'<p class="legend">(.*)</p>', Path("x.html").read_text(encoding="utf-8"))))
     assert main(["validate", "bad.jsonl", "--each", "--html", "x.html"]) == 2
 
 

@@ -1,6 +1,7 @@
 """The presets `failover` and `fle`, and vacuous passes, as the command line reports them."""
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -31,9 +32,11 @@ def read_json(name):
     return json.loads(Path(name).read_bytes())
 
 
-def find_command(output, purpose):
-    (line,) = (line for line in output.splitlines() if line.startswith(f"  {purpose}:"))
-    return shlex.split(line.partition(": ")[2])[1:]
+def find_command(output, subject):
+    """Return the arguments of the suggested command whose label names ``subject``, a property or a release."""
+    suggestions = re.findall(r"^  ([^:\n]+): +zabcheck (.*)$", output, re.MULTILINE)
+    (command,) = (command for label, command in suggestions if subject in label.split())
+    return shlex.split(command)
 
 
 def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_output):
@@ -42,7 +45,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
     )
     assert outcome.status == 0
     golden_output(outcome)
-    assert find_command(outcome.out, "3.9.5 fails")[:4] == ["check", "failover", "--release", "3.9.5"]
+    assert find_command(outcome.out, "3.9.5")[:4] == ["check", "failover", "--release", "3.9.5"]
     result = read_json("result.json")
     assert result["vacuous"] == []
     assert [result["property_details"][name]["coverage_goal"]["reached"] for name in ("P1s", "P2")] == [
@@ -55,7 +58,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
 
 @pytest.mark.parametrize("guarantee", ["P1s", "P2"])
 def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guarantee):
-    command = find_command(zabcheck("check", *SMALL).out, f"run for {guarantee}")
+    command = find_command(zabcheck("check", *SMALL).out, guarantee)
     assert zabcheck(*command, "--json", "run.json").status == 0
     steps = [step["transition"] for step in read_json("run.json")["witness"]["steps"]]
     before_crash = set(steps[: steps.index("crash")])
@@ -121,14 +124,12 @@ def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, varian
 
 
 @pytest.mark.slow
-def test_the_printed_command_shows_the_latest_release_losing_a_write(zabcheck):
-    command = find_command(zabcheck("check", *SMALL).out, "3.9.5 fails")
+def test_the_printed_command_shows_the_latest_release_losing_a_write(zabcheck, golden):
+    command = find_command(zabcheck("check", *SMALL).out, "3.9.5")
     outcome = zabcheck(*command, "--json", "run.json")
     result = read_json("run.json")
     assert (outcome.status, result["counterexample"]["property"]) == (1, "P1s")
-    assert [remark.split(":")[0] for remark in result["remarks"] if "trunc-of-committed" in remark] == [
-        "known bug trunc-of-committed"
-    ]
+    golden("\n".join(remark for remark in result["remarks"] if "trunc-of-committed" in remark))
     assert zabcheck("replay", "run.json", "--data", "servers").status == 1
     assert zabcheck("validate", "servers").out.startswith("violates")
 

@@ -44,13 +44,14 @@ def test_a_subset_does_not_claim_the_theorem(zabcheck, tmp_path: Path, golden_ou
 
 
 def test_selecting_every_obligation_is_the_whole_proof(
-    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
     monkeypatch.setattr("zabcheck.model.abstract.THEORY", lamp.THEORY)
     report = tmp_path / "proof.json"
     names = [f"--obligation={name}" for name in ("initial-state", "light", "darken", "safety", "no-gap")]
     outcome = zabcheck("prove", *names, "--quiet", "--json", report)
-    assert (outcome.status, outcome.out) == (0, "proved: Lamps in a row\n")
+    assert outcome.status == 0
+    golden(outcome.out)
     document = json.loads(report.read_text())
     assert (document["subset"], document["selected"]) == (False, 8)
 
@@ -63,7 +64,9 @@ def test_an_exhausted_budget_suggests_a_next_step(zabcheck, monkeypatch, golden)
     assert zabcheck("prove", "--obligation", "safety/P1s", "--obligation-seconds", "600").status == 0
 
 
-def test_mutant_is_refuted_with_counterexample_and_run(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_mutant_is_refuted_with_counterexample_and_run(
+    zabcheck: Callable[..., Any], tmp_path: Path, golden
+) -> None:
     report = tmp_path / "proof.json"
     outcome = zabcheck(
         "prove",
@@ -76,12 +79,11 @@ def test_mutant_is_refuted_with_counterexample_and_run(zabcheck: Callable[..., A
         "--verbose",
     )
     assert outcome.status == 1
-    # Not a golden file, because z3 chooses the rest of the counterexample.
-    assert "Counterexample: acked-kept" in outcome.out
-    assert "  step: truncate(A, 1, 1.1)\n" in outcome.out
-    assert "  the smallest that was found: 1 server, 1 quorum, 2 epochs, 1 txn\n" in outcome.out
+    # Only these lines are compared, because z3 chooses the rest of the counterexample.
+    _, _, counterexample, run = outcome.out.split("\n\n")
+    golden(counterexample[: counterexample.index("  server A ")])
+    golden("\n".join(run.splitlines()[-2:]))
     assert "· -log {1.1} ·" in outcome.out
-    assert outcome.out.endswith("  17  commit(1, 1.1, AB)\n  Durability: violated after step 17\n")
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
     document = json.loads(report.read_text())
     assert (document["verdict"], document["mutant"]) == ("refuted", "truncated-still-counts")
@@ -109,14 +111,16 @@ def test_an_interrupted_proof_is_unknown(start: Callable[..., Any]) -> None:
     assert "Traceback" not in err
 
 
-def test_smtlib_writes_one_file_per_obligation(zabcheck, tmp_path: Path, golden_output, golden_error) -> None:
+def test_smtlib_writes_one_file_per_obligation(
+    zabcheck, tmp_path: Path, golden_output, golden_error, golden
+) -> None:
     folder = tmp_path / "smt"
     outcome = zabcheck("prove", "--smtlib", folder, "--obligation", "safety")
     assert outcome.status == 0
     golden_output(outcome)
     assert len(list(folder.iterdir())) == 11
     (text,) = (path.read_text() for path in folder.iterdir() if path.name.endswith("-P1s.smt2"))
-    assert text.startswith("; safety/P1s: What was ever committed")
+    golden(text.splitlines()[0])
     assert text.rstrip().endswith("(check-sat)")
     golden_error(zabcheck("prove", "--smtlib", folder))
 

@@ -7,12 +7,14 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.masking import mask_measurements
 from zabcheck.model.quorums import Majority
 
 if TYPE_CHECKING:
@@ -93,13 +95,12 @@ def test_reports_single_point_of_failure(zabcheck, cfg: Path, golden_output) -> 
     assert [v["weight"] for v in result["voters"]] == [4, 1, 1, 1]
 
 
-def test_truncates_the_list_of_fatal_failures(zabcheck, cfg: Path) -> None:
+def test_truncates_the_list_of_fatal_failures(zabcheck, cfg: Path, golden) -> None:
     cfg.write_text(server_lines(13))
     outcome = zabcheck("quorum", cfg, "--verbose")
     assert outcome.status == 0
-    # Not a golden file, because z3 chooses which sets are listed.
-    assert "  no server alone, nor any 6 together\n" in outcome.out
-    assert outcome.out.endswith("  … and more: the first 200 are in --json FILE\n")
+    failures = outcome.out.split("\n\n")[-1].splitlines()
+    golden("\n".join(line for line in failures if not line.startswith("  {")))  # z3 chooses the listed sets
     assert max(map(len, outcome.out.splitlines())) <= 80
 
 
@@ -140,25 +141,28 @@ def test_only_this_command_imports_z3(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("new", "by", "status", "phrase"),
+    ("new", "by", "status"),
     [
-        ((1, 2, 3, 4), "reconfig", 0, "start server 4 first"),
-        ((1, 2, 3, 4), "restart", 0, "every old quorum has a server of every new one"),
-        ((1, 2), "reconfig", 0, "it cannot do without servers 1 and 2"),
-        ((2, 3, 4), "reconfig", 0, "is safe, unless a server restarts twice"),
-        ((2, 3, 4), "restart", 1, "can leave two leaders"),
-        ((1, 2, 3, 4, 5), "restart", 1, "have no server in common"),
+        ((1, 2, 3, 4), "reconfig", 0),
+        ((1, 2, 3, 4), "restart", 0),
+        ((1, 2), "reconfig", 0),
+        ((2, 3, 4), "reconfig", 0),
+        ((2, 3, 4), "restart", 1),
+        ((1, 2, 3, 4, 5), "restart", 1),
     ],
 )
 def test_checks_membership_change(
-    zabcheck: Callable[..., Any], cfg: Path, new: tuple[int, ...], by: str, status: int, phrase: str
+    zabcheck: Callable[..., Any], cfg: Path, new: tuple[int, ...], by: str, status: int, golden
 ) -> None:
     cfg.write_text(server_lines(3))
     Path("new.cfg").write_text("".join(f"server.{n}=zk{n}:2888:3888\n" for n in new))
     outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by, "--json", "change.json")
     assert outcome.status == status
-    # Not a golden file, because z3 chooses the example quorums.
-    assert phrase in " ".join(outcome.out.split())
+    # z3 chooses the example quorums, and their sizes affect where lines wrap.
+    unwrapped = mask_measurements(" ".join(outcome.out.split()))
+    golden(
+        textwrap.fill(re.sub(r"(?:(?<=such as )|(?<=\())servers [\d, ]+ and \d", "<quorum>", unwrapped), 100)
+    )
     smallest = set(json.loads(Path("change.json").read_text())["smallest"])
     assert len(smallest & {1, 2, 3}) >= 2
     assert len(smallest & set(new)) > len(new) / 2

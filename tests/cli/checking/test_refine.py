@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import json
 import signal
 from typing import TYPE_CHECKING
@@ -31,14 +32,15 @@ def test_step_limit_makes_verdict_incomplete(zabcheck, golden_output) -> None:
     golden_output(outcome)
 
 
-def test_reports_step_that_the_protocol_forbids(zabcheck, tmp_path: Path, golden_output) -> None:
+def test_reports_step_that_the_protocol_forbids(zabcheck, tmp_path: Path, golden_output, golden) -> None:
     page, report = tmp_path / "run.html", tmp_path / "refinement.json"
     bug = ("zookeeper", "--release", "fixed", "--bug", "ZOOKEEPER-4646", "--property", "AckDurability")
     outcome = zabcheck(*("refine", *bug, "--counterexample", "--html", page, "--json", report, "--diagram"))
     assert (outcome.status, outcome.err) == (1, "")
     golden_output(outcome)
-    assert "before it has the epoch" in page.read_text()
     misstep = json.loads(report.read_text())["misstep"]
+    golden(misstep["plain"])
+    assert misstep["plain"] in html.unescape(page.read_text())
     assert misstep["step"] == "learner_continue_sync(3)"
     assert len(misstep["trace"]["steps"]) == 27
 

@@ -49,15 +49,13 @@ def lost(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_acknowledged_write_is_lost(zabcheck: Callable[..., Any], lost: Path, tmp_path: Path) -> None:
+def test_acknowledged_write_is_lost(zabcheck: Callable[..., Any], lost: Path, tmp_path: Path, golden) -> None:
     outcome = zabcheck("replay", lost, "--on", "apache", "--json", "-", "--data", tmp_path / "kept")
     assert outcome.status == 1, outcome
     result = json.loads(outcome.out)
     assert result["servers"]["agree"] is True, result["servers"]
     assert result["servers"]["taken"] > result["taken"], "the reply to the client is an extra step"
-    assert result["servers"]["clients"] == [
-        "a client was told that /write-1 is created; in the end no server has it"
-    ]
+    golden("\n".join(result["servers"]["clients"]))
     assert "P1s" in result["recording"]["violated"]
     validated = validate(tmp_path / "kept")
     assert validated.findings[0].known_bug == "trunc-of-committed"

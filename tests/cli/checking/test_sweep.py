@@ -93,8 +93,8 @@ def test_interrupt_lists_the_unchecked_scopes(model: str, tmp_path: Path, capsys
     golden(first)
     assert rows[1].split()[:2] == ["9", "incomplete"]
     assert rows[1].split()[-1] == "interrupted"
-    assert rows[2].split() == ["2", "incomplete", "not", "asked:", "interrupted"]
-    assert "not asked: interrupted" in report.read_text()
+    golden(" ".join(rows[2].split()))
+    assert rows[2].split(maxsplit=2)[2] in report.read_text()
 
 
 @pytest.mark.parametrize(

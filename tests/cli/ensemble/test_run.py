@@ -40,11 +40,11 @@ def list_cut_links(ensemble: LocalEnsemble) -> list[str]:
     return execute_command(ensemble, "status").splitlines()[4:]
 
 
-def test_links_are_cut_and_healed(ensemble: LocalEnsemble) -> None:
+def test_links_are_cut_and_healed(ensemble: LocalEnsemble, golden) -> None:
     assert list_cut_links(ensemble) == []
     execute_command(ensemble, "cut 2 1")
     execute_command(ensemble, "  mute  3 1 ")
-    assert list_cut_links(ensemble) == ["cut: 1-2", "nothing passes: 3 to 1"]
+    golden("\n".join(list_cut_links(ensemble)))
     execute_command(ensemble, "cut 1 3")
     assert list_cut_links(ensemble) == ["cut: 1-2, 1-3"]
     execute_command(ensemble, "heal 3")
@@ -170,13 +170,13 @@ def test_rejects_bad_options_without_creating_files(
     assert not list(tmp_path.iterdir())
 
 
-def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error) -> None:
+def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error, golden) -> None:
     (tmp_path / "file").touch()
     for folder in (tmp_path / "file", tmp_path / "file" / "below", tmp_path / ("x" * 300)):
         golden_error(zabcheck("run", "--data", folder))
     outcome = zabcheck("run", "--data", "/proc/nowhere")  # the errno depends on the system
     assert (outcome.status, outcome.out, outcome.err.count("\n")) == (2, "", 1)
-    assert outcome.err.startswith("zabcheck: cannot use ")
+    golden(outcome.err.rpartition(": ")[0])
 
 
 def test_existing_ensemble_keeps_its_settings(tmp_path: Path) -> None:
@@ -199,7 +199,7 @@ def test_existing_ensemble_keeps_its_settings(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_executes_commands_from_the_control_socket(
-    zabcheck: Callable[..., Any], start: Callable[..., subprocess.Popen[str]], tmp_path: Path
+    zabcheck: Callable[..., Any], start: Callable[..., subprocess.Popen[str]], tmp_path: Path, golden_error
 ) -> None:
     folder = tmp_path / ("a long name " * 10)
     options = ("--data", folder, "--client-port", free_ports(3)[0], "--tick", 200)
@@ -215,11 +215,8 @@ def test_executes_commands_from_the_control_socket(
         status = zabcheck("run", "--data", folder, "--tell", "status").out.splitlines()
         assert status[1].split()[:2] == ["1", "down"]
         assert status[4:] == ["cut: 2-3"]
-        outcome = zabcheck("run", "--data", folder, "--tell", "kill 7")
-        assert (outcome.status, outcome.err) == (2, "zabcheck: there is no server 7; there are 1 to 3\n")
-        outcome = zabcheck("run", *options)
-        assert outcome.status == 2
-        assert "an ensemble runs in" in outcome.err
+        golden_error(zabcheck("run", "--data", folder, "--tell", "kill 7"))
+        golden_error(zabcheck("run", *options))
         assert zabcheck("validate", folder).status == 0
         assert zabcheck("run", "--data", folder, "--tell", "quit").status == 0
         assert running.wait(TIMEOUT) == 0

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.checker.agreement import mask_line_numbers
 from tests.cli.conftest import ROOT
 from tests.cli.interrupting import run_interrupted
+from tests.cli.masking import mask_measurements
 from tests.traces.story import ONE, legal
 from zabcheck.cli.main import main
 from zabcheck.traces import event, jsonl
@@ -116,12 +118,12 @@ def test_each_validates_recordings_separately(
 
 
 def test_exported_events_give_the_same_verdict(
-    zabcheck: Callable[..., Any], violating: Path, tmp_path: Path
+    zabcheck: Callable[..., Any], violating: Path, tmp_path: Path, golden
 ) -> None:
     exported = tmp_path / "kept.jsonl"
     written = zabcheck("trace", violating, "-o", exported)
     assert written.status == 0
-    assert f"events in {exported}" in written.err
+    golden(mask_measurements(written.err))
     revalidated = zabcheck("validate", exported, "--json", "-")
     assert json.loads(revalidated.out)["properties"]["TotalOrder"] == "violated"
 
@@ -229,10 +231,9 @@ def test_timeline_prints_zxids_in_hex(zabcheck: Callable[..., Any], conforming: 
     assert hex(ONE + 1) in zabcheck("trace", conforming).out
 
 
-def test_recorded_walk_conforms_unless_a_step_is_disabled(
-    zabcheck: Callable[..., Any], tmp_path: Path
-) -> None:
-    walk = tmp_path / "walk.jsonl"
+@pytest.mark.usefixtures("in_tmp_path")
+def test_recorded_walk_conforms_unless_a_step_is_disabled(zabcheck: Callable[..., Any], golden) -> None:
+    walk = Path("walk.jsonl")
     written = zabcheck(
         "simulate", "zookeeper", "--walks", 1, "--length", 60, "--seed", 3, "--record", walk, "--quiet"
     )
@@ -241,7 +242,7 @@ def test_recorded_walk_conforms_unless_a_step_is_disabled(
     assert json.loads(lines[0])["model"] == "zookeeper"
     outcome = zabcheck("validate", walk)
     assert outcome.status == 0
-    assert "a run of the model explains it" in " ".join(outcome.out.split())
+    golden(mask_measurements(outcome.out))
 
     del lines[9]
     walk.write_text("\n".join(lines) + "\n")
@@ -253,8 +254,7 @@ def test_recorded_walk_conforms_unless_a_step_is_disabled(
     walk.write_text("\n".join(lines) + "\n")
     outcome = zabcheck("validate", walk, "--verbose")
     assert outcome.status == 1
-    assert "Violation of Refinement" in outcome.out
-    assert "is not enabled" in outcome.out
+    golden(mask_line_numbers(mask_measurements(outcome.out)))
 
 
 def test_reads_voters_from_archived_configuration(tmp_path: Path) -> None:

@@ -68,18 +68,16 @@ def returns_immediately(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
     yield from ()
 
 
-@pytest.mark.parametrize(
-    ("recipe", "message"),
-    [(raises_error, "ZeroDivisionError: nothing"), (yields_invalid_request, "coffee: this is no")],
-)
+@pytest.mark.parametrize("recipe", [raises_error, yields_invalid_request])
 def test_recipe_error_names_file_and_line(
-    shared_server: ServerProcess, tmp_path: Path, recipe: Any, message: str
+    shared_server: ServerProcess, tmp_path: Path, recipe: Any, golden
 ) -> None:
     model = coordination("mistaken", "a recipe with a mistake", recipe, lambda _scope: [])
     must_end(model)
     line = recipe.__code__.co_firstlineno + 2
-    with pytest.raises(UsageError, match=rf"test_workload\.py:{line}: {message}"):
+    with pytest.raises(UsageError, match=rf"test_workload\.py:{line}: ") as raised:
         run_workload(shared_server, model, tmp_path, 30)
+    golden(str(raised.value).partition(f":{line}: ")[2])
 
 
 def test_a_recipe_may_end_at_once(shared_server: ServerProcess, tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from os.path import commonprefix
 from typing import TYPE_CHECKING
 
 import pytest
@@ -107,12 +108,26 @@ def test_all_readers_agree_with_java(content: bytes, expected: int | None, tmp_p
     )
 
 
+def list_parse_errors() -> list[str]:
+    """Return the error messages for an empty file and for a file that contains no number."""
+    messages = []
+    for data in (b"", b"three"):
+        with pytest.raises(UnreadableError) as raised:
+            epoch_files.read_long(source_from_bytes("f", data))
+        messages.append(str(raised.value))
+    return messages
+
+
+def test_rejects_file_without_a_number(golden) -> None:
+    golden("\n".join(list_parse_errors()))
+
+
 @given(st.binary(max_size=30))
 def test_arbitrary_bytes_parse_or_raise_unreadable(data: bytes) -> None:
     try:
         assert -(2**63) <= epoch_files.read_long(source_from_bytes("f", data)) < 2**63
     except UnreadableError as error:
-        assert str(error).startswith("f: expected a number in the first line")  # noqa: PT017
+        assert str(error).startswith(commonprefix(list_parse_errors()))  # noqa: PT017, RUF071 - not paths
         assert str(error).isprintable()  # noqa: PT017
 
 

@@ -6,6 +6,7 @@ import errno
 import gzip
 import io
 import os
+import re
 import socket
 import tarfile
 import zipfile
@@ -248,10 +249,15 @@ def test_control_characters_in_names_are_escaped(tmp_path: Path) -> None:
     assert list_names(tmp_path) == ["\\x1b[31m\\n", "a.tar/\\x1b", "\\udcff"]
 
 
+def mask_sizes(error: object) -> str:
+    """Mask offsets and sizes, which depend on the version of zlib."""
+    return re.sub(r"(?<= )\d+\b", "N", str(error))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["a.gz", "a.tar.gz", "a.zip", "b.tar", "c.tar"])
 def test_decompression_bomb_is_rejected_in_bounded_memory(
-    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
     monkeypatch.setattr(module, "MIN_DECOMPRESSION_LIMIT", 10_000)
     zeros = bytes(10_000_000)
@@ -275,11 +281,15 @@ def test_decompression_bomb_is_rejected_in_bounded_memory(
         run()
         return
 
+    errors = []
+
     def expect_rejection() -> None:
-        with pytest.raises(UnreadableError, match=rf"{name}.*: more than \d+ bytes come out"):
+        with pytest.raises(UnreadableError) as raised:
             run()
+        errors.append(str(raised.value))
 
     assert memory_of(expect_rejection) < 2**23
+    golden(mask_sizes(errors[-1]))
 
 
 def test_absolute_limit_applies_only_to_compressed_files(
@@ -361,12 +371,13 @@ def test_corrupt_archive_is_read_or_rejected_in_bounded_memory(
     assert memory_of(run) < 2**23
 
 
-def test_truncated_gzip_error_names_the_file(tmp_path: Path) -> None:
+def test_truncated_gzip_error_names_the_file(tmp_path: Path, golden) -> None:
     (tmp_path / "a.gz").write_bytes(gzip.compress(Random(0).randbytes(5000))[:3000])
     (tmp_path / "b.tar.gz").write_bytes(make_tar({"x": Random(0).randbytes(5000)}, "w:gz")[:3000])
     sources = walk_sources(tmp_path)
-    with pytest.raises(UnreadableError, match=r"a\.gz at byte \d+: it ends in the middle"):
+    with pytest.raises(UnreadableError) as raised:
         read_all(next(sources))
+    golden(mask_sizes(raised.value))
     with pytest.raises(UnreadableError, match=r"b\.tar\.gz"):
         list(sources)
     (tmp_path / "b.tar.gz").write_bytes(b"not gzip")

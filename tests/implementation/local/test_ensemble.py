@@ -180,44 +180,45 @@ def replace_by_file(path: Path) -> None:
     path.write_text("", encoding="ascii")
 
 
-# Ways to prevent a server from starting, by the reason that it must report.
-FAULTS: dict[str, Callable[[Path], object]] = {
-    "currentEpoch: expected a number": lambda home: (home / "data/version-2/currentEpoch").write_text("x"),
-    "recording: File exists": lambda home: replace_by_file(home / "data/recording"),
-    "version-2: File exists": lambda home: replace_by_file(home / "data/version-2"),
-    "tickTime: expected a whole number": lambda home: (home / "zoo.cfg").write_text("tickTime=x"),
-    "zoo.cfg: No such file": lambda home: (home / "zoo.cfg").unlink(),
-    "zoo.cfg: Not a directory": replace_by_file,
-}
+# Ways to prevent a server from starting.
+FAULTS: list[Callable[[Path], object]] = [
+    lambda home: (home / "data/version-2/currentEpoch").write_text("x"),
+    lambda home: replace_by_file(home / "data/recording"),
+    lambda home: replace_by_file(home / "data/version-2"),
+    lambda home: (home / "zoo.cfg").write_text("tickTime=x"),
+    lambda home: (home / "zoo.cfg").unlink(),
+    replace_by_file,
+]
 
 
 def test_start_failure_is_reported_and_other_servers_continue(
-    ensemble: LocalEnsemble, monkeypatch: pytest.MonkeyPatch
+    ensemble: LocalEnsemble, monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
     monkeypatch.setattr(module, "START_TIMEOUT", TIMEOUT)
     ensemble.settle(TIMEOUT)
     home = ensemble.layout.home(2)
     ensemble.kill(2)
     shutil.copytree(home, home.with_name("kept"))
-    for reason, inject in FAULTS.items():
+    for inject in FAULTS:
         inject(home)
         ensemble.start()
-        with pytest.raises(ServerError, match=f"server 2 did not start: .*{reason}"):
+        with pytest.raises(ServerError) as raised:
             ensemble.require_started()
-        assert reason in str(ensemble.state(2).reason)
+        golden(f"{raised.value}\n{ensemble.state(2).reason}")
         shutil.rmtree(home) if home.is_dir() else home.unlink()
         assert ensemble.state(2).reason
         shutil.copytree(home.with_name("kept"), home)
     ensemble.settle(TIMEOUT)
     with socket.create_server((HOST, ensemble.layout.port(2))):
         ensemble.start(2)
-        assert ensemble.ended() == {2: f"{HOST}:{ensemble.layout.port(2)} is taken by another process"}
+        assert list(ensemble.ended()) == [2]
+        golden(ensemble.ended()[2].replace(f":{ensemble.layout.port(2)}", ":<port>"))
     ensemble.start()
     ensemble.require_started()
     assert ensemble.ended() == {}
 
 
-def test_run_exits_if_its_directory_is_removed(tmp_path: Path) -> None:
+def test_run_exits_if_its_directory_is_removed(tmp_path: Path, golden) -> None:
     folder = tmp_path / "e"
     process = command("run", "--data", str(folder), "--client-port", str(free_ports(3)[0]))
     assert process.stderr is not None
@@ -226,10 +227,10 @@ def test_run_exits_if_its_directory_is_removed(tmp_path: Path) -> None:
     folder.rename(tmp_path / "elsewhere")
     _, stderr = process.communicate(timeout=TIMEOUT)
     assert process.returncode == 2
-    assert stderr.endswith(f"zabcheck: {folder} is gone, and so the ensemble ends\n")
+    golden(stderr.splitlines()[-1])
 
 
-def test_run_exits_if_too_few_servers_start(tmp_path: Path) -> None:
+def test_run_exits_if_too_few_servers_start(tmp_path: Path, golden) -> None:
     first = free_ports(3)[0]
     with ExitStack() as listeners:
         for port in (first + 1, first + 2):
@@ -238,8 +239,7 @@ def test_run_exits_if_too_few_servers_start(tmp_path: Path) -> None:
         _, stderr = process.communicate(timeout=TIMEOUT)
     assert process.returncode == 2
     assert stderr.count("\n") == 1
-    assert "too few servers could start for a quorum: " in stderr
-    assert f"server 2: {HOST}:{first + 1} is taken by another process; server 3: " in stderr
+    golden(stderr.replace(f":{first + 1}", ":<port 2>").replace(f":{first + 2}", ":<port 3>"))
 
 
 def test_conf_reports_server_id(ensemble: LocalEnsemble) -> None:

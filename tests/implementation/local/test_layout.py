@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -33,20 +34,22 @@ def test_no_port_is_assigned_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         assert len(set(assigned)) == len(assigned) == 5 * 5
 
 
-def test_ports_stay_within_the_configured_range(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ports_stay_within_the_configured_range(monkeypatch: pytest.MonkeyPatch, golden) -> None:
     ports = free_ports(5)
     monkeypatch.setenv(PORTS_VARIABLE, f"{ports[0]}-{ports[-1]}")
     assert free_ports(5) == ports
     assert free_ports(3) == ports[:3]
-    with pytest.raises(UsageError, match="cannot find 3 consecutive free ports"):
+    with pytest.raises(UsageError) as raised:
         free_ports(3, besides=ports[:1])
+    golden(re.sub(r"\d{4,}", "<port>", str(raised.value)))
 
 
 @pytest.mark.parametrize("text", ["12000", "a-b", "0-10", "13000-12000", "65000-65536"])
-def test_invalid_port_range_is_refused(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invalid_port_range_is_refused(text: str, monkeypatch: pytest.MonkeyPatch, golden) -> None:
     monkeypatch.setenv(PORTS_VARIABLE, text)
-    with pytest.raises(UsageError, match="ZABCHECK_PORTS: expected a range"):
+    with pytest.raises(UsageError) as raised:
         free_ports(1)
+    golden(raised.value)
 
 
 def test_test_workers_get_disjoint_port_ranges() -> None:

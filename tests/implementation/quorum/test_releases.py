@@ -62,11 +62,11 @@ def test_no_assertion_fails_without_bugs(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("command", [["run", "--data", "nowhere"], ["server", "ZOO_CFG"]])
 def test_unknown_bug_is_rejected(
-    tmp_path: Path, command: list[str], capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, command: list[str], capsys: pytest.CaptureFixture[str], golden
 ) -> None:
     path = tmp_path / "zoo.cfg"
     servers = "".join(f"server.{sid}=127.0.0.1:{sid}:9{sid}\n" for sid in (1, 2, 3))
     path.write_text(f"dataDir={tmp_path}\nclientPort=1\ninitLimit=5\nsyncLimit=5\n{servers}")
     words = [str(path) if word == "ZOO_CFG" else word for word in command]
     assert main([*words, "--bug", "ZOOKEEPER-4647"]) == 2
-    assert "model zookeeper has no variant ZOOKEEPER-4647; it has " in capsys.readouterr().err
+    golden(capsys.readouterr().err)

@@ -46,64 +46,45 @@ def test_every_step_of_three_servers_refines(scope: Scope, edges: int) -> None:
     assert (result.verdict, result.edges, result.misstep) == ("holds", edges, None)
 
 
-def format_guard(name: str) -> str:
-    return f"needs “{name}”"
-
-
 SMALL, LARGER = (3, 1, 1, 2, 0, 1), (3, 2, 2, 2, 1, 1)
 
 
 WRONG = (
-    ("half-is-a-quorum", (4, 0, 0, 2, 0), "leader_process_ackepoch", format_guard("a quorum promised")),
-    ("epoch-reused", SMALL, "follower_process_newepoch", format_guard("nobody leads it")),
-    ("promise-forgotten", SMALL, "follower_process_newepoch", format_guard("promised to this epoch")),
-    ("promise-unrecorded", SMALL, "follower_process_newepoch", format_guard("promised to this epoch")),
-    (
-        "leader-keeps-its-history",
-        SMALL,
-        "leader_process_ackepoch",
-        format_guard("none has a later currentEpoch"),
-    ),
-    ("sync-skips-committed", SMALL, "follower_process_newleader", format_guard("all of the initial history")),
-    ("acknowledged-before-logged", SMALL, "follower_process_propose", format_guard("is logged")),
-    ("follower-keeps-its-tail", (3, 1, 1, 3, 0), "follower_process_newleader", "log of"),
-    (
-        "earlier-epoch-accepted",
-        (3, 2, 0, 3, 0),
-        "follower_process_newepoch",
-        format_guard("above all it accepted"),
-    ),
-    ("restart-loses-accepted-epoch", LARGER, "restart", "acceptedEpoch of"),
-    ("restart-loses-current-epoch", LARGER, "restart", "currentEpoch of"),
-    ("restart-loses-log", LARGER, "restart", "log of"),
-    ("epoch-falls", LARGER, "leader_process_request", "the protocol does not have the step propose"),
+    ("half-is-a-quorum", (4, 0, 0, 2, 0), "leader_process_ackepoch"),
+    ("epoch-reused", SMALL, "follower_process_newepoch"),
+    ("promise-forgotten", SMALL, "follower_process_newepoch"),
+    ("promise-unrecorded", SMALL, "follower_process_newepoch"),
+    ("leader-keeps-its-history", SMALL, "leader_process_ackepoch"),
+    ("sync-skips-committed", SMALL, "follower_process_newleader"),
+    ("acknowledged-before-logged", SMALL, "follower_process_propose"),
+    ("follower-keeps-its-tail", (3, 1, 1, 3, 0), "follower_process_newleader"),
+    ("earlier-epoch-accepted", (3, 2, 0, 3, 0), "follower_process_newepoch"),
+    ("restart-loses-accepted-epoch", LARGER, "restart"),
+    ("restart-loses-current-epoch", LARGER, "restart"),
+    ("restart-loses-log", LARGER, "restart"),
+    ("epoch-falls", LARGER, "leader_process_request"),
 )
 LARGE = (3, 2, 1, 3, 0, 1)
 WRONG_LATE = (  # with counterexamples that take longer to find
-    ("committed-out-of-order", LARGER, "leader_process_ack", format_guard("in order")),
-    ("zxid-before-epoch", LARGE, "leader_process_ackepoch", format_guard("none has a later currentEpoch")),
-    ("histories-merged", LARGE, "leader_process_ackepoch", format_guard("none has a later currentEpoch")),
-    (
-        "latecomer-delivers-acknowledged",
-        LARGER,
-        "follower_process_commitld",
-        format_guard("committed and logged"),
-    ),
+    ("committed-out-of-order", LARGER, "leader_process_ack"),
+    ("zxid-before-epoch", LARGE, "leader_process_ackepoch"),
+    ("histories-merged", LARGE, "leader_process_ackepoch"),
+    ("latecomer-delivers-acknowledged", LARGER, "follower_process_commitld"),
 )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("variant", "bounds", "step", "reason"),
+    ("variant", "bounds", "step"),
     [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
 )
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(
-    variant: str, bounds: tuple[int, ...], step: str, reason: str
+    variant: str, bounds: tuple[int, ...], step: str, golden
 ) -> None:
     result = refine_counterexample(model, Scope(*bounds), variant)
     assert result.misstep is not None
     assert result.misstep.step.startswith(f"{step}(")
-    assert reason in result.misstep.reasons[0]
+    golden(result.misstep.reasons[0])
     assert result.misstep.trace.steps[-1].transition == step
 
 

@@ -132,40 +132,40 @@ def test_a_restart_recovers_the_epoch_of_the_log() -> None:
 
 
 WRONG = (
-    ("ZOOKEEPER-335", "leader_process_ackepoch", "needs “a quorum promised”"),
-    ("ZOOKEEPER-2307", "learner_continue_sync", "currentEpoch of"),
-    ("ZOOKEEPER-2845", "leader_process_ackepoch", "needs “none with this currentEpoch has a later zxid”"),
-    ("ZOOKEEPER-4646", "learner_continue_sync", "needs “all of the initial history”"),
-    ("ZOOKEEPER-4882", "learner_continue_sync", "needs “without a gap”"),
-    ("trunc-of-committed", "leader_process_ackepoch", "needs “committed still counts”"),
-    ("accepted-epoch-forgotten", "leader_process_ackepoch", "needs “a quorum promised”"),
-    ("acknowledged-before-logged", "log_thread_write", "needs “is logged”"),
-    ("uptodate-before-quorum", "leader_process_ackepoch", "needs “a quorum adopted the history”"),
+    ("ZOOKEEPER-335", "leader_process_ackepoch"),
+    ("ZOOKEEPER-2307", "learner_continue_sync"),
+    ("ZOOKEEPER-2845", "leader_process_ackepoch"),
+    ("ZOOKEEPER-4646", "learner_continue_sync"),
+    ("ZOOKEEPER-4882", "learner_continue_sync"),
+    ("trunc-of-committed", "leader_process_ackepoch"),
+    ("accepted-epoch-forgotten", "leader_process_ackepoch"),
+    ("acknowledged-before-logged", "log_thread_write"),
+    ("uptodate-before-quorum", "leader_process_ackepoch"),
 )
 WRONG_LATE = (  # with counterexamples that take longer to find
-    ("ZOOKEEPER-3911", "learner_continue_sync", "needs “all of the initial history”"),
-    ("ZOOKEEPER-4643", "learner_continue_sync", "needs “all of the initial history”"),
-    ("ZOOKEEPER-4712", "orphaned_log_thread_write", "needs “was proposed”"),
-    ("ZOOKEEPER-1136", "learner_continue_sync", "needs “all of the initial history”"),
-    ("ZOOKEEPER-1154", "learner_process_newleader", "needs “nothing but the history”"),
-    ("ZOOKEEPER-1156", "learner_process_trunc", "needs “nothing initial is lost”"),
-    ("vote-by-sid", "leader_process_ackepoch", "needs “none has a later currentEpoch”"),
-    ("earlier-epoch-accepted", "learner_process_leaderinfo", "acceptedEpoch of"),
-    ("no-trunc", "learner_continue_sync", "log of"),
+    ("ZOOKEEPER-3911", "learner_continue_sync"),
+    ("ZOOKEEPER-4643", "learner_continue_sync"),
+    ("ZOOKEEPER-4712", "orphaned_log_thread_write"),
+    ("ZOOKEEPER-1136", "learner_continue_sync"),
+    ("ZOOKEEPER-1154", "learner_process_newleader"),
+    ("ZOOKEEPER-1156", "learner_process_trunc"),
+    ("vote-by-sid", "leader_process_ackepoch"),
+    ("earlier-epoch-accepted", "learner_process_leaderinfo"),
+    ("no-trunc", "learner_continue_sync"),
 )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("variant", "step", "reason"),
+    ("variant", "step"),
     [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
 )
-def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, reason: str) -> None:
+def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, golden) -> None:
     result = refine_counterexample(model, build_minimal_scope(variant), variant)
     assert result.misstep is not None
     assert result.misstep.step.startswith(f"{step}(")
-    assert reason in result.misstep.reasons[0]
-    assert "needs" not in result.misstep.plain
+    golden(result.misstep.reasons[0])
+    golden(result.misstep.plain)
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import random
+import re
+import socket
 import subprocess
 import sys
 import threading
@@ -181,36 +183,55 @@ def test_outstanding_write_may_be_applied_after_connection_loss() -> None:
 
 
 INVALID_CLIENTS = {
-    "import random\ndef work(client, me):\n    client.create(str(random.random()))": ":3: random.random",
-    "import time\ndef work(client, me):\n    return time.time()": ":3: time.time",
-    "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.urandom(9).hex())\n"
-    "    client.exists('/y')": ":4: work does not do the same",
-    "def work(client, me):\n    while True:\n        with client.Lock('/lock'):\n            pass": ":3: work still",
-    "def work(client, me):\n    client.get_acls('/')": ":2: the model does not know the request GetACL",
-    "def work(client, me):\n    client.exists('/x')\n    return client.exists('/').created": ":3: the time at which",
-    "def before(client):\n    client.get('/x')\ndef work(client, me):\n    pass": ":1: before does not come to its end",
-    "def one(client, me):\n    pass\ndef two(client, me):\n    pass": ":1: several functions take",
-    "def work(client):\n    pass": ":1: there is no model in this file",
-    "def work(client, me):\n    pass": ":1: work asks ZooKeeper for nothing",
-    "async def work(client, me):\n    client.exists('/x')": ":1: work is async or yields",
-    "def work(client, me):\n    yield client.exists('/x')": ":1: work is async or yields",
-    "def work(client, me):\n    client.exists('/x')\n    return client": ":1: work returns a KazooClient",
-    "def work(client, me):\n    input('go on? ')": ":2: input() waits for a person",
-    "import sys\ndef work(client, me):\n    sys.exit(1)": ":3: sys.exit() ends the process",
-    "import socket\ndef work(client, me):\n    socket.create_connection(('localhost', 1))": ":3: a socket reaches",
-    "import subprocess\ndef work(client, me):\n    subprocess.run(['true'])": ":3: a process would be started",
-    "from kazoo.client import KazooClient\ndef work(client, me):\n    KazooClient().start()": ":3: a client of its own",
+    "random": (3, "import random\ndef work(client, me):\n    client.create(str(random.random()))"),
+    "clock": (3, "import time\ndef work(client, me):\n    return time.time()"),
+    "nondeterministic": (
+        4,
+        (
+            "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.urandom(9).hex())\n"
+            "    client.exists('/y')"
+        ),
+    ),
+    "endless": (
+        3,
+        "def work(client, me):\n    while True:\n        with client.Lock('/lock'):\n            pass",
+    ),
+    "unknown request": (2, "def work(client, me):\n    client.get_acls('/')"),
+    "creation time": (
+        3,
+        "def work(client, me):\n    client.exists('/x')\n    return client.exists('/').created",
+    ),
+    "failing setup": (1, "def before(client):\n    client.get('/x')\ndef work(client, me):\n    pass"),
+    "two functions": (1, "def one(client, me):\n    pass\ndef two(client, me):\n    pass"),
+    "wrong signature": (1, "def work(client):\n    pass"),
+    "no request": (1, "def work(client, me):\n    pass"),
+    "coroutine": (1, "async def work(client, me):\n    client.exists('/x')"),
+    "generator": (1, "def work(client, me):\n    yield client.exists('/x')"),
+    "returns the client": (1, "def work(client, me):\n    client.exists('/x')\n    return client"),
+    "input": (2, "def work(client, me):\n    input('go on? ')"),
+    "exit": (3, "import sys\ndef work(client, me):\n    sys.exit(1)"),
+    "socket": (3, "import socket\ndef work(client, me):\n    socket.create_connection(('127.0.0.1', PORT))"),
+    "subprocess": (3, "import subprocess\ndef work(client, me):\n    subprocess.run(['true'])"),
+    "second client": (
+        3,
+        "from kazoo.client import KazooClient\ndef work(client, me):\n    KazooClient('127.0.0.1:PORT').start()",
+    ),
 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("source", INVALID_CLIENTS)
-def test_invalid_client_code_is_reported_with_its_line(source: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("line", "source"), INVALID_CLIENTS.values(), ids=INVALID_CLIENTS)
+def test_invalid_client_code_is_reported_with_its_line(
+    line: int, source: str, tmp_path: Path, golden
+) -> None:
     file = tmp_path / "mine.py"
-    file.write_text(source)
-    with pytest.raises((ContractError, UsageError)) as error:
-        zabcheck.check(file)
-    assert str(error.value).startswith(f"{file}{INVALID_CLIENTS[source]}")
+    # If a connection attempt were not intercepted, it would reach only this listener.
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        file.write_text(source.replace("PORT", str(listener.getsockname()[1])))
+        with pytest.raises((ContractError, UsageError)) as error:
+            zabcheck.check(file)
+    assert str(error.value).startswith(f"{file}:{line}: ")
+    golden(re.sub(r"[0-9a-f]{18}", "<random>", str(error.value)))
     assert "\n" not in str(error.value)
 
 
@@ -250,12 +271,13 @@ def test_after_receives_the_returned_values(tmp_path: Path) -> None:
     assert zabcheck.check(file, {"losses": 0, "expiries": 0}).verdict == "holds"
 
 
-def test_selects_one_of_several_functions_by_name(tmp_path: Path) -> None:
+def test_selects_one_of_several_functions_by_name(tmp_path: Path, golden) -> None:
     file = tmp_path / "mine.py"
     file.write_text("def one(client, me):\n    pass\ndef two(client, me):\n    client.create('/x')\n")
     assert load_model(f"{file}:two").name == "two"
-    with pytest.raises(UsageError, match="no function tow"):
+    with pytest.raises(UsageError) as raised:
         load_model(f"{file}:tow")
+    golden(raised.value)
 
 
 @pytest.mark.slow
