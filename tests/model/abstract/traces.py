@@ -32,7 +32,12 @@ def refine_counterexample(model: Model[Any], scope: Any, variant: str) -> Refine
         name for name in model.variants[variant].caught_by if model.properties[name].kind not in skipped_kinds
     )
     problem = Problem(model, model.varied(scope, (variant,)), Options(caught_by, liveness=False), (variant,))
-    hits = run_search(problem).hits.values()
+    # The search also reports the coverage goals of these properties, whose witnesses are not counterexamples.
+    hits = [
+        hit
+        for name, hit in run_search(problem).hits.items()
+        if model.properties[name].kind not in skipped_kinds
+    ]
     root, path = min(hits, key=lambda hit: hit.depth).build_path()
     return check_refinement_of_run(problem, THEORY, REFINEMENTS[model.name], root, path)
 
