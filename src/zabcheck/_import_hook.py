@@ -32,6 +32,11 @@ def find_compatible_spec(name: str, path: Sequence[str] | None) -> ModuleSpec | 
     return spec
 
 
+def parse_renamed_names(old_path: str) -> dict[str, str]:
+    """Return the current name, as ``name`` or ``path:name``, of each renamed top-level name of a listed module."""
+    return dict(pair.split("=") for pair in OLD_NAMES[old_path][1].split())
+
+
 class _RedirectingLoader(SourceFileLoader):
     def exec_module(self, _module: ModuleType) -> None:
         current = sys.modules[self.name] = import_module(OLD_NAMES[self.name][0])
@@ -49,7 +54,7 @@ def _add_aliases(module: ModuleType, old_path: str) -> None:
 
 
 def _resolve_alias(old_path: str, fallback: Callable[[str], object] | None, name: str) -> object:
-    path, renamed = OLD_NAMES[old_path]
+    path, renamed = OLD_NAMES[old_path][0], parse_renamed_names(old_path)
     if name in renamed:
         other_path, _, new_name = renamed[name].rpartition(":")
         return getattr(import_module(other_path or path), new_name)

@@ -9,9 +9,11 @@ from importlib import import_module
 import pytest
 
 from tests.compatibility import surface
+from zabcheck._import_hook import parse_renamed_names
 from zabcheck._old_names import OLD_NAMES
 
 ROOT = surface.HERE.parents[1]
+TABLE = {old_path: (path, parse_renamed_names(old_path)) for old_path, (path, _) in OLD_NAMES.items()}
 RELEASED = surface.parse((surface.HERE / "released_names.txt").read_text(encoding="utf-8"))
 # Internals without a successor: parts of unsound caches, unsafe advice, false liveness alarms and message parsing.
 REMOVED = {
@@ -47,11 +49,11 @@ def test_every_released_module_has_its_released_names():
 
 
 def test_every_entry_of_the_table_resolves():
-    assert find_missing({path: renamed for path, (_, renamed) in OLD_NAMES.items()}) == {}
+    assert find_missing({path: renamed for path, (_, renamed) in TABLE.items()}) == {}
 
 
 def test_old_and_new_paths_are_one_module():
-    for old_path, (path, _) in OLD_NAMES.items():
+    for old_path, (path, _) in TABLE.items():
         assert import_module(old_path) is import_module(path)
         assert import_module(path).__spec__.name == path
 
@@ -59,7 +61,7 @@ def test_old_and_new_paths_are_one_module():
 def test_no_old_name_now_means_something_else():
     reused = [
         f"{old_path}.{old}"
-        for old_path, (path, renamed) in OLD_NAMES.items()
+        for old_path, (path, renamed) in TABLE.items()
         for old, new in renamed.items()
         if getattr(import_module(old_path), old)
         is not getattr(import_module(new.rpartition(":")[0] or path), new.rpartition(":")[2])
@@ -94,9 +96,9 @@ def test_unknown_names_still_fail():
 
 
 def is_old(module, name):
-    path, renamed = OLD_NAMES.get(module, (module, {}))
+    path, renamed = TABLE.get(module, (module, {}))
     submodule = f"{module}.{name}"
-    return path != module or name in renamed or OLD_NAMES.get(submodule, (submodule,))[0] != submodule
+    return path != module or name in renamed or TABLE.get(submodule, (submodule,))[0] != submodule
 
 
 def test_tests_import_only_current_names():
