@@ -1,7 +1,7 @@
 """The JSON keys of each result class, in output order.
 
 These tables, not the classes, define the file formats. A new field is written only once it is listed here. After
-renaming a field, keep its key with ``Key("old_key", attribute="new_name")``.
+renaming a field, keep its key with ``JsonKey("old_key", attribute="new_name")``.
 
 The tables refer to classes by name only, so that writing one command's result does not import the others' modules.
 """

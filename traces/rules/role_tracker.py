@@ -110,11 +110,6 @@ class RoleTracker:
         """Return the handler for each event type that changes a role state."""
         return self._handlers
 
-    def process_event(self, event: Base) -> None:
-        """Update the role states from an event of any type."""
-        if handler := self._handlers.get(type(event)):
-            handler(event)
-
     def _on_started(self, event: Started) -> None:
         """Begin a new incarnation without a role."""
         server = self.get(event.server)

@@ -16,7 +16,7 @@ from functools import cache
 from pathlib import Path
 
 import zabcheck
-from zabcheck.checker.native_engine.persistence.files import write_atomically
+from zabcheck.atomic_write import open_replacement
 
 ENVIRONMENT_PREFIXES = ("PYTHON", "ZABCHECK_", "TZ")
 CHECKSUM_BYTES = 32
@@ -89,7 +89,8 @@ class CacheSection:
         path, entry = self.locate(key), HEADER + hashlib.sha256(content).digest() + content
         with suppress(OSError):
             if self.reserve(path, len(entry)):
-                write_atomically(path, lambda file: file.write(entry))
+                with open_replacement(path) as file:
+                    file.write(entry)
 
     def reserve(self, path: Path, size: int) -> bool:
         """Evict the oldest entries, and return whether ``size`` bytes fit in a quarter of the free space."""

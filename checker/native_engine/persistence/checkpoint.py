@@ -15,16 +15,12 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 import zabcheck
+from zabcheck.atomic_write import open_replacement
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, TableMismatchError
 from zabcheck.checker.native_engine.persistence.cache import CHECKSUM_BYTES
-from zabcheck.checker.native_engine.persistence.files import (
-    UNPICKLING_ERRORS,
-    ValueUnpickler,
-    write_atomically,
-)
+from zabcheck.checker.native_engine.persistence.files import UNPICKLING_ERRORS, ValueUnpickler
 
 if TYPE_CHECKING:
-    import io
     from pathlib import Path
 
     from zabcheck.checker._core import Core
@@ -37,20 +33,17 @@ SIGNATURE = b"zabcheck checkpoint "
 def write_checkpoint(path: Path, header: dict[str, Any], core: Core, progress: dict[str, Any]) -> None:
     """Save a search that is between two phases."""
     first_line = b"%s%d\n" % (SIGNATURE, FORMAT_VERSION)
-
-    def write(file: io.BufferedRandom) -> None:
-        file.write(first_line + bytes(CHECKSUM_BYTES))
-        file.write(json.dumps({"zabcheck_version": zabcheck.__version__, **header}).encode() + b"\n")
-        pickle.dump({"core": core.dump(), **progress}, file, protocol=5)
-        core.write_frontier(file.write)
-        file.write(core.visited_memory())
-        file.seek(len(first_line) + CHECKSUM_BYTES)
-        checksum = hashlib.file_digest(file, "sha256").digest()
-        file.seek(len(first_line))
-        file.write(checksum)
-
     try:
-        write_atomically(path, write)
+        with open_replacement(path) as file:
+            file.write(first_line + bytes(CHECKSUM_BYTES))
+            file.write(json.dumps({"zabcheck_version": zabcheck.__version__, **header}).encode() + b"\n")
+            pickle.dump({"core": core.dump(), **progress}, file, protocol=5)
+            core.write_frontier(file.write)
+            file.write(core.visited_memory())
+            file.seek(len(first_line) + CHECKSUM_BYTES)
+            checksum = hashlib.file_digest(file, "sha256").digest()
+            file.seek(len(first_line))
+            file.write(checksum)
     except OSError as error:
         raise CheckpointError(f"cannot write the checkpoint {path}: {error.strerror}") from error
 

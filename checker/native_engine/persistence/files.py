@@ -1,4 +1,4 @@
-"""Atomic writes, and restricted unpickling of a model's values."""
+"""Restricted unpickling of a model's values."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from contextlib import suppress
 from enum import Enum
 from typing import IO, TYPE_CHECKING, Any
 
-from zabcheck.atomic_write import open_replacement
 from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 from zabcheck.checker.dsl.dict_of import Kept
 from zabcheck.checker.dsl.process import Answer, Task
@@ -18,10 +17,6 @@ from zabcheck.checker.native_engine.source_dependencies import find_model_module
 from zabcheck.checker.native_engine.state_layout import Layout
 
 if TYPE_CHECKING:
-    import io
-    from collections.abc import Callable
-    from pathlib import Path
-
     from zabcheck.checker.dsl.model import Model
 
 UNPICKLING_ERRORS = (
@@ -34,12 +29,6 @@ UNPICKLING_ERRORS = (
     TypeError,
 )
 CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer)
-
-
-def write_atomically(path: Path, write: Callable[[io.BufferedRandom], object]) -> None:
-    """Call ``write`` on a temporary file, then fsync the file and rename it to ``path``."""
-    with open_replacement(path) as file:
-        write(file)
 
 
 class ValueUnpickler(pickle.Unpickler):

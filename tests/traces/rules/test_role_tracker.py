@@ -26,10 +26,15 @@ LOG_GAP = Missing(**LOG, what="rotated away")
 DISK_GAP = Missing(track="s1/disk", seq=0, server=1, what="deleted")
 
 
+def dispatch(tracker, event) -> None:
+    """Call the event's handler, as the validator does."""
+    tracker.get_handlers()[type(event)](event)
+
+
 def track(*events) -> RoleTracker:
     tracker = RoleTracker()
     for event in events:
-        tracker.process_event(event)
+        dispatch(tracker, event)
     return tracker
 
 
@@ -79,6 +84,6 @@ def test_resets_incarnation_state_and_role_state(event, kept) -> None:
     for state in states:
         state.get(1).append("data")
         state.get(2).append("data")
-    tracker.process_event(event)
+    dispatch(tracker, event)
     assert tuple(bool(state.get(1)) for state in states) == kept
     assert all(state.get(2) for state in states)
