@@ -332,17 +332,17 @@ PROPERTIES = {
         fault="have two changes of the ensemble under way",
     ),
     "ConfigurationCommitted": Entry(
-        "A server goes by a new configuration alone only when quorums of the old and the new one have "
+        "A server uses a new configuration alone only when quorums of the old and the new one have "
         "acknowledged it.",
         source="Shraer et al. 2012",
-        fault="go by a configuration that was never committed",
+        fault="use a configuration that was never committed",
     ),
     "CutChangeForgotten": Entry(
         "A server that serves has no vote and no file of a change that its epoch began without.",
         fault="keep a change of the ensemble that was discarded",
     ),
     "ConfigurationCurrent": Entry(
-        "A server that serves goes by the last configuration that it has applied, or by a later one.",
+        "A server that serves uses the last configuration that it has applied, or a later one.",
         source="ZOOKEEPER-2172",
         fault="serve with other members in mind than the ensemble has",
     ),

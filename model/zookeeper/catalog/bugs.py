@@ -29,7 +29,7 @@ BUGS = (*PROTOCOL_BUGS, *RECONFIG_BUGS)
 
 # Known reconfiguration bugs that no property can catch, each with the reason.
 UNMODELED_BUGS = {
-    "ZOOKEEPER-2080": "a deadlock between locks of a server while its election starts anew; the model has no locks",
+    "ZOOKEEPER-2080": "a deadlock between locks of a server while its election restarts; the model has no locks",
     "ZOOKEEPER-2778": "a deadlock between locks of a server that synchronizes; the model has no locks",
     "ZOOKEEPER-2746": "another server leads than the designated one; the model does so too, and only a test was wrong",
     "ZOOKEEPER-2819": "/zookeeper/config is out of date after a rolling restart; the model has logs, and no nodes",

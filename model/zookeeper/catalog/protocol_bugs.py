@@ -81,7 +81,7 @@ PROTOCOL_BUGS = (
         harm=Harm.SERVER_FAILS,
         trigger="A server cannot write its accepted epoch, as on a full disk: later it does not start.",
         sign='"Unable to load database on disk", and one epoch "is less than" the other.',
-        sentence="A server goes by an epoch that it could not write to its file: when it joins the same "
+        sentence="A server uses an epoch that it could not write to its file: when it joins the same "
         "leader again, nothing is written, and its current epoch overtakes the accepted one.",
         switches={"writes_epoch_first": False},
         needs={"write_failures": 1},

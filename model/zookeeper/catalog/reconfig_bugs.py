@@ -50,7 +50,7 @@ RECONFIG_BUGS = (
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A server joins while a reconfig waits for its quorums, and the leader fails: that server "
-        "goes by members that the others never agreed on.",
+        "uses members that the others never agreed on.",
         sign='"Follower is ahead of the leader (has a later activated configuration)".',
         sentence="NEWLEADER carries a change that is only proposed, and UPTODATE activates it.",
         switches={"activates_committed_only": False},

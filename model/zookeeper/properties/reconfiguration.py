@@ -58,9 +58,7 @@ def configuration_committed(state: State, server: int) -> Verdict:
     return (
         active.version == ZERO_ZXID
         or active in state.changed.activated
-        or because(
-            f"server {server} goes by {active} alone, and transaction {active.version} is not committed"
-        )
+        or because(f"server {server} uses {active} alone, and transaction {active.version} is not committed")
     )
 
 
@@ -90,7 +88,7 @@ def configuration_current(state: State, server: int) -> Verdict:
     return (
         active.version > applied.version
         or not active.differs_from(applied)
-        or because(f"server {server} has applied {applied}, and goes by {active}")
+        or because(f"server {server} has applied {applied}, and uses {active}")
     )
 
 

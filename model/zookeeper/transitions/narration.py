@@ -92,8 +92,8 @@ def describe_packet(state: State, receiver: int, sender: int, packet: Packet) ->
 def _describe_activation(me: Server) -> str:
     """Describe a learner's configuration and role after a packet that may have activated a reconfig."""
     if me.connected:
-        return f" and goes by {me.configuration}"
-    return f", goes by {me.configuration} {'and leaves' if me.role is Role.LOOKING else describe_election_state(me)}"
+        return f" and uses {me.configuration}"
+    return f", uses {me.configuration} {'and leaves' if me.role is Role.LOOKING else describe_election_state(me)}"
 
 
 def _describe_ackepoch(state: State, leader: int, learner: int) -> str:

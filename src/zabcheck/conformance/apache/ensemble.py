@@ -266,7 +266,7 @@ class DebuggedEnsemble:
                     self.aliased_layout.home(state.sid) / "zoo.cfg"
                 )
                 pending = f", with {last_seen} pending" if last_seen.version > committed.version else ""
-                yield f"in the end server {state.sid} {status}, and goes by {committed}{pending}"
+                yield f"in the end server {state.sid} {status}, and uses {committed}{pending}"
             elif not state.role:
                 yield f"in the end server {state.sid} {status}"
 
