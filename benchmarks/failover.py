@@ -1,4 +1,4 @@
-"""Prints the tables of docs/failover.md.
+"""Prints the tables of docs/guides/model-checking.md.
 
 python benchmarks/failover.py            # time and memory of the presets, with a cold cache
 python benchmarks/failover.py --mutants  # the smallest bounds that catch each mutant; about ten minutes

@@ -3,7 +3,7 @@
     make bench                                   # a million events, in two lengths
     .venv/bin/python benchmarks/recordings.py    # the same
 
-The events follow the schema of docs/recordings.md: three servers in one epoch, where every transaction is proposed,
+The events follow docs/event.schema.json: three servers in one epoch, where every transaction is proposed,
 logged, acknowledged, committed and applied everywhere, with all fields that the rules compare.
 """
 

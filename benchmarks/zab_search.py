@@ -1,6 +1,6 @@
 """Measures the engines' speed and memory on the model `zab`, and optionally TLC's.
 
-    make bench                                             # every figure in docs/performance.md
+    make bench                                             # every figure in docs/benchmarks.md
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
 
 Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolute times. `--spec` is

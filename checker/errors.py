@@ -10,15 +10,37 @@ import os
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
     from typing import Any
 
 # Frames below this directory are skipped when an error is attributed to a source line.
 CHECKER_DIR = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer to load than a short command
 
+# The prefixes of an error's lines on standard error. Parent processes parse them with `parse_error_output`.
+ERROR_PREFIX = "zabcheck: error: "
+HINT_PREFIX = "hint: "
+
 
 class CheckerError(Exception):
-    """The base class of all exceptions that the checker raises deliberately."""
+    """The base class of all exceptions that the checker raises deliberately.
+
+    ``str(error)`` is one line: the message, followed by the hint in parentheses.
+
+    Attributes:
+        hint: how to fix the error, or ``""``. The command line prints it on a line of its own.
+    """
+
+    def __init__(self, *args: object, hint: str = "") -> None:
+        super().__init__(*args)
+        self.hint = hint
+
+    @property
+    def message(self) -> str:
+        """The problem and its location, without the hint."""
+        return super().__str__()
+
+    def __str__(self) -> str:
+        return f"{self.message} ({self.hint})" if self.hint else self.message
 
 
 class UsageError(CheckerError):
@@ -34,7 +56,7 @@ class ContractError(CheckerError):
     """
 
     def __init__(self, what: str, *, where: str, remedy: str) -> None:
-        super().__init__(f"{where}: {what} ({remedy})")
+        super().__init__(f"{where}: {what}", hint=remedy)
         self.where = where
         self.remedy = remedy
 
@@ -53,6 +75,14 @@ class StaleCheckpointError(CheckpointError):
 
 class TableMismatchError(StaleCheckpointError):
     """The loaded model contradicts the content of a checkpoint."""
+
+
+def parse_error_output(lines: Sequence[str]) -> CheckerError:
+    """Return the error that ends the standard error of a zabcheck process, or else its last line as an error."""
+    *_, previous, last = "", "", *lines
+    if previous.startswith(ERROR_PREFIX) and last.startswith(HINT_PREFIX):
+        return CheckerError(previous.removeprefix(ERROR_PREFIX), hint=last.removeprefix(HINT_PREFIX))
+    return CheckerError(last.removeprefix(ERROR_PREFIX))
 
 
 def locate_function(function: Callable[..., Any]) -> str:

@@ -17,22 +17,30 @@ MAX_LISTED_NAMES = 12
 
 
 def suggest_name(name: str, known: Iterable[str]) -> str:
-    """Return ``", did you mean X?"`` for the most similar known name, or ``""`` if none is similar."""
+    """Return `format_suggestion` as a clause to append to a message."""
+    suggestion = format_suggestion(name, known)
+    return f", {suggestion}" if suggestion else ""
+
+
+def format_suggestion(name: str, known: Iterable[str]) -> str:
+    """Return the hint ``did you mean 'X'?`` for the most similar known name, or ``""`` if none is similar."""
     folded = {word.casefold(): word for word in known}
     if name.isdecimal() and (issues := [word for word in folded.values() if word.endswith(f"-{name}")]):
-        return f", did you mean {issues[0]}?"
+        return f"did you mean '{issues[0]}'?"
     # A name that differs only in its number refers to another issue; it is not a typo.
     numbered = {ISSUE_NUMBER.sub("0", word) for word in folded if ISSUE_NUMBER.search(word)}
     if ISSUE_NUMBER.sub("0", name.casefold()) in numbered:
         return ""
     matches = get_close_matches(name.casefold(), folded, n=1, cutoff=0.6)
-    return f", did you mean {folded[matches[0]]}?" if matches else ""
+    return f"did you mean '{folded[matches[0]]}'?" if matches else ""
 
 
 def require_known(name: str, known: Iterable[str], noun: str, owner: str) -> None:
-    """Raise `UsageError` unless ``name`` is in ``known``; the message suggests a name or lists the known ones."""
+    """Raise `UsageError` unless ``name`` is in ``known``; the hint suggests a name or lists the known ones."""
     known = list(known)
     if name not in known:
-        listing = ": " + (", ".join(known) or "none")
-        others = listing if len(known) <= MAX_LISTED_NAMES else f" {len(known)} others, such as {known[0]}"
-        raise UsageError(f"{owner} has no {noun} {name}{suggest_name(name, known) or f'; it has{others}'}")
+        if len(known) > MAX_LISTED_NAMES:
+            listing = f"there are {len(known)} valid names, such as {known[0]}"
+        else:
+            listing = f"choose from {', '.join(known)}" if known else "none is defined"
+        raise UsageError(f"{owner} has no {noun} '{name}'", hint=format_suggestion(name, known) or listing)

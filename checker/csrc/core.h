@@ -1,5 +1,5 @@
 /* The native engine: an explicit-state model checker that runs on memoized tables and contains no model-specific
- * code. docs/how-it-works.md works through an example.
+ * code. docs/development/engine.md works through an example.
  *
  * Terms:
  *   field      one variable of the state; Python interns its values as dense value ids

@@ -2,7 +2,7 @@
 
 `table_builder` runs model functions and turns their reads and writes into tables. `session` pairs a builder with the
 C core (``checker/csrc``). `bfs`, `simulation` and `liveness_graph` drive the core and resolve its misses.
-``docs/how-it-works.md`` works through an example.
+``docs/development/engine.md`` works through an example.
 
 Terms:
 

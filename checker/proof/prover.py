@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.theory import Theory
 
-# The budget of an obligation, in z3 resource units. docs/proof.md describes the measurement.
+# The budget of an obligation, in z3 resource units. docs/models/proof.md describes the measurement.
 DEFAULT_RLIMIT = 50_000_000
 # The fraction of the budget for each seed: another seed often helps more than a longer search. The remainder is for
 # a counterexample search among SMALL_SORT_SIZE individuals of each sort, or two more if the sort is ordered.

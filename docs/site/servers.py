@@ -1,4 +1,4 @@
-"""Write into docs/apache.md how often real servers took each transition, from files of ``zabcheck conform --json``."""
+"""Update the transition counts in docs/guides/replay.md from the output of ``zabcheck conform --json``."""
 
 from __future__ import annotations
 

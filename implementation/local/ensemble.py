@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
+from zabcheck.checker.errors import parse_error_output
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.implementation.errors import ServerError
@@ -220,7 +221,7 @@ class LocalEnsemble:
         """Return why a server exited: the signal that killed it, or the error on its last line of output."""
         if status <= 0:
             return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
-        last_line = (self._read_output(sid) or [""])[-1]
+        last_line = str(parse_error_output(self._read_output(sid)))
         if not last_line or last_line.startswith(CLI_PREFIX + format_status_prefix(sid)):
             return f"it could not say why; see whether {self.layout.home(sid)} is there and has room"
         return last_line.removeprefix(CLI_PREFIX)

@@ -49,7 +49,7 @@ NEWLEADER_TRANSITIONS = frozenset({"learner_process_newleader", "learner_continu
 def list_minimal_quorums(scope: Scope) -> list[tuple[int, ...]]:
     if scope.reconfigurations:
         raise UsageError(
-            "the proof is of quorums that never change (docs/proof.md): leave out --reconfigurations"
+            "the proof is of quorums that never change (docs/models/proof.md): leave out --reconfigurations"
         )
     minimal: list[tuple[int, ...]] = []
     for subset in nonempty_subsets(scope.voters):

@@ -67,7 +67,7 @@ def print_conformance(console: Console, result: ConformanceResult) -> None:
     summary = summarize_conformance(result)
     print_verdict(console, summary)
     for sentence in (*summary.details, *summary.caveats, summary.statistics):
-        print_wrapped(console, Text(sentence), hanging=2)
+        print_wrapped(console, Text(str(sentence)), hanging=2)
     if result.taken:
         print_heading(console, "Transitions", "how often servers took each")
     for name, times in sort_by_frequency(result.taken):

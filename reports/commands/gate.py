@@ -124,7 +124,7 @@ def print_gate(console: Console, summary: Summary, cases: Sequence[Case]) -> Non
     print_verdict(console, summary)
     _print_cases(console, cases)
     for sentence in summary.caveats:
-        print_wrapped(console, Text(sentence), hanging=2)
+        print_wrapped(console, Text(str(sentence)), hanging=2)
 
 
 def _describe_counts(counts: Mapping[str, int]) -> str:

@@ -132,7 +132,7 @@ def print_replay(
     summary = summarize_replay(replay, subject, on_servers, outcome)
     print_verdict(console, summary)
     for sentence in (*summary.details, *summary.caveats):
-        print_wrapped(console, Text(sentence), hanging=2)
+        print_wrapped(console, Text(str(sentence)), hanging=2)
     if trace := replay.trace:
         kind = "witness" if _shows_witness(replay) else "counterexample"
         print_heading(

@@ -7,8 +7,10 @@ functions sanitize their text.
 from __future__ import annotations
 
 import os
+import re
 from typing import TextIO
 
+from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
@@ -23,6 +25,9 @@ VERDICT_STYLES = {
 
 PIPE_WIDTH = 100  # used when there is no terminal and COLUMNS is not set
 MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose text
+
+# Spans that users copy: a command in backticks, and an option with a numeric value.
+UNBREAKABLE = re.compile(r"`[^`]{1,500}`|--[a-z-]+ \d\S*")
 
 
 class PlainConsole(Console):
@@ -44,12 +49,29 @@ def create_console(stream: TextIO, width: int | None = None) -> Console:
     return console if console.width >= MIN_WIDTH else PlainConsole(stream, MIN_WIDTH)
 
 
+def wrap_text(console: Console, text: Text, width: int) -> list[Text]:
+    """Wrap ``text`` to ``width`` cells. A command in backticks stays on one line, even if that line is too long."""
+    # Sanitized text has no NUL, so NUL can stand for a space that must not break.
+    masked = text.copy()
+    masked.plain = UNBREAKABLE.sub(lambda span: span[0].replace(" ", "\0"), text.plain)
+    if masked.plain == text.plain:
+        return list(text.wrap(console, width)) or [text]
+    offsets, used = [], 0
+    for word in re.finditer(r" *[^ ]+ *", masked.plain):
+        spelling = word[0].replace("\0", " ")
+        if used and used + cell_len(spelling.rstrip()) > width:
+            offsets.append(word.start())
+            used = 0
+        used += cell_len(spelling)
+    return list(text.divide(offsets))
+
+
 def print_wrapped(console: Console, text: Text, *, indent: int = 2, hanging: int = 0) -> None:
     """Print ``text`` wrapped to the console. Continuation lines are indented by ``hanging`` more columns."""
     text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
-    for i, line in enumerate(text.wrap(console, console.width - indent - hanging)):
+    for i, line in enumerate(wrap_text(console, text, console.width - indent - hanging)):
         line.rstrip()
-        console.print(Text(" " * (indent + hanging * (i > 0))).append_text(line), no_wrap=True, crop=True)
+        console.print(Text(" " * (indent + hanging * (i > 0))).append_text(line), soft_wrap=True)
 
 
 def print_with_prefix(console: Console, prefix: Text, text: Text) -> None:
@@ -57,14 +79,19 @@ def print_with_prefix(console: Console, prefix: Text, text: Text) -> None:
     prefix.plain = sanitize_line(prefix.plain)
     column = prefix.cell_len if prefix.cell_len < console.width // 2 else 4
     text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
-    first = (text.wrap(console, max(console.width - prefix.cell_len - 2, 1)) or [Text()])[0]
+    first = wrap_text(console, text, max(console.width - prefix.cell_len - 2, 1))[0]
     rest = text[len(first) :]
-    continuation = (rest[1:] if rest.plain.startswith(" ") else rest).wrap(
-        console, console.width - column - 2
+    continuation = wrap_text(
+        console, rest[1:] if rest.plain.startswith(" ") else rest, console.width - column - 2
     )
     for line in (prefix + first, *(Text(" " * column) + line for line in continuation if line)):
         line.rstrip()
-        console.print(Text("  ").append_text(line), no_wrap=True, crop=True)
+        console.print(Text("  ").append_text(line), soft_wrap=True)
+
+
+def print_labelled(console: Console, label: str, text: Text, label_width: int = 0) -> None:
+    """Print ``label: text``, with ``text`` in a column after labels of up to ``label_width`` characters."""
+    print_with_prefix(console, Text.assemble((f"{label + ':':<{label_width + 1}} ", "dim")), text)
 
 
 def print_inline_list(console: Console, *items: str) -> None:

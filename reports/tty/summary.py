@@ -7,18 +7,28 @@ The order is verdict, details, body, caveats, statistics, and suggested commands
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from rich.text import Text
 
 from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
-from zabcheck.reports.tty.console import VERDICT_STYLES, print_wrapped
+from zabcheck.reports.tty.console import VERDICT_STYLES, print_labelled, print_wrapped
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from rich.console import Console
+
+
+class Field(NamedTuple):
+    """A labelled line of output, such as ``Bounds: 3 servers``."""
+
+    label: str
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.label}: {self.text}"
 
 
 @dataclass(frozen=True)
@@ -27,11 +37,13 @@ class Summary:
 
     verdict: str  # the first word of the output, which scripts parse
     headline: str  # the subject, and the harm found or the properties that hold
-    details: tuple[str, ...] = ()  # such as the matching known bug and its fix
+    details: tuple[Field | str, ...] = ()  # such as the matching known bug and its fix
     print_body: Callable[[Console], None] | None = None  # such as the counterexample
-    caveats: tuple[str, ...] = ()  # unchecked or undecided items, with the options that would check them
-    statistics: str = ""
-    next_commands: tuple[tuple[str, str], ...] = ()  # purpose and command line
+    caveats: tuple[
+        Field | str, ...
+    ] = ()  # unchecked or undecided items, with the options that would check them
+    statistics: Field | str | None = None
+    next_commands: tuple[tuple[str, str], ...] = ()  # label and command line
 
     @property
     def verdict_line(self) -> str:
@@ -47,25 +59,38 @@ def describe_incomplete(subject: str, not_found: str, reason: StopReason | str) 
 
 
 def print_summary(console: Console, summary: Summary) -> None:
+    """Print ``summary`` with the text of all its labelled lines in one column."""
+    closing = (*summary.caveats, *filter(None, [summary.statistics]))
+    width = _measure_labels((*summary.details, *closing, *summary.next_commands))
     print_verdict(console, summary)
-    for sentence in summary.details:
-        print_wrapped(console, Text(sentence), hanging=2)
+    print_fields(console, summary.details, width)
     if summary.print_body:
         summary.print_body(console)
-    for sentence in summary.caveats:
-        print_wrapped(console, Text(sentence), hanging=2)
-    if summary.statistics:
-        print_wrapped(console, Text(summary.statistics, style="dim"), hanging=2)
-    print_next_commands(console, summary.next_commands)
+    print_fields(console, closing, width)
+    print_next_commands(console, summary.next_commands, width)
 
 
-def print_next_commands(console: Console, commands: tuple[tuple[str, str], ...]) -> None:
-    """Print each command after its purpose. Omit commands that sanitizing would alter."""
-    printable = [(purpose, command) for purpose, command in commands if sanitize_line(command) == command]
-    width = max((len(purpose) for purpose, _ in printable), default=0)
-    for purpose, command in printable:
-        line = Text(f"  {purpose + ':':<{width + 1}}  ", style="dim").append(command, style="not dim")
-        console.print(line, soft_wrap=True)  # wrapping would break copy and paste
+def print_fields(console: Console, fields: Sequence[Field | str], label_width: int = 0) -> None:
+    """Print labelled lines, padding the labels to the longest one or to ``label_width``."""
+    label_width = max(label_width, _measure_labels(fields))
+    for field in fields:
+        if isinstance(field, str):
+            print_wrapped(console, Text(field), hanging=2)
+        else:
+            print_labelled(console, field.label, Text(field.text), label_width)
+
+
+def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
+    """Print each command after its label, never wrapped. Omit commands that sanitizing would alter."""
+    printable = [(label, command) for label, command in commands if sanitize_line(command) == command]
+    label_width = max(label_width, _measure_labels(printable))
+    for label, command in printable:
+        line = Text(f"  {label + ':':<{label_width + 1}} ", style="dim").append(command, style="not dim")
+        console.print(line, soft_wrap=True)
+
+
+def _measure_labels(lines: Sequence[tuple[str, str] | str]) -> int:
+    return max((len(line[0]) for line in lines if not isinstance(line, str)), default=0)
 
 
 def print_verdict(console: Console, summary: Summary) -> None:

@@ -1,6 +1,6 @@
 """Watch expressions (``replay --watch``), which are evaluated in every state of a trace.
 
-The syntax is a subset of Python's; docs/reports.md lists it. All values are the strings that the trace stores, so no
+The syntax is a subset of Python's (docs/guides/reports.md). All values are the strings that the trace stores, so no
 model code runs. ``diagram/expression.js`` implements the same language for HTML reports and must agree with this one.
 """
 

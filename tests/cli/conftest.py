@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.masking import mask_measurements
+from tests.errors import is_one_error
 from zabcheck import __version__
 from zabcheck.cli.main import main
 
@@ -59,11 +60,12 @@ def golden_output(golden: Callable[[str], None]) -> Callable[[Outcome], None]:
 
 @pytest.fixture
 def golden_error(golden: Callable[[str], None]) -> Callable[[Outcome], None]:
-    """Assert exit status 2, no standard output, and one line of standard error that equals the golden file."""
+    """Assert exit status 2, no standard output, and one error message that equals the golden file."""
 
     def compare(outcome: Outcome) -> None:
         __tracebackhide__ = True
-        assert (outcome.status, outcome.out, outcome.err.count("\n")) == (2, "", 1), outcome
+        assert (outcome.status, outcome.out) == (2, ""), outcome
+        assert is_one_error(outcome.err), outcome
         golden(outcome.err.replace(f"installed: {__version__}", "installed: <version>"))
 
     return compare

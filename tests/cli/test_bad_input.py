@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.errors import is_one_error
 from zabcheck.checker import native_available
 
 if TYPE_CHECKING:
@@ -110,8 +111,8 @@ def test_rejects_binary_model_file(zabcheck, tmp_path: Path, content: bytes) -> 
     path.write_bytes(content)
     outcome = zabcheck("check", path)
     assert outcome.status == 2
-    assert outcome.err.startswith(f"zabcheck: {path}:1: ")
-    assert outcome.err.count("\n") == 1
+    assert outcome.err.startswith(f"zabcheck: error: {path}:1: ")
+    assert is_one_error(outcome.err)
 
 
 def test_prefers_the_model_named_model(zabcheck: Callable[..., Any], counter: Path) -> None:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.errors import is_one_error
 from zabcheck.checker import native_available
 
 if TYPE_CHECKING:
@@ -125,7 +126,7 @@ def test_error_points_to_the_offending_line(
         pytest.skip("the core was not built")
     path = model_file(BROKEN[fault])
     outcome = zabcheck("check", path, "--engine", engine)
-    assert outcome.err.startswith(f"zabcheck: {path}:{find_marked_line(path)}: ")
+    assert outcome.err.startswith(f"zabcheck: error: {path}:{find_marked_line(path)}: ")
     golden_error(outcome)
 
 
@@ -145,9 +146,9 @@ def test_detects_nondeterministic_transition(
     path = model_file(f"{prelude}\n{INITIAL}\n@model.transition()\ndef step(s):\n    {body}\n")
     outcome = zabcheck("check", path, "--engine", "native", "--max-states", 10_000)
     assert outcome.status == 2
-    assert outcome.err.startswith(f"zabcheck: {path}:")
+    assert outcome.err.startswith(f"zabcheck: error: {path}:")
     assert "step" in outcome.err
-    assert outcome.err.count("\n") == 1
+    assert is_one_error(outcome.err)
 
 
 def test_rejects_model_without_initial_state(zabcheck, model_file, golden_error) -> None:

@@ -65,7 +65,7 @@ def test_error_replaces_every_stale_report(case: str, zabcheck: Callable[..., An
     named = [word for option in options for word in (option, get_report_name(option))]
     outcome = zabcheck(*command, *named, *(["--github"] if "--junit" in options else []))
     assert outcome.status == 2
-    message = outcome.err.splitlines()[0].removeprefix("zabcheck: ")
+    message = outcome.err.splitlines()[0].removeprefix("zabcheck: error: ")
     for option in options:
         path = tmp_path / get_report_name(option)
         assert path.exists() == (option in ERROR_REPORT_OPTIONS or option not in VERDICT_REPORT_OPTIONS)

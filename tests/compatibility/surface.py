@@ -16,7 +16,7 @@ from tests.compatibility import command_surface, model_surface, python_surface
 
 HERE = Path(__file__).parent
 HEADER = """\
-# The public surface of zabcheck; see docs/compatibility.md. Never remove or change an entry.
+# The public surface of zabcheck; see docs/reference/compatibility.md. Never remove or change an entry.
 # To record additions: pytest tests/compatibility/test_surface.py --rewrite
 # Parameters are written position:name=default. A flag that ends in = takes a value.
 """

@@ -31,7 +31,7 @@ def test_surface_matches_the_golden_file(request, recording):
 
 
 def test_every_public_module_is_documented():
-    page = (ROOT / "docs/compatibility.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/compatibility.md").read_text(encoding="utf-8")
     assert [module for module in python_surface.MODULES if f"`{module}`" not in page] == []
 
 

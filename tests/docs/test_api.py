@@ -1,4 +1,4 @@
-"""The examples of docs/api.md run unchanged, in order."""
+"""The examples of docs/reference/python.md run unchanged, in order."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import zabcheck
 from zabcheck.cli.main import main
 
 ROOT = Path(__file__).parents[2]
-CHAPTER = (ROOT / "docs/api.md").read_text(encoding="utf-8")
+CHAPTER = (ROOT / "docs/reference/python.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL)
 
 
@@ -25,7 +25,7 @@ def test_the_examples_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     assert main(["demo", "lost-write", "--quiet"]) == 0
     names: dict[str, Any] = {}
     for block in EXAMPLES:
-        exec(compile(block, "docs/api.md", "exec"), names)  # noqa: S102
+        exec(compile(block, "docs/reference/python.md", "exec"), names)  # noqa: S102
     assert len(EXAMPLES) > 3
 
 

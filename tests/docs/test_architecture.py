@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-PAGE = Path(__file__).parents[2] / "docs" / "architecture.md"
+PAGE = Path(__file__).parents[2] / "docs/development/architecture.md"
 NAMED = re.findall(r"\[`(\w+)`\]\((\S+?)\)", PAGE.read_text(encoding="utf-8"))
 
 

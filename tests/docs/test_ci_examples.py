@@ -1,4 +1,4 @@
-"""The examples of docs/ci.md and docs/pytest.md work when saved as the files that they name."""
+"""The examples of docs/guides/ci.md and docs/guides/pytest.md work when saved as the files that they name."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from zabcheck.cli.main import main
 
 BLOCKS = [
     text
-    for page in ("ci.md", "pytest.md")
+    for page in ("guides/ci.md", "guides/pytest.md")
     for language, text in re.findall(
         r"```(\w*)\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.DOTALL
     )

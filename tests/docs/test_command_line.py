@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from zabcheck.cli.arguments import CommandParser
 
-TEXT = (Path(__file__).parents[2] / "docs/command-line.md").read_text(encoding="utf-8")
+TEXT = (Path(__file__).parents[2] / "docs/reference/results.md").read_text(encoding="utf-8")
 
 
 def list_options(parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> set[str]:

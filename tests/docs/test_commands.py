@@ -20,7 +20,7 @@ ROOT = Path(__file__).parents[2]
 PAGES = {
     str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))
-    if path.name != "operators.md"  # test_operators.py has the logs that it speaks of
+    if path.name != "incidents.md"  # test_operators.py has the logs that it speaks of
 }
 NOT_RUN = {  # with the reason
     "pip install *": "there may be no network",
@@ -48,10 +48,10 @@ NOT_RUN = {  # with the reason
     "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",
 }
 FILES = {  # the input files that a page shows, identified by their first characters
-    "docs/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
-    "docs/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
-    "docs/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
-    "docs/command-line.md": {"zoo.cfg": "server.1="},
+    "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
+    "docs/models/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
+    "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
+    "docs/reference/results.md": {"zoo.cfg": "server.1="},
 }
 
 

@@ -53,7 +53,9 @@ def test_pattern_tells_names_from_paths_and_urls(text, installs_by_name):
 def test_nothing_installs_zabcheck_by_name():
     paths = [*ROOT.iterdir(), *(path for folder in FOLDERS for path in (ROOT / folder).rglob("*"))]
     files = [path for path in paths if path.is_file() and path.suffix not in (".pyc", ".so", ".zip")]
-    assert {ROOT / "action.yml", ROOT / "docs/ci.md", ROOT / "src/zabcheck/model_loader.py"} <= set(files)
+    assert {ROOT / "action.yml", ROOT / "docs/guides/ci.md", ROOT / "src/zabcheck/model_loader.py"} <= set(
+        files
+    )
     found = [
         f"{path.relative_to(ROOT)}: {match[0]}"
         for path in files

@@ -1,4 +1,4 @@
-"""The diagnoses in docs/operators.md match the output of `zabcheck validate`, and stay short."""
+"""The diagnoses in docs/guides/incidents.md match the output of `zabcheck validate`, and stay short."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from tests.traces.outages import CASES, write
 from zabcheck.cli.main import main
 
-TEXT = (Path(__file__).parents[2] / "docs" / "operators.md").read_text(encoding="utf-8")
+TEXT = (Path(__file__).parents[2] / "docs/guides/incidents.md").read_text(encoding="utf-8")
 EXAMPLES = dict(
     re.findall(r"^```console\n\$ zabcheck validate ([\w-]+)\n(.*?)```", TEXT, re.MULTILINE | re.DOTALL)
 )

@@ -1,4 +1,4 @@
-"""docs/recipes.md lists every recipe and known bug, and its examples run."""
+"""docs/models/recipes.md lists every recipe and known bug, and its examples run."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.model.recipes.test_recipes import FLAWS
 from zabcheck import check
 from zabcheck.model import RECIPES, shipped
 
-CHAPTER = (Path(__file__).parents[2] / "docs/recipes.md").read_text(encoding="utf-8")
+CHAPTER = (Path(__file__).parents[2] / "docs/models/recipes.md").read_text(encoding="utf-8")
 
 
 def test_every_recipe_and_known_bug_is_listed() -> None:

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from zabcheck.cli.arguments import CommandParser
 
 DOCS = Path(__file__).parents[2] / "docs"
-TEXT = (DOCS / "recordings.md").read_text(encoding="utf-8")
-REFERENCE = (DOCS / "command-line.md").read_text(encoding="utf-8")
+TEXT = (DOCS / "guides/validate.md").read_text(encoding="utf-8")
+REFERENCE = (DOCS / "reference/results.md").read_text(encoding="utf-8")
 
 
 def test_every_event_kind_is_documented() -> None:

@@ -1,4 +1,4 @@
-"""The operations in docs/state.md have the documented effects and read sets."""
+"""The operations in docs/reference/modeling.md have the documented effects and read sets."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
-PAGE = (Path(__file__).parents[2] / "docs/state.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/reference/modeling.md").read_text(encoding="utf-8")
 
 WRITE_ONLY = (
     "s.a.x = 1",
@@ -55,7 +55,7 @@ def page() -> Any:
     module = ModuleType("page")
     sys.modules["page"] = module
     for block in re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL):
-        exec(compile(block, "docs/state.md", "exec"), vars(module))  # noqa: S102 - this is the test
+        exec(compile(block, "docs/reference/modeling.md", "exec"), vars(module))  # noqa: S102 - this is the test
     yield module
     del sys.modules["page"]
 

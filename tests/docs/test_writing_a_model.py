@@ -1,4 +1,4 @@
-"""The code in docs/writing-a-model.md runs, and its error messages match the checker's."""
+"""The code in docs/guides/writing-a-model.md runs, and its error messages match the checker's."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 ROOT = Path(__file__).parents[2]
-CHAPTER = (ROOT / "docs/writing-a-model.md").read_text(encoding="utf-8")
+CHAPTER = (ROOT / "docs/guides/writing-a-model.md").read_text(encoding="utf-8")
 PYTHON = re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL)
 *_, MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
 
@@ -54,7 +54,7 @@ def chapter() -> Iterator[Any]:
     module = ModuleType("chapter")
     sys.modules["chapter"] = module
     for block in PYTHON:
-        exec(compile(block, "docs/writing-a-model.md", "exec"), vars(module))  # noqa: S102 - this is the test
+        exec(compile(block, "docs/guides/writing-a-model.md", "exec"), vars(module))  # noqa: S102 - this is the test
     yield module
     del sys.modules["chapter"]
 

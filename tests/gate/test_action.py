@@ -65,7 +65,7 @@ def test_action_matches_github_schema() -> None:
 
 
 def test_inputs_and_outputs_are_documented() -> None:
-    text = (ROOT / "docs" / "ci.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/guides/ci.md").read_text(encoding="utf-8")
     for name in (*ACTION["inputs"], *ACTION["outputs"]):
         assert f"`{name}`" in text
 

@@ -11,6 +11,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from tests.cli.masking import mask_measurements
+from tests.errors import is_one_error
 from tests.reports.consumers import without_times
 from tests.traces.outages import write
 from zabcheck.checker.diagnostics import StopCause, StopReason
@@ -120,7 +121,7 @@ def test_invalid_file_error_names_line_and_key(
     assert main(["gate", str(tmp_path / "zabcheck.toml")]) == 2
     error = capsys.readouterr().err
     assert f"zabcheck.toml:{location}" in error
-    assert error.count("\n") == 1
+    assert is_one_error(error)
     golden(re.sub(r"(?<=not TOML: ).*", "<tomllib's message>", error))
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.errors import is_one_error
 from tests.implementation.raw_client import RawClient
 from tests.implementation.servers import ServerProcess, command
 from zabcheck import implementation
@@ -67,7 +68,7 @@ def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines:
     assert main(["server", str(path)]) == 2
     output = capsys.readouterr()
     assert output.out == ""
-    assert output.err.count("\n") == 1
+    assert is_one_error(output.err)
     return output.err
 
 
@@ -122,7 +123,7 @@ def test_missing_or_corrupt_snapshot_prevents_startup(tmp_path: Path, damage: st
     _, error = process.communicate(timeout=20)
     assert process.returncode == 2
     assert "snapshot" in error
-    assert error.count("\n") == 1
+    assert is_one_error(error)
 
 
 @pytest.mark.servers

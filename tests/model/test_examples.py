@@ -10,7 +10,7 @@ import pytest
 from zabcheck.checker import Options, check, native_available
 from zabcheck.model import EXAMPLES, shipped
 
-PAGE = (Path(__file__).parents[2] / "docs/examples.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/models/examples.md").read_text(encoding="utf-8")
 PUBLISHED = {  # distinct states in the default scope
     "hanoi": 27,
     "peterson": 42,

@@ -115,7 +115,9 @@ def test_client_output_matches_apache_zookeeper(
     client: str, ensembles: list[MixedEnsemble], tmp_path: Path
 ) -> None:
     if not INSTALL_MARKERS[client].exists():
-        pytest.skip(f"there is no {INSTALL_MARKERS[client]}; docs/testing.md says how to install it")
+        pytest.skip(
+            f"there is no {INSTALL_MARKERS[client]}; docs/development/testing.md says how to install it"
+        )
     program = build_command(client, tmp_path)
     with ThreadPoolExecutor() as pool:
         ours, apache = pool.map(lambda ensemble: run_client(ensemble, program), ensembles)

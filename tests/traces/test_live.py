@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.errors import is_one_error
 from tests.traces.outages import CASES, write
 from zabcheck.cli.main import main
 from zabcheck.formats.streams.source import source_from_file
@@ -127,4 +128,4 @@ def test_following_unrecognized_input_is_usage_error(
 ) -> None:
     monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(b"hello\n")))
     assert main(["validate", "--follow", "-"]) == 2
-    assert capsys.readouterr().err.count("\n") == 1
+    assert is_one_error(capsys.readouterr().err)

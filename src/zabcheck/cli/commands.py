@@ -105,13 +105,13 @@ def run(arguments: Sequence[str]) -> int:
             if mpi.detect_rank() is not None and list(arguments[:1]) == ["check"]:
                 return mpi.run_distributed(lambda: _run_reporting_errors(arguments))
         except UsageError as error:
-            print_error(str(error))
+            print_error(error.message, error.hint)
             return ExitStatus.BAD_INPUT
     return _run_reporting_errors(arguments)
 
 
 def _run_reporting_errors(arguments: Sequence[str]) -> int:
-    """Run a command, turning any error into one line on standard error, error reports and an exit status."""
+    """Run a command, turning any error into a message on standard error, error reports and an exit status."""
     from zabcheck.cli.report_cleanup import RequestedReports
 
     reports = RequestedReports(arguments, list_flags(*arguments[:1]))
@@ -121,26 +121,24 @@ def _run_reporting_errors(arguments: Sequence[str]) -> int:
     except CommandExit as command_exit:
         return command_exit.status
     except CheckerError as error:
-        status, message = ExitStatus.BAD_INPUT, str(error)
+        status, message, hint = ExitStatus.BAD_INPUT, error.message, error.hint
     except SystemExit as error:
-        status, message = (
-            ExitStatus.BAD_INPUT,
-            f"the model tried to end the process: SystemExit({error.code!r})",
-        )
+        status, message = ExitStatus.BAD_INPUT, f"the model raised SystemExit({error.code!r})"
+        hint = "a model must not exit the process; guard scripts with `if __name__ == '__main__':`"
     except MemoryError:
-        status, message = ExitStatus.UNDECIDED, "out of memory: set --max-memory, or a smaller scope"
+        status, message, hint = ExitStatus.UNDECIDED, "out of memory", "set --max-memory, or lower the bounds"
     except Exception as error:
         # An uncaught exception would exit with status 1, which means "violated".
         if os.environ.get("ZABCHECK_DEBUG"):
             raise
-        status = ExitStatus.BAD_INPUT
-        message = f"internal error: {type(error).__name__}: {error} (ZABCHECK_DEBUG=1 shows where)"
+        status, message = ExitStatus.BAD_INPUT, f"internal error: {type(error).__name__}: {error}"
+        hint = "set ZABCHECK_DEBUG=1 to see the traceback, and report this as a bug"
     if "--redact" in arguments:
         from zabcheck.traces.ingest.redaction import redact_error_message
 
-        message = redact_error_message(message, arguments[1:])
-    print_error(message)
-    reports.write_error(status, message)
+        message, hint = (redact_error_message(text, arguments[1:]) for text in (message, hint))
+    print_error(message, hint)
+    reports.write_error(status, str(CheckerError(message, hint=hint)))
     return status
 
 
@@ -168,7 +166,7 @@ def _print_static_output(text: str) -> int:
         with open_stdout() as stream:
             stream.write(text)
     except UsageError as error:
-        print_error(str(error))
+        print_error(error.message, error.hint)
         return ExitStatus.BAD_INPUT
     return ExitStatus.HOLDS
 

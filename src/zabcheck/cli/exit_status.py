@@ -6,6 +6,8 @@ import sys
 from contextlib import suppress
 from enum import IntEnum
 
+from zabcheck.checker.errors import ERROR_PREFIX, HINT_PREFIX
+
 
 class ExitStatus(IntEnum):
     """The exit status of a command. A crash must never produce a status that reads as a verdict."""
@@ -40,10 +42,16 @@ class CommandExit(BaseException):
         self.status = status
 
 
-def print_error(message: str) -> None:
-    """Print an error on standard error as one line, replacing unprintable characters with spaces."""
-    line = " ".join("".join(c if c.isprintable() else " " for c in message).split())
-    print_stderr(f"zabcheck: {line}")
+def print_error(message: str, hint: str = "") -> None:
+    """Print an error and its hint on standard error, one line each."""
+    print_stderr(ERROR_PREFIX + _flatten(message))
+    if hint:
+        print_stderr(HINT_PREFIX + _flatten(hint))
+
+
+def _flatten(text: str) -> str:
+    """Replace each run of whitespace and unprintable characters with one space."""
+    return " ".join("".join(c if c.isprintable() else " " for c in text).split())
 
 
 def redraw_status_line(line: str) -> None:

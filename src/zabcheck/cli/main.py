@@ -24,9 +24,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
             _restore_default_sigint()
         return status
     except KeyboardInterrupt:
-        from zabcheck.cli.exit_status import ExitStatus, print_error
+        from zabcheck.cli.exit_status import ExitStatus, print_stderr
 
-        print_error("interrupted")
+        print_stderr("zabcheck: interrupted")
         if arguments is None:
             _exit_immediately(ExitStatus.UNDECIDED)
         return ExitStatus.UNDECIDED

@@ -15,6 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.errors import parse_error_output
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.gate import cache
 from zabcheck.reports.commands.gate import GateResult
@@ -160,7 +161,9 @@ class GateRunner:
         finally:
             with self._lock:
                 self._running.discard(process)
-        return process.returncode, (stderr.strip().splitlines() or [""])[-1].removeprefix("zabcheck: ")
+        return process.returncode, str(parse_error_output(stderr.strip().splitlines())).removeprefix(
+            "zabcheck: "
+        )
 
 
 def _evaluate_result(check: GateCheck, result: dict[str, Any]) -> GateResult:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.checker.agreement import ENGINES, TWO_PHASE_COUNTS, agree, interpreted, native, needs_core
+from tests.errors import is_one_error
 from zabcheck.checker import Model, Options, UsageError, check, choose, option, require
 
 if TYPE_CHECKING:
@@ -222,5 +223,5 @@ def test_narrow_indices_give_the_right_result_or_a_one_line_error(bits: int, gol
     else:
         assert (process.returncode, process.stdout) == (2, "")
         golden(process.stderr)
-        assert process.stderr.count("\n") == 1
+        assert is_one_error(process.stderr)
     assert (process.returncode == 0) == (bits < 24)

@@ -1,4 +1,4 @@
-"""The numbers in the worked example of docs/how-it-works.md are those of a real search."""
+"""The numbers in the worked example of docs/development/engine.md are those of a real search."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
 
-PAGE = (Path(__file__).parents[3] / "docs/how-it-works.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/development/engine.md").read_text(encoding="utf-8")
 
 
 @pytest.fixture

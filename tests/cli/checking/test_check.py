@@ -280,7 +280,7 @@ def test_validates_named_scope_values(zabcheck, golden_output, golden_error) -> 
     outcome = zabcheck("check", "zookeeper", "--grain", "medium")
     assert outcome.status == 2
     # The rest of argparse's message depends on the Python version.
-    assert outcome.err.startswith("zabcheck: --grain: invalid choice: 'medium' (choose from ")
+    assert outcome.err.startswith("zabcheck: error: --grain: invalid choice: 'medium' (choose from ")
     golden_error(zabcheck("check", "zookeeper", "--release", "4.0"))
     golden_output(zabcheck("check", "zookeeper", "--release", "3.8.33", "--max-depth", 2))
 

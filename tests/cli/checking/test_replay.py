@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.conftest import TWO_PHASE_COMMIT
+from tests.errors import is_one_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -139,8 +140,8 @@ def test_malformed_result_is_a_one_line_error(
     outcome = zabcheck("replay", path, "--data", tmp_path / "data")
     assert outcome.status == 2
     assert outcome.out == ""
-    assert outcome.err.startswith("zabcheck: ")
-    assert outcome.err.count("\n") == 1
+    assert outcome.err.startswith("zabcheck: error: ")
+    assert is_one_error(outcome.err)
     assert "internal error" not in outcome.err
     assert not (tmp_path / "data").exists()
 

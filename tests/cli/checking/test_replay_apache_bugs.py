@@ -1,4 +1,4 @@
-"""Replays each known bug in docs/apache.md on releases of Apache ZooKeeper with and without the bug.
+"""Replays each known bug in docs/guides/replay.md on releases of Apache ZooKeeper with and without the bug.
 
 ``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``.
 """
@@ -18,7 +18,7 @@ from tests.real.ensemble import folders
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-PAGE = Path(__file__).parents[3] / "docs/apache.md"
+PAGE = Path(__file__).parents[3] / "docs/guides/replay.md"
 # One bug that Debian's release has, and one that it has fixed.
 QUICK = {"ZOOKEEPER-4685", "ZOOKEEPER-3642"}
 pytestmark = pytest.mark.servers

@@ -13,6 +13,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NodeExistsError
 
+from tests.errors import is_one_error
 from tests.implementation.quorum.test_peers import assert_conforms
 from tests.implementation.servers import command
 from zabcheck.implementation.errors import ServerError
@@ -238,7 +239,7 @@ def test_run_exits_if_too_few_servers_start(tmp_path: Path, golden) -> None:
         process = command("run", "--data", str(tmp_path), "--client-port", str(first), "--quiet")
         _, stderr = process.communicate(timeout=TIMEOUT)
     assert process.returncode == 2
-    assert stderr.count("\n") == 1
+    assert is_one_error(stderr)
     golden(stderr.replace(f":{first + 1}", ":<port 2>").replace(f":{first + 2}", ":<port 3>"))
 
 

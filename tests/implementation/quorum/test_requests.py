@@ -33,7 +33,7 @@ from zabcheck.model.zookeeper.state.server import Phase, Server, Stage
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-SERVER_DOCS = Path(__file__).parents[3] / "docs" / "server.md"
+SERVER_DOCS = Path(__file__).parents[3] / "docs/reference/server.md"
 SYNC = Request(7, 1, OpCode.SYNC, b"\0\0\0\0")
 
 
