@@ -1,4 +1,4 @@
-"""Two clients that hang in kazoo's double barrier, without any fault: see kazoo-double-barrier.md.
+"""Reproduce a deadlock of two clients in kazoo's DoubleBarrier. See kazoo-double-barrier.md.
 
 python docs/found/kazoo_double_barrier.py [--jars /usr/share/java] [--tries 5] [--pause 1]
 """
@@ -18,47 +18,47 @@ from kazoo.exceptions import KazooException
 
 from zabcheck.implementation.local.apache import ensemble_of
 
-PATIENCE = 10
-"""Seconds after which clients that are all in the barrier are taken for stuck."""
+# Seconds after which clients that are still inside the barrier count as stuck.
+STUCK_TIMEOUT = 10
 
 
 class SlowClient(KazooClient):  # type: ignore[misc]
-    """A client that pauses once it has registered, as for a collection of garbage."""
+    """A client that pauses between creating its znode and watching ``ready``, as in a garbage collection."""
 
     pause = 0.0
 
     def exists(self, path: str, watch: object = None) -> object:
-        """Look for a node, a little later if it is the barrier's."""
+        """Call ``exists``, after a pause if ``path`` is the barrier's ``ready`` znode."""
         if path.endswith("/ready"):
             time.sleep(self.pause)
         return super().exists(path, watch)
 
 
-def is_stuck(hosts: str, path: str, pause: float) -> bool:
-    """Let two clients pass a barrier; true if they do not get out."""
+def run_attempt(hosts: str, path: str, pause: float) -> bool:
+    """Send two clients through the barrier at ``path``, and return whether either is stuck."""
     clients = [SlowClient(hosts, timeout=20) for _ in range(2)]
     for client in clients:
         client.start(30)
     clients[0].pause = pause
-    said = []
+    events = []
 
-    def meet(number: int) -> None:
-        barrier = clients[number].DoubleBarrier(path, 2)
-        with suppress(KazooException):  # it is stopped in the end
+    def pass_barrier(index: int) -> None:
+        barrier = clients[index].DoubleBarrier(path, 2)
+        with suppress(KazooException):  # raised when a stuck client is stopped
             barrier.enter()
-            said.append(f"client {number + 1} has entered")
+            events.append(f"client {index + 1} entered")
             barrier.leave()
-            said.append(f"client {number + 1} has left")
+            events.append(f"client {index + 1} left")
 
-    threads = [threading.Thread(target=meet, args=(number,), daemon=True) for number in range(2)]
+    threads = [threading.Thread(target=pass_barrier, args=(index,), daemon=True) for index in range(2)]
     for thread in threads:
         thread.start()
         time.sleep(pause / 3)
-    end = time.monotonic() + pause + PATIENCE
+    deadline = time.monotonic() + pause + STUCK_TIMEOUT
     for thread in threads:
-        thread.join(max(end - time.monotonic(), 0))
+        thread.join(max(deadline - time.monotonic(), 0))
     stuck = any(thread.is_alive() for thread in threads)
-    print(f"{path}: {'; '.join(said) or 'nobody has entered'}{'; still waits' * stuck}", flush=True)
+    print(f"{path}: {'; '.join(events) or 'no client entered'}{'; still blocked' * stuck}", flush=True)
     for client in clients:
         client.stop()
         client.close()
@@ -66,19 +66,21 @@ def is_stuck(hosts: str, path: str, pause: float) -> bool:
 
 
 def main() -> None:
-    """Try it as often as is asked for."""
+    """Start three servers, run the attempts, and print how many got stuck."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--jars", help="Apache ZooKeeper's; without, the servers are zabcheck's")
-    parser.add_argument("--tries", type=int, default=1)
-    parser.add_argument("--pause", type=float, default=1.0, help="seconds; 0 leaves it to chance")
-    asked = parser.parse_args()
+    parser.add_argument(
+        "--jars", help="directory of Apache ZooKeeper's jars (default: use the reference server)"
+    )
+    parser.add_argument("--tries", type=int, default=1, help="number of attempts (default 1)")
+    parser.add_argument("--pause", type=float, default=1.0, help="seconds that client 1 pauses (default 1)")
+    args = parser.parse_args()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-    with tempfile.TemporaryDirectory() as folder:
-        ensemble = ensemble_of(Path(folder), 3, asked.jars)
+    with tempfile.TemporaryDirectory() as directory:
+        ensemble = ensemble_of(Path(directory), 3, args.jars)
         ensemble.start()
         try:
             ensemble.settle(60)
-            stuck = [is_stuck(ensemble.hosts, f"/barrier{n}", asked.pause) for n in range(asked.tries)]
+            stuck = [run_attempt(ensemble.hosts, f"/barrier{n}", args.pause) for n in range(args.tries)]
         finally:
             ensemble.stop()
     print(f"stuck: {sum(stuck)} of {len(stuck)}")

@@ -1,4 +1,4 @@
-"""Two recipes of kazoo that wait for ever after a lost connection, on any ZooKeeper: see kazoo-waits.md.
+"""Reproduce two kazoo recipes that block forever after a connection loss. See kazoo-waits.md.
 
 python docs/found/kazoo_waits.py [127.0.0.1:2181]
 """
@@ -18,59 +18,60 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 HOSTS = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:2181"
-FOLDER = "/kazoo-waits"
-PATIENCE = 10
-"""Seconds after which a call that has nothing to wait for is taken for stuck."""
+ROOT = "/kazoo-waits"
+# Seconds after which a call that should have returned counts as stuck.
+STUCK_TIMEOUT = 10
 
 
-def connected() -> Any:
-    """A client of the servers."""
+def connect() -> Any:
+    """Return a started client."""
     client = KazooClient(HOSTS)
     client.start(30)
     return client
 
 
-def lose_connection(client: Any) -> None:
-    """Break a client's connection, and wait until it has another one."""
-    back = threading.Event()
-    client.add_listener(lambda state: back.set() if state == KazooState.CONNECTED else None)
+def drop_connection(client: Any) -> None:
+    """Close a client's socket, and wait until the client has reconnected."""
+    reconnected = threading.Event()
+    client.add_listener(lambda state: reconnected.set() if state == KazooState.CONNECTED else None)
     client._connection._socket.shutdown(socket.SHUT_RDWR)  # noqa: SLF001
-    back.wait(30)
+    reconnected.wait(30)
 
 
-def ends(call: Callable[[Any], object], then: Callable[[Any], object], *, lost: bool) -> bool:
-    """True if ``call`` returns after another client has done what it waits for; its connection may be lost before."""
-    waiting, other = connected(), connected()
-    thread = threading.Thread(target=call, args=(waiting,), daemon=True)
+def run_attempt(wait: Callable[[Any], object], unblock: Callable[[Any], object], *, disconnect: bool) -> bool:
+    """Return whether ``wait`` returns after another client calls ``unblock``, optionally after a connection loss."""
+    waiter, other = connect(), connect()
+    thread = threading.Thread(target=wait, args=(waiter,), daemon=True)
     thread.start()
     thread.join(1)
-    if lost:
-        lose_connection(waiting)
-    then(other)
-    thread.join(PATIENCE)
+    if disconnect:
+        drop_connection(waiter)
+    unblock(other)
+    thread.join(STUCK_TIMEOUT)
     return not thread.is_alive()
 
 
 def main() -> None:
-    """Try both recipes, with and without a lost connection."""
+    """Run both recipes with and without a connection loss."""
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-    client = connected()
-    for lost in (False, True):
-        client.ensure_path(f"{FOLDER}/barrier")
+    admin = connect()
+    for disconnect in (False, True):
+        admin.ensure_path(f"{ROOT}/barrier")
         recipes: dict[str, tuple[Callable[[Any], object], Callable[[Any], object]]] = {
             "LockingQueue.get()": (
-                lambda one: one.LockingQueue(f"{FOLDER}/queue").get(),
-                lambda one: one.LockingQueue(f"{FOLDER}/queue").put(b"item"),
+                lambda client: client.LockingQueue(f"{ROOT}/queue").get(),
+                lambda client: client.LockingQueue(f"{ROOT}/queue").put(b"item"),
             ),
             "Barrier.wait()": (
-                lambda one: one.Barrier(f"{FOLDER}/barrier").wait(),
-                lambda one: one.Barrier(f"{FOLDER}/barrier").remove(),
+                lambda client: client.Barrier(f"{ROOT}/barrier").wait(),
+                lambda client: client.Barrier(f"{ROOT}/barrier").remove(),
             ),
         }
-        for name, (call, then) in recipes.items():
-            outcome = "returns" if ends(call, then, lost=lost) else f"still waits after {PATIENCE} seconds"
-            print(f"{name}, {'after a lost connection' if lost else 'undisturbed'}: {outcome}", flush=True)
-        client.delete(FOLDER, recursive=True)
+        for name, (wait, unblock) in recipes.items():
+            returned = run_attempt(wait, unblock, disconnect=disconnect)
+            outcome = "returned" if returned else f"still blocked after {STUCK_TIMEOUT} s"
+            print(f"{name}, {'after a connection loss' if disconnect else 'no fault'}: {outcome}", flush=True)
+        admin.delete(ROOT, recursive=True)
 
 
 if __name__ == "__main__":

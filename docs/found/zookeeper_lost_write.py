@@ -1,60 +1,57 @@
-"""A write that a client was told of is lost by one crash, on unmodified servers: see zookeeper-lost-write.md.
+"""Reproduce the loss of an acknowledged write on Apache ZooKeeper. See zookeeper-lost-write.md.
 
 python docs/found/zookeeper_lost_write.py [--jars /usr/share/java]
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from zookeeper_servers import Ensemble, create_ensemble
 
-from zookeeper_servers import servers
-
-if TYPE_CHECKING:
-    from zookeeper_servers import Servers
-
-
-TRIES = 5
+# Server 1 must be paused within a short window, which a busy machine can miss.
+MAX_ATTEMPTS = 5
 
 
 def main() -> None:
-    """Let it happen once. Server 1 has to be met in a short moment, which a busy machine may miss."""
-    for _ in range(TRIES):
-        three = servers("lose a write of which a client was told")
+    """Run the scenario until the write is lost."""
+    for _ in range(MAX_ATTEMPTS):
+        ensemble = create_ensemble("Reproduce the loss of an acknowledged write.")
         try:
-            if is_lost(three):
+            if run_attempt(ensemble):
                 return
         finally:
-            three.close()
-        print("server 1 had written /t again before it stood still: once more")
-    raise SystemExit(f"missed {TRIES} times: try again when the machine is less busy")
+            ensemble.close()
+        print("server 1 logged /t again before it was paused; retrying")
+    raise SystemExit(f"not reproduced in {MAX_ATTEMPTS} attempts; try again on a less busy machine")
 
 
-def is_lost(three: Servers) -> bool:
-    """Let the write be committed while server 1 does not have it, end the others, and say who has it then."""
-    three.can_be_slow()
-    three.begin()
-    client = three.client(3)
-    for number in range(20):  # the larger the database, the longer the moment
+def run_attempt(ensemble: Ensemble) -> bool:
+    """Commit a write with the stale ACK of server 1, kill the other servers, and return whether the write is lost."""
+    ensemble.build_disk_shim()
+    ensemble.bootstrap()
+    client = ensemble.connect(3)
+    for number in range(20):  # a large database reloads slowly after TRUNC, which widens the window
         client.create(f"/base-{number}", bytes(900_000))
-    three.slow(2, slow=True)
-    three.slow(3, slow=True)
-    answer = client.create_async("/t", b"kept?")
-    three.await_logged(1, b"kept?")
-    seen = len(three.log(1))
-    three.kill(1)
-    three.start(1)  # it returns with /t as its last transaction
-    three.await_line(1, "Truncating log to get in sync with the leader", after=seen)
-    three.pause(1)
-    three.slow(3, slow=False)
-    print(f"create /t is answered {answer.get(timeout=30)}")
-    three.kill(2, 3)
+    ensemble.stall_log(2)
+    ensemble.stall_log(3)
+    reply = client.create_async("/t", b"kept?")
+    ensemble.await_logged(1, b"kept?")
+    offset = len(ensemble.read_server_log(1))
+    ensemble.kill(1)
+    ensemble.start(1)  # rejoins with /t as its last transaction
+    ensemble.await_message(1, "Truncating log to get in sync with the leader", offset)
+    ensemble.pause(1)
+    ensemble.unstall_log(3)
+    print(f"create /t -> {reply.get(timeout=30)}")
+    ensemble.kill(2, 3)
     client.stop()
     client.close()
-    three.slow(2, slow=False)
-    three.resume(1)
-    three.start(2)
-    three.await_serving(1, 2)
-    return three.end("/t") == []
+    ensemble.unstall_log(2)
+    ensemble.resume(1)
+    ensemble.start(2)
+    ensemble.await_serving(1, 2)
+    ensemble.start(3)
+    ensemble.await_serving(3)
+    return ensemble.read_from_all("/t") == []
 
 
 if __name__ == "__main__":

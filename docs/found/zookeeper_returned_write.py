@@ -1,4 +1,4 @@
-"""A write that was discarded stays on one server, on unmodified servers: see zookeeper-returned-write.md.
+"""Reproduce ZOOKEEPER-1549, in which one server keeps a discarded write. See zookeeper-returned-write.md.
 
 python docs/found/zookeeper_returned_write.py [--jars /usr/share/java]
 """
@@ -8,39 +8,44 @@ from __future__ import annotations
 from contextlib import suppress
 
 from kazoo.exceptions import KazooException
-from zookeeper_servers import servers
+from zookeeper_servers import create_ensemble
+
+ELECTED_MESSAGE = "LEADING - LEADER ELECTION TOOK"
 
 
 def main() -> None:
-    """Let it happen once."""
-    three = servers("let a discarded write stay on one server")
+    """Run the scenario once."""
+    ensemble = create_ensemble("Reproduce ZOOKEEPER-1549, in which one server keeps a discarded write.")
     try:
-        three.begin()
-        client = three.client(3)
+        ensemble.bootstrap()
+        client = ensemble.connect(3)
         client.create("/base", b"")
-        three.kill(1, 2)  # server 3 leads, and has not noticed yet
-        answer = client.create_async("/t", b"never committed")
-        three.await_logged(3, b"never committed")
-        three.kill(3)
+        ensemble.kill(1, 2)  # server 3 still leads until its next quorum check
+        reply = client.create_async("/t", b"never committed")
+        ensemble.await_logged(3, b"never committed")
+        ensemble.kill(3)
         with suppress(KazooException):
-            answer.get(timeout=30)
-        print(f"create /t is answered {type(answer.exception).__name__}")
+            reply.get(timeout=30)
+        print(f"create /t -> {type(reply.exception).__name__}")
         client.stop()
         client.close()
 
-        seen = len(three.log(3))
-        three.start(3)
-        three.start(1, cannot_reach=3)
-        three.await_line(3, "LEADING - LEADER ELECTION TOOK", after=seen)  # it saves a snapshot, with /t
-        seen = three.log(3).index("LEADING - LEADER ELECTION TOOK", seen)
-        three.await_line(3, "Snapshot taken in", after=seen)
-        three.kill(1, 3)
+        # Server 3 wins an election and saves a snapshot that contains /t, but no follower can connect.
+        offset = len(ensemble.read_server_log(3))
+        ensemble.start(3)
+        ensemble.start(1, unreachable=3)
+        ensemble.await_message(3, ELECTED_MESSAGE, offset)
+        offset = ensemble.read_server_log(3).index(ELECTED_MESSAGE, offset)
+        ensemble.await_message(3, "Snapshot taken in", offset)
+        ensemble.kill(1, 3)
 
-        three.start(1, 2)
-        three.await_serving(1, 2)
-        three.end("/t")
+        ensemble.start(1, 2)
+        ensemble.await_serving(1, 2)
+        ensemble.start(3)
+        ensemble.await_serving(3)
+        ensemble.read_from_all("/t")
     finally:
-        three.close()
+        ensemble.close()
 
 
 if __name__ == "__main__":

@@ -83,4 +83,4 @@ def test_the_script_leaves_two_leaders() -> None:
     output = subprocess.run(
         [sys.executable, script], capture_output=True, text=True, check=True, timeout=600
     ).stdout
-    assert output.count("is leader: create /lock is answered /lock") == 2
+    assert output.count("is leader: create /lock -> /lock") == 2
