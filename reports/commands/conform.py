@@ -10,8 +10,8 @@ from zabcheck.reports import json_keys
 from zabcheck.reports.json import serialize_trace
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.reports.tty.console import print_heading, print_truncated, print_wrapped
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.console import print_heading, print_truncated
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.reports.tty.trace import print_trace_steps
 
 if TYPE_CHECKING:
@@ -26,57 +26,60 @@ MAX_LISTED_TRANSITIONS = 8  # with more transitions that never fired, the summar
 
 def summarize_conformance(result: ConformanceResult) -> Summary:
     """Summarize whether the servers behaved like the model in all requested traces."""
-    statistics = f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}"
     if result.differences:
-        verdict, headline = "violates", f"{result.by} do something else than the model"
+        verdict, headline = "violates", f"{result.by} diverges from the model"
     elif result.runs < result.asked or result.unsteady:
         verdict = "incomplete"
-        conforming = f"{result.runs - len(result.unsteady):,} of {format_count(result.asked, 'run')}"
-        headline = f"{result.by} did what the model says in {conforming}"
+        conforming = f"{result.runs - len(result.unsteady):,} of {format_count(result.asked, 'trace')}"
+        headline = f"{result.by} matched the model in {conforming}"
     else:
-        verdict, headline = "conforms", f"{result.by} do what the model says"
-        statistics += ", and after each of them memory and disk were as in the model"
+        verdict, headline = (
+            "conforms",
+            f"{result.by} matched the model in memory and on disk after every step",
+        )
     return Summary(
         verdict,
         headline,
-        details=tuple(divergence.said for divergence in result.differences),
+        details=tuple(Field("Divergence", divergence.said) for divergence in result.differences),
         caveats=tuple(_list_caveats(result)),
-        statistics=statistics,
+        statistics=Field(
+            "Replayed", f"{format_count(result.runs, 'trace')}, {format_count(result.steps, 'step')}"
+        ),
     )
 
 
-def _list_caveats(result: ConformanceResult) -> Iterator[str]:
+def _list_caveats(result: ConformanceResult) -> Iterator[Field]:
     """Yield the limits of the result: interruption, flaky or failed runs, incomplete shrinking, missing coverage."""
     if result.is_interrupted:
-        yield f"it was interrupted after {result.runs} of {format_count(result.asked, 'run')}"
+        yield Field("Warning", f"interrupted after {result.runs:,} of {format_count(result.asked, 'trace')}")
     for message in result.unsteady:
-        yield f"different once, and not when the same steps were taken again: {message}"
+        yield Field("Warning", f"a divergence was not confirmed by a second replay ({message})")
     for reason in dict.fromkeys(result.failed):
-        yield f"this machine could not take a run: {reason}"
+        yield Field("Warning", f"a trace could not be replayed on this machine ({reason})")
     if any(not divergence.is_shortest for divergence in result.differences):
-        yield "there may be a shorter run with the same difference: no more were tried"
+        yield Field("Note", "shrinking stopped early, so a shorter trace may show the same divergence")
     if unused := [name for name, times in result.taken.items() if not times]:
         is_short = len(unused) <= MAX_LISTED_TRANSITIONS
-        yield f"never taken: {join_with_and(unused) if is_short else format_count(len(unused), 'transition')}"
+        names = join_with_and(unused) if is_short else format_count(len(unused), "transition")
+        yield Field("Not covered", f"{names} (never executed)")
     if result.untried:
-        yield f"not tried on them: {join_with_and(result.untried)}"
+        yield Field("Not covered", f"{join_with_and(result.untried)} (not supported on Apache ZooKeeper)")
 
 
 def print_conformance(console: Console, result: ConformanceResult) -> None:
     """Print the verdict, the number of times each transition was replayed, and each diverging trace."""
     summary = summarize_conformance(result)
     print_verdict(console, summary)
-    for sentence in (*summary.details, *summary.caveats, summary.statistics):
-        print_wrapped(console, Text(str(sentence)), hanging=2)
+    print_fields(console, (*summary.details, *summary.caveats, *filter(None, [summary.statistics])))
     if result.taken:
-        print_heading(console, "Transitions", "how often servers took each")
+        print_heading(console, "Transition coverage", "executions on the servers")
     for name, times in sort_by_frequency(result.taken):
         print_truncated(console, Text(f"  {name:<32}{f'{times:,}' if times else 'never':>8}"))
     for divergence in result.differences:
         print_heading(
             console,
-            "A run",
-            f"{format_count(len(divergence.trace.steps), 'step')}, the last one is different: {divergence.said}",
+            "Diverging trace",
+            f"{format_count(len(divergence.trace.steps), 'step')}; {divergence.said}",
         )
         print_trace_steps(console, divergence.trace, with_changes=True)
 

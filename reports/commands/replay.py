@@ -15,7 +15,7 @@ from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.reports.tty.trace import (
     format_conclusion,
     print_conclusion,
@@ -54,7 +54,7 @@ def summarize_replay(
     if replay.search:
         summary = summarize_check(replay.search)
         if not replay.search.distinct_states:  # a simulation does not count states
-            summary = replace(summary, statistics="")
+            summary = replace(summary, statistics=None)
     elif trace and replay.is_witness:
         summary = Summary(
             verdict,
@@ -71,40 +71,47 @@ def summarize_replay(
         summary = Summary(
             verdict,
             f"{subject} {violation}",
-            details=tuple(map(str, replay.known_bugs)),
+            details=tuple(Field("Known bug", f"{bug.name} ({bug.history})") for bug in replay.known_bugs),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is false")
             ),
         )
     else:
         summary = Summary(verdict, f"{subject} was not searched: {replay.reason}")
-    headline = summary.headline
     if on_servers and not on_servers.agrees:
-        headline = f"servers do not do what the model does in this run: {_describe_divergence(on_servers)}"
+        summary = replace(
+            summary,
+            headline="the servers did not reproduce the trace",
+            details=(Field("Cause", _describe_divergence(on_servers)), *summary.details),
+        )
     notes = (*_list_caveats(replay, on_servers, outcome), *summary.caveats)
-    return replace(summary, verdict=verdict, headline=sanitize_line(headline), caveats=notes)
+    return replace(summary, verdict=verdict, headline=sanitize_line(summary.headline), caveats=notes)
 
 
 def _list_caveats(
     replay: ReplayResult, on_servers: ServerReplayResult | None, outcome: Outcome | None
-) -> Iterator[str]:
+) -> Iterator[Field]:
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
     if replay.search:
-        yield sanitize_line(
-            f"the query was run again, because the stored trace no longer "
-            f"{'reaches' if replay.is_witness else 'violates'} {replay.property}: {replay.reason}"
+        yield Field(
+            "Note",
+            f"the search was repeated because the stored trace no longer "
+            f"{'reaches' if replay.is_witness else 'violates'} {replay.property}: {replay.reason}",
         )
     if replay.first_difference and replay.first_difference != replay.reason:
-        yield f"it is another run than the one in the file: {replay.first_difference}"
+        yield Field("Note", f"the replay differs from the stored trace: {replay.first_difference}")
     if on_servers and on_servers.agrees:
-        yield f"{on_servers.executed_by} took the same {format_count(on_servers.steps, 'step')}, with the same outcome"
-        yield from on_servers.clients
+        steps = format_count(on_servers.steps, "step")
+        yield Field("Servers", f"{on_servers.executed_by} replayed {steps} and matched the model")
+        yield from (Field("Outcome", line) for line in on_servers.clients)
+        if not replay.trace:
+            # Buggy servers also match the steps before the one that a fix changes.
+            yield Field("Warning", "matching these steps does not show that the servers contain a fix")
     if outcome and _shows_witness(replay):
-        yield f"validation of their recording: {outcome.verdict}"
+        yield Field("Recording", f"validation result is '{outcome.verdict}'")
     elif outcome and replay.trace:
         violated = [finding.property for finding in outcome.findings if not finding.doubt]
-        conclusion = f"shows it too, as {join_with_and(violated)}" if violated else "does not show it"
-        yield f"what these servers recorded {conclusion}"
+        yield Field("Recording", f"violates {join_with_and(violated)}" if violated else "shows no violation")
 
 
 def _shows_witness(replay: ReplayResult) -> bool:
@@ -116,7 +123,9 @@ def _describe_divergence(on_servers: ServerReplayResult) -> str:
     """Describe the first difference between the servers and the model."""
     row = next((row for row in on_servers.disk_comparisons if row.model != row.files), None)
     return on_servers.difference or (
-        f"{row.what} of server {row.server} is {row.files}, not {row.model}" if row else "it was not taken"
+        f"{row.what} of server {row.server} is {row.files}, but the model has {row.model}"
+        if row
+        else "the trace was not replayed"
     )
 
 
@@ -131,13 +140,11 @@ def print_replay(
     """Print the verdict, the whole trace, the servers' results, and the validation of their recording."""
     summary = summarize_replay(replay, subject, on_servers, outcome)
     print_verdict(console, summary)
-    for sentence in (*summary.details, *summary.caveats):
-        print_wrapped(console, Text(str(sentence)), hanging=2)
+    print_fields(console, (*summary.details, *summary.caveats))
     if trace := replay.trace:
         kind = "witness" if _shows_witness(replay) else "counterexample"
-        print_heading(
-            console, f"The new {kind}" if replay.search else "The run", format_count(len(trace.steps), "step")
-        )
+        title = f"New {kind}" if replay.search else kind.capitalize()
+        print_heading(console, title, format_count(len(trace.steps), "step"))
         print_trace_steps(console, trace, with_changes=True)
         sentence = replay.search.properties[trace.property].sentence if replay.search else replay.sentence
         print_conclusion(console, trace, sentence, "is reached" if _shows_witness(replay) else "is false")
@@ -156,11 +163,11 @@ def _format_progress(replayed: int, total: int) -> str:
 
 def _print_disk_comparison(console: Console, steps: int, on_servers: ServerReplayResult) -> None:
     """Print each server's final disk contents, highlighting differences from the model."""
-    print_heading(console, "The same by servers", "files, databases and packets are real, only time is not")
-    agreement = f"{_format_progress(on_servers.steps, steps)}, and after each of them all was as in the model"
+    print_heading(console, "Replay on reference servers", "real files and packets, simulated time")
+    agreement = f"{_format_progress(on_servers.steps, steps)} matched the model"
     print_wrapped(console, Text(agreement, style="green" if on_servers.agrees else "default"))
     if on_servers.difference:
-        print_wrapped(console, Text(f"not any more in {on_servers.difference}", style="bold red"), hanging=2)
+        print_wrapped(console, Text(f"diverged at {on_servers.difference}", style="bold red"), hanging=2)
     console.print()
     width, previous_server = max(len(row.what) for row in on_servers.disk_comparisons), None
     for row in on_servers.disk_comparisons:
@@ -171,7 +178,7 @@ def _print_disk_comparison(console: Console, steps: int, on_servers: ServerRepla
             console,
             prefix,
             Text(
-                row.files if is_same else f"{row.files}, and in the model {row.model}",
+                row.files if is_same else f"{row.files}, but the model has {row.model}",
                 "" if is_same else "bold red",
             ),
         )
@@ -179,16 +186,13 @@ def _print_disk_comparison(console: Console, steps: int, on_servers: ServerRepla
 
 
 def _print_client_results(console: Console, steps: int, on_servers: ServerReplayResult) -> None:
-    """Print whether real kazoo clients got the same responses as the model's clients."""
-    print_heading(
-        console, "The same on real servers", "kazoo's clients wait for their steps, links are held up"
-    )
+    """Print whether Apache ZooKeeper, or the kazoo clients of a recipe, matched the model."""
+    print_heading(console, "Replay on a local ensemble")
     if on_servers.difference:
-        print_wrapped(console, Text(f"Not shown: {on_servers.difference}", style="bold red"), hanging=2)
+        print_wrapped(console, Text(f"not reproduced: {on_servers.difference}", style="bold red"), hanging=2)
     else:
-        agreement = (
-            f"{_format_progress(on_servers.steps, steps)}, and each client was told what it is in the model"
-        )
+        # A replay on Apache ZooKeeper inserts steps that deliver client replies.
+        agreement = f"{_format_progress(on_servers.steps, max(steps, on_servers.steps))} matched the model"
         print_wrapped(console, Text(agreement, style="green"))
     for line in on_servers.clients:
         print_wrapped(console, Text(line), hanging=2)
@@ -198,8 +202,8 @@ def _print_validation(console: Console, outcome: Outcome, data_directory: str | 
     """Print the result of validating the recording that the servers wrote during the replay."""
     print_heading(
         console,
-        "What these servers recorded",
-        f"zabcheck validate {quote(data_directory)}" if data_directory else "--data DIR keeps it",
+        "Validation of the recording",
+        f"`zabcheck validate {quote(data_directory)}`" if data_directory else "keep it with --data DIR",
     )
     print_wrapped(console, Text(f"{outcome.verdict}: {outcome.reason}"), hanging=2)
     for finding in outcome.findings:

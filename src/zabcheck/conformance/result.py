@@ -39,7 +39,8 @@ class ServerReplayResult:
     disk_comparisons: tuple[DiskComparison, ...] = ()
     # One sentence on the final state of each recipe client, or on the fate of each write.
     clients: tuple[str, ...] = ()
-    executed_by: str = "servers with real files"
+    # The subject of "... replayed N steps" in reports.
+    executed_by: str = "in-process reference servers"
     # The classified form of ``difference``. Only the Apache ZooKeeper harness sets it.
     divergence: Divergence | None = None
 

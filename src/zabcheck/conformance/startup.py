@@ -28,7 +28,7 @@ class BootedRun:
     def name_step(self, index: int) -> str:
         """Name the step ``path[index]`` by its number in the trace."""
         number = index - self.startup_steps + 1
-        return f"{f'step {number}' if number > 0 else 'start-up'}, {self.path[index].instance}"
+        return f"{f'step {number}' if number > 0 else 'startup'}, {self.path[index].instance}"
 
     def count_trace_steps(self, step_count: int) -> int:
         """Return how many of the first ``step_count`` steps belong to the trace."""

@@ -51,7 +51,7 @@ def test_divergence_is_shrunk_and_can_be_replayed(
     (difference,) = json.loads(file.read_text())["differences"]
     assert [step["transition"] for step in difference["trace"]["steps"]] == ["crash"]
     assert difference["is_shortest"]
-    assert difference["said"] in replayed.out.replace("\n    ", " ")
+    assert difference["said"] in " ".join(replayed.out.split())
     unpatched = zabcheck("replay", file, "--on", "apache")
     assert (unpatched.status, unpatched.out.partition(":")[0]) == (0, "conforms"), unpatched
 
@@ -69,8 +69,8 @@ def test_interrupt_reports_partial_result_and_cleans_up(
     process.send_signal(signum)
     output, _ = process.communicate()
     assert process.returncode == 3
-    assert output.startswith("incomplete: unmodified servers of ZooKeeper 3")
-    assert "it was interrupted after 0 of 1,000 runs" in output
+    assert output.startswith("incomplete: Apache ZooKeeper 3")
+    assert "interrupted after 0 of 1,000 traces" in output
     assert (list_apache_servers(tmp_path), list(tmp_path.glob("zabcheck-*"))) == ([], [])
 
 

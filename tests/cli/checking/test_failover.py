@@ -77,7 +77,12 @@ def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guaran
     )
     validated = zabcheck("validate", "servers").out
     assert validated.startswith("conforms")
-    assert "not recognised" not in validated
+    # `validate` names each file that it ignores. A stray file shows the wording of that note.
+    Path("servers/stray.bin").write_bytes(b"\0")
+    noted = " ".join(zabcheck("validate", "servers").out.split())
+    wording = re.search(r"(\S+ \S+) stray\.bin", noted)
+    assert wording, noted
+    assert wording[1] not in " ".join(validated.split())
 
 
 @pytest.mark.slow

@@ -132,8 +132,13 @@ BROKEN: dict[str, Callable[[dict[str, Any]], object]] = {
 @pytest.mark.slow
 @pytest.mark.parametrize("broken", BROKEN)
 def test_malformed_result_is_a_one_line_error(
-    broken: str, zabcheck: Callable[..., Any], counterexample: Path, tmp_path: Path
+    broken: str,
+    zabcheck: Callable[..., Any],
+    counterexample: Path,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setenv("ZABCHECK_DEBUG", "1")  # an internal error then raises, whatever its wording
     content = BROKEN[broken](json.loads(counterexample.read_bytes()))
     path = tmp_path / "broken.json"
     path.write_text(content if isinstance(content, str) else json.dumps(content))

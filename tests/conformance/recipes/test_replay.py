@@ -78,7 +78,7 @@ def test_reproduces_stuck_client(name: str, flaw: str, software: str, tmp_path: 
         ensemble.stop()
     assert outcome.difference == ""
     assert outcome.steps == FLAWS[name, flaw]
-    assert any("still waits" in client for client in outcome.clients)
+    assert any("is still blocked" in client for client in outcome.clients)
 
 
 @pytest.mark.servers

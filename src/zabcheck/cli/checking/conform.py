@@ -1,4 +1,4 @@
-"""``zabcheck conform``: test Apache ZooKeeper against random runs of the model."""
+"""``zabcheck conform``: test Apache ZooKeeper against random traces of the model."""
 
 from __future__ import annotations
 
@@ -36,13 +36,14 @@ if TYPE_CHECKING:
     from zabcheck.conformance.result import ConformanceResult
 
 DESCRIPTION = """\
-Let unmodified servers of Apache ZooKeeper take random runs of model zookeeper, step by step, and
-compare after each step what they have in memory and on disk with the model. A difference is a
-mistake of the model, or a bug of ZooKeeper that nobody knew. The run is made as short as it can be."""
+Test Apache ZooKeeper against random traces of the model zookeeper. Local servers replay each trace
+under a debugger, and their memory and disks are compared with the model after every step.
+A divergence points to an error in the model or the test harness, or to a bug that the model lacks.
+Each divergence is confirmed by a second replay, and its trace is then shrunk."""
 
 EPILOG = """\
-exit status: 0 the servers did what the model says, 1 they did something else, 2 wrong usage,
-             3 not decided (it was interrupted, or this machine could not take all runs)"""
+Exit codes: 0 the servers matched the model in every trace, 1 they diverged, 2 usage or input error,
+            3 inconclusive (interrupted, a host failure, or a divergence that did not recur)"""
 # Bounds of every run; the others keep their defaults.
 BASE_BOUNDS = {
     "storage": "fine",
@@ -74,28 +75,29 @@ PROGRESS_LOG_LINES = 10
 
 def build_parser() -> CommandParser:
     parser = CommandParser("conform", DESCRIPTION, EPILOG)
-    add_option(parser, "--on apache", "whose servers", choices=("apache",), default="apache")
-    add_option(parser, "--jars DIR", "the jars of a release from 3.6 on (default: those of Debian's package)")
-    add_option(parser, "--release NAME", "the release that the model is of (default: that of the jars)")
-    add_option(parser, "--walks N", "runs (default 20)", type=IntegerParser(1), default=20)
+    help_text = "the implementation to test (default and only choice: apache)"
+    add_option(parser, "--on apache", help_text, choices=("apache",), default="apache")
+    add_option(parser, "--jars DIR", "the jars of release 3.6 or later (default: Debian's zookeeper package)")
+    add_option(parser, "--release NAME", "the release to model (default: the release of the jars)")
+    add_option(parser, "--walks N", "number of random traces (default 20)", type=IntegerParser(1), default=20)
     add_option(
-        parser, "--steps N", "steps of a run, at most (default 100)", type=IntegerParser(1), default=100
+        parser, "--steps N", "maximum steps per trace (default 100)", type=IntegerParser(1), default=100
     )
     add_option(
         parser,
         "--seed S",
-        "of the first run; the others count on (default 0)",
+        "seed of the first trace, incremented for each later trace (default 0)",
         type=IntegerParser(0),
         default=0,
     )
     add_option(
         parser,
         "--reconfigurations N",
-        "changes of the ensemble in a run (default 0)",
+        "maximum membership changes per trace (default 0)",
         type=IntegerParser(0),
         default=0,
     )
-    add_option(parser, "--keep-going", "go on after a difference, and show one of each kind")
+    add_option(parser, "--keep-going", "continue after a divergence, and report one of each kind")
     add_json_option(parser)
     add_verbose_option(parser)
     return parser
@@ -180,7 +182,7 @@ def run_campaign(
     redraw_status_line("")
     result = campaign.build_result(run_count, transitions)
     if result.failed and not result.runs:
-        raise UsageError(f"this machine cannot run the servers: {result.failed[0]}")
+        raise UsageError(f"cannot run Apache ZooKeeper on this machine: {result.failed[0]}")
     summary = replace(
         summarize_conformance(result),
         next_commands=() if is_replay else tuple(_suggest_commands(args, result)),
@@ -202,11 +204,11 @@ class CampaignProgress:
         """Print ``message`` if there is one, otherwise the progress and the estimated remaining time."""
         if message:
             redraw_status_line("")
-            print_stderr(message)
+            print_stderr(f"zabcheck: note: {message}")
             return
         done = campaign.runs + len(campaign.errors)
         remaining = format_duration((time.monotonic() - self._started_at) / done * (self._run_count - done))
-        runs, steps = format_count(self._run_count, "run"), format_count(campaign.steps, "step")
+        runs, steps = format_count(self._run_count, "trace"), format_count(campaign.steps, "step")
         line = f"{done:,} of {runs}, {steps}, {remaining} left"
         redraw_status_line(line)
         if done >= self._next_log_at and not sys.stderr.isatty():
@@ -218,9 +220,9 @@ def _suggest_commands(args: argparse.Namespace, result: ConformanceResult) -> It
     """Yield (label, command) for replaying the divergences, or for saving them if no file was written."""
     jars = ["--jars", args.jars] if args.jars else []
     if result.differences and args.json not in (None, "-", "/dev/stdout"):
-        yield "take it again", shlex.join(["zabcheck", "replay", args.json, "--on", "apache", *jars])
+        yield "Replay", shlex.join(["zabcheck", "replay", args.json, "--on", "apache", *jars])
     elif result.differences:
-        yield "keep the run", format_command(args, "--json", "run.json")
+        yield "Save trace", format_command(args, "--json", "run.json")
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""``zabcheck replay``: replay a counterexample in the model and on servers with real files."""
+"""``zabcheck replay``: replay a counterexample or witness on the model and on servers."""
 
 from __future__ import annotations
 
@@ -52,32 +52,37 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 DESCRIPTION = """\
-Replay the counterexample, or else the witness, that `zabcheck check MODEL --json FILE` wrote. If
-the trace no longer applies to the current model, run the stored query again and report its result.
-For zookeeper and its presets, an in-process ensemble with real files and packets also executes the trace.
-It is compared with the model after every step, and its recording is validated. For a recipe,
-kazoo clients execute the trace against a local ensemble."""
+Replay the counterexample or witness in a JSON report of `zabcheck check` or `zabcheck simulate`.
+If the trace no longer applies to the current model, repeat the stored search and report its result.
+
+A trace of the model zookeeper or its presets also runs on in-process reference servers, or on Apache
+ZooKeeper with --on apache. The servers are compared with the model after every step, and their
+recording is validated. A counterexample of a recipe runs with kazoo clients on a local ensemble."""
 
 EPILOG = """\
-exit status: 0 a complete search found no violation, or a witness reaches its goal,
-             1 a property is violated,
-             2 wrong usage or bad input, such as a step that the model does not define,
-             3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
+Exit codes: 0 a complete search found no violation, or a witness reached its goal,
+            1 a property is violated,
+            2 usage or input error, such as a step that the model does not define,
+            3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("replay", DESCRIPTION, EPILOG)
-    add_option(parser, "FILE", "the JSON report of a check or a simulation")
+    add_option(parser, "FILE", "a JSON report of check, simulate or conform")
     add_model_file_option(parser)
-    add_option(parser, "--release NAME", "model zookeeper: take it with this release, without the bug")
-    help_text = "model zookeeper: let unmodified servers of Apache ZooKeeper take it, step by step"
+    help_text = "replay on the model of this release, without the stored variants (model zookeeper only)"
+    add_option(parser, "--release NAME", help_text)
+    help_text = "replay on Apache ZooKeeper under a debugger (model zookeeper only)"
     add_option(parser, "--on apache", help_text, choices=("apache",))
-    add_option(parser, "--jars DIR", "take it with Apache ZooKeeper's servers, which run from these jars")
-    add_option(parser, "--data DIR", "keep what the servers write in this empty folder")
-    help_text = "print an expression over the state where it changes, such as 'len(servers[1].to_log) > 0' (repeatable)"
+    help_text = "run Apache ZooKeeper from the jars in DIR (default with --on apache: Debian's package)"
+    add_option(parser, "--jars DIR", help_text)
+    add_option(parser, "--data DIR", "keep the servers' recording in DIR, which must be empty or new")
+    help_text = (
+        "print each change of an expression over the state, such as 'len(servers[1].to_log) > 0' (repeatable)"
+    )
     add_option(parser, "--watch EXPR...", help_text)
     add_search_limits(parser)
-    add_option(parser, "--no-cache", "do not read or write any cache when the stored query runs again")
+    add_option(parser, "--no-cache", "do not read or write the cache if the search is repeated")
     add_json_option(parser)
     add_verbose_option(parser)
     return parser
@@ -98,13 +103,16 @@ def run(arguments: Sequence[str]) -> int:
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
     for option, is_supported, supported_by in (
-        ("data", recipe or is_zookeeper, "model zookeeper and recipes have"),
-        ("release", is_zookeeper, "model zookeeper has"),
-        ("on", is_zookeeper, "model zookeeper has"),
-        ("jars", recipe or is_zookeeper, "model zookeeper and recipes have"),
+        ("data", recipe or is_zookeeper, "the model 'zookeeper' and recipes"),
+        ("release", is_zookeeper, "the model 'zookeeper'"),
+        ("on", is_zookeeper, "the model 'zookeeper'"),
+        ("jars", recipe or is_zookeeper, "the model 'zookeeper' and recipes"),
     ):
         if getattr(args, option) is not None and not is_supported:
-            raise UsageError(f"--{option}: only {supported_by} servers that take it, not {model.name}")
+            raise UsageError(
+                f"--{option} does not apply to the model '{model.name}'",
+                hint=f"omit --{option}, which is only for {supported_by}",
+            )
     query = prepare_query(model, stored.scope, variant=stored.variants)
     require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
@@ -166,8 +174,8 @@ def _replay_or_search(
         return replace(replayed, result=replace(result, trace=explained, known_bugs=bugs))
     if not (prop := model.properties[result.property]).is_applicable(scope):
         raise UsageError(
-            f"{args.file}: property {prop.name} cannot be checked in the stored scope: "
-            f"run zabcheck check with {format_flags(prop.needs)}"
+            f"{args.file}: property '{prop.name}' cannot be checked within the stored bounds",
+            hint=f"run `zabcheck check` with `{format_flags(prop.needs)}`",
         )
     with _open_data_dir(args):  # reject an unusable --data before a long search
         pass
@@ -181,9 +189,12 @@ def _replay_or_search(
 def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.Namespace) -> int:
     """Replay on Apache ZooKeeper the diverging runs that ``zabcheck conform`` stored."""
     if not (args.on or args.jars):
-        raise UsageError(f"{args.file} has runs that real servers took another way: add --on apache")
+        raise UsageError(
+            f"{args.file} is a report of `zabcheck conform`, which replays only on Apache ZooKeeper",
+            hint="add `--on apache`",
+        )
     if args.data is not None:
-        raise UsageError("--data: only of a counterexample the files are kept")
+        raise UsageError("--data does not apply to a report of `zabcheck conform`", hint="omit --data")
     from zabcheck.cli.checking.conform import make_evaluator, run_campaign
     from zabcheck.conformance.apache.random_runs import ModelRun
 
@@ -198,7 +209,9 @@ def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.
             run_evaluator = make_evaluator(divergence.scope | overrides, poll)
             path, states, _, reason = replay_steps(run_evaluator, divergence.trace.to_trace())
             if reason:
-                print_stderr(f"zabcheck: the model takes another way now: {reason}")
+                print_stderr(
+                    f"zabcheck: warning: the stored trace stops early in the current model: {reason}"
+                )
             yield divergence.seed, ModelRun(run_evaluator, tuple(path), tuple(states))
 
     return run_campaign(args, generate_runs, len(divergences), is_replay=True)
@@ -208,11 +221,11 @@ def _suggest_commands(
     args: argparse.Namespace, server_result: ServerReplayResult | None
 ) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a replay."""
-    yield "every step", format_command(args, "--verbose")
+    yield "Full trace", format_command(args, "--verbose")
     if server_result and args.data:
-        yield "what they recorded", shlex.join(["zabcheck", "validate", args.data])
+        yield "Validate", shlex.join(["zabcheck", "validate", args.data])
     elif server_result:
-        yield "keep their files", format_command(args, "--data", "servers")
+        yield "Keep data", format_command(args, "--data", "servers")
 
 
 @contextmanager
@@ -263,7 +276,7 @@ def _can_replay_in_process(scope: Any, args: argparse.Namespace) -> bool:
 
     reason = explain_unsupported(scope)
     if reason and args.data is not None:
-        raise UsageError(f"--data: no servers take this run: {reason}")
+        raise UsageError(f"--data needs a replay on servers, but {reason}")
     if reason and not args.quiet:
-        print_stderr(f"zabcheck: no servers take this run: {reason}")
+        print_stderr(f"zabcheck: note: replaying on the model only, because {reason}")
     return not reason

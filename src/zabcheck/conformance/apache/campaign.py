@@ -87,7 +87,7 @@ class ConformanceCampaign:
             self._record_divergence(diverging, seed, is_shortest=True)
             return
         message = f"seed {seed}: {diverging.divergence.message}"
-        self._on_progress(self, f"{message}; making the run shorter, which can take minutes")
+        self._on_progress(self, f"{message}; shrinking the trace, which can take minutes")
         # Counted as flaky until confirmed, in case the second replay is interrupted.
         self.flaky.append(message)
         if (confirmed := self._find_divergence(diverging.run)) and confirmed.key == diverging.key:
@@ -131,7 +131,7 @@ class ConformanceCampaign:
     def build_result(self, requested_runs: int, transitions: Iterable[str]) -> ConformanceResult:
         """Summarize the campaign, with a coverage count for each of ``transitions`` that can be replayed."""
         return ConformanceResult(
-            f"unmodified servers of ZooKeeper {detect_release(self._jars)}",
+            f"Apache ZooKeeper {detect_release(self._jars)}",
             requested_runs,
             self.runs,
             self.steps,

@@ -82,7 +82,7 @@ class WriteClients:
         lines = []
         with self._history.open("a", encoding="utf-8") as history:
             for number, (entry, pending) in self._writes.items():
-                reply = f"a client was told that {get_znode_path(number)} is created"
+                reply = f"the create of {get_znode_path(number)} was acknowledged to the client"
                 try:
                     entry |= {
                         "ok": True,
@@ -91,14 +91,14 @@ class WriteClients:
                     }
                 except CLIENT_ERRORS as error:
                     entry |= {"ok": None, "error": type(error).__name__}
-                    reply = f"the client that created {get_znode_path(number)} was told nothing"
+                    reply = f"the create of {get_znode_path(number)} was not acknowledged to the client"
                 try:
                     holders = _describe_holders(
                         [sid for sid in servers if self._has_znode(sid, get_znode_path(number), history)],
                         servers,
                     )
                 except CLIENT_ERRORS:
-                    holders = f"in the end a server that serves does not answer in {CLIENT_TIMEOUT:.0f} s"
+                    holders = f"after recovery, a server did not respond within {CLIENT_TIMEOUT:.0f} s"
                 history.write(format_line(entry))
                 lines.append(f"{reply}; {holders}")
         return lines
@@ -145,9 +145,11 @@ class WriteClients:
 def _describe_holders(holders: list[int], servers: list[int]) -> str:
     """Describe which of the serving ``servers`` have a write."""
     if not servers:
-        return "in the end no server answers"
+        return "after recovery, no server is serving"
     if not holders:
-        return "in the end no server has it"
+        return "after recovery, no server has the znode"
     if holders == servers:
-        return "in the end all servers have it"
-    return f"in the end server {' and '.join(map(str, holders))} has it, and the others do not"
+        return "after recovery, all servers have the znode"
+    sids = " and ".join(map(str, holders))
+    subject = f"server {sids} has" if len(holders) == 1 else f"servers {sids} have"
+    return f"after recovery, only {subject} the znode"

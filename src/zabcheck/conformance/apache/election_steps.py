@@ -111,8 +111,8 @@ class ElectionSteps:
             find_vote,
             lambda: Divergence(
                 DivergenceKind.VOTE_NOT_SENT,
-                f"server {sender} does not tell server {server.sid}: {expected}"
-                + (f"; it said last: {dropped[0]}" if dropped else ""),
+                f"server {sender} did not send {expected} to server {server.sid}"
+                + (f"; its last vote was {dropped[0]}" if dropped else ""),
                 expected.role.value,
             ),
         )
@@ -144,7 +144,7 @@ class ElectionSteps:
             try_reset,
             lambda: Divergence(
                 DivergenceKind.NO_VOTE_IN_FLIGHT,
-                f"servers {receiver} and {sender} do not tell each other a vote",
+                f"no vote is in flight between servers {receiver} and {sender}",
             ),
         )
 
@@ -189,7 +189,9 @@ class ElectionSteps:
         server.resume_at("election")
         server.wait_until(
             lambda: server.round > before,
-            lambda: Divergence(DivergenceKind.ELECTION_NOT_STARTED, f"server {server.sid} does not vote"),
+            lambda: Divergence(
+                DivergenceKind.ELECTION_NOT_STARTED, f"server {server.sid} did not start an election"
+            ),
         )
 
 
@@ -211,7 +213,7 @@ def _read_proposal(server: DebuggedServer) -> tuple[int, Vote]:
 def _describe_vote_mismatch(server: DebuggedServer, me: Server) -> str:
     """Describe a candidate's role, vote and round next to those of ``me`` in the model."""
     round_, vote = _read_proposal(server)
-    actual = f"is {server.role.value} and votes {vote} in round {round_}"
-    expected = f"{me.role.value}" + (f" and votes {me.proposal} in round {me.round}" if me.proposal else "")
-    quorum_notes = ", with a quorum" * bool(server.find_hit("decision")), ", with a quorum" * me.finalizing
-    return f"server {server.sid} {actual}{quorum_notes[0]}, in the model it is {expected}{quorum_notes[1]}"
+    actual = f"is {server.role.name} with vote {vote} in round {round_}"
+    expected = f"{me.role.name}" + (f" with vote {me.proposal} in round {me.round}" if me.proposal else "")
+    quorum_notes = " and a quorum" * bool(server.find_hit("decision")), " and a quorum" * me.finalizing
+    return f"server {server.sid} {actual}{quorum_notes[0]}, but the model has {expected}{quorum_notes[1]}"

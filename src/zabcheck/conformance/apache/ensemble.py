@@ -65,8 +65,8 @@ class DebuggableProcesses(ApacheEnsemble):
         super().__init__(layout, jars)
         if version_key(self.release) < version_key(MIN_RELEASE):
             raise UsageError(
-                f"{jars} has ZooKeeper {self.release}, which lacks methods at which its threads would be held: "
-                f"releases from {MIN_RELEASE} on have them"
+                f"ZooKeeper {self.release} in {jars} lacks the methods on which replay sets breakpoints",
+                hint=f"use the jars of release {MIN_RELEASE} or later",
             )
         self._options = (*JVM_OPTIONS, f"-Dzookeeper.snapshotSizeFactor={1 if sends_log else -1}")
         self._archive_options = list_archive_options(jars)
@@ -170,7 +170,7 @@ class DebuggedEnsemble:
     def require_healthy_host(self) -> None:
         """Raise a `ServerError` if the disk is full or a server was killed externally. Neither is a divergence."""
         if shutil.disk_usage(self.folder).free < MIN_FREE_BYTES:
-            raise ServerError(f"there is no room left in {self.folder.parent}")
+            raise ServerError(f"no space left in {self.folder.parent}")
         for sid, server in self.servers.items():
             if server.vm.has_ended and (reason := self._processes.describe_kill_signal(sid)):
                 raise ServerError(f"server {sid}: {reason}")
@@ -255,20 +255,20 @@ class DebuggedEnsemble:
         """Describe the servers that do not serve or, with reconfigurations, every server and its configuration."""
         for state in states:
             status = (
-                f"is {state.role}"
+                f"is serving as {state.role}"
                 if state.role
-                else "does not start any more"
+                else "cannot start"
                 if state.reason
-                else "does not serve"
+                else "is not serving"
             )
             if self.scope.reconfigurations:
                 committed, last_seen = dynamic_files.read_configurations(
                     self.aliased_layout.home(state.sid) / "zoo.cfg"
                 )
                 pending = f", with {last_seen} pending" if last_seen.version > committed.version else ""
-                yield f"in the end server {state.sid} {status}, and uses {committed}{pending}"
+                yield f"after recovery, server {state.sid} {status} with configuration {committed}{pending}"
             elif not state.role:
-                yield f"in the end server {state.sid} {status}"
+                yield f"after recovery, server {state.sid} {status}"
 
     def close(self) -> None:
         """Kill all servers and close the clients."""

@@ -274,7 +274,7 @@ class JdwpClient:
             instances = self._request(JdwpCommand.INSTANCES, struct.pack(">Qi", classes.read("Q"), 1))
             if instances.read("i"):
                 return int(instances.read_tagged_value())
-        raise DebuggerError(f"there is no {class_name}")
+        raise DebuggerError(f"the JVM has no instance of {class_name}")
 
     def read_field(self, object_id: int, path: str) -> Any:
         """Read a dotted field path such as ``zkDb.dataTree.lastProcessedZxid``. Returns 0 if any link is null."""
@@ -328,7 +328,7 @@ class JdwpClient:
                 values = self._request(JdwpCommand.GET_FRAME_VALUES, request)
                 values.read("i")
                 return values.read_tagged_value()
-        raise DebuggerError(f"there is no variable {name}")
+        raise DebuggerError(f"the suspended Java method has no variable '{name}'")
 
     def read_this(self, thread: int, depth: int) -> int:
         """Return ``this`` of a suspended thread's frame, where ``depth`` 0 is the top frame."""
@@ -344,7 +344,7 @@ class JdwpClient:
                 data = struct.pack(">QQQQii", object_id, thread, class_id, member[0], 0, 1)
                 self._request(JdwpCommand.INVOKE_METHOD, data)
                 return
-        raise DebuggerError(f"there is no method {method}()")
+        raise DebuggerError(f"the Java object has no method {method}()")
 
     def write_field(self, object_id: int, name: str, value: int) -> None:
         """Set a primitive field of an object, or a static field of its class."""
@@ -363,7 +363,7 @@ class JdwpClient:
                     )
                     self._request(command, data)
                     return
-        raise DebuggerError(f"there is no field {name}")
+        raise DebuggerError(f"the Java object has no field '{name}'")
 
     def interrupt(self, thread: int) -> None:
         """Call ``Thread.interrupt`` on a thread; the harness uses this to simulate a timeout."""
@@ -386,7 +386,7 @@ class JdwpClient:
                 )
                 values.read("i")
                 return values.read_tagged_value()
-        raise DebuggerError(f"there is no field {name}")
+        raise DebuggerError(f"the Java object has no field '{name}'")
 
     def _has_field(self, object_id: int, name: str) -> bool:
         return any(
@@ -397,7 +397,7 @@ class JdwpClient:
     def _walk_class_hierarchy(self, object_id: int) -> Any:
         """Yield the class of an object, then its superclasses. Null is rejected here, as it would crash the JVM."""
         if not object_id:
-            raise DebuggerError("there is no object")
+            raise DebuggerError("cannot inspect a null Java reference")
         reply = self._request(JdwpCommand.REFERENCE_TYPE, struct.pack(">Q", object_id))
         reply.read("B")
         class_id = reply.read("Q")
@@ -461,13 +461,13 @@ class JdwpClient:
         try:
             outcome = reply.get(timeout=JDWP_TIMEOUT)
         except queue.Empty:
-            raise DebuggerError(f"command {command_set}.{command_id} has no answer") from None
+            raise DebuggerError(f"JDWP command {command_set}.{command_id} timed out") from None
         del self._replies[packet_id]
         if outcome is None:
-            raise JvmExitedError("the process has ended")
+            raise JvmExitedError("the JVM exited")
         error, body = outcome
         if error:
-            raise DebuggerError(f"command {command_set}.{command_id} ended with error {error}")
+            raise DebuggerError(f"JDWP command {command_set}.{command_id} failed with error code {error}")
         return body
 
     def _read_packets(self) -> None:
@@ -546,4 +546,4 @@ def _connect(host: str, port: int, is_running: Callable[[], bool]) -> socket.soc
                 return connection
             connection.close()
         time.sleep(0.05)
-    raise DebuggerError("its debugger does not answer")
+    raise DebuggerError("cannot connect to the JVM's debug agent")

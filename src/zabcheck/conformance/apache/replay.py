@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State as ModelState
     from zabcheck.model.zookeeper.scope import Scope
 
-HINT = "; a run found with {} is nearer to what real servers do"
+HINT = " (a trace from a check with {} matches real servers more closely)"
 # Seconds for the servers to reach the model's state after a step.
 CONVERGENCE_TIMEOUT = 10.0
 
@@ -70,7 +70,8 @@ def replay_on_apache(
         "fine",
     ):
         raise UsageError(
-            "real servers take changes of runs with --election coarse --discovery fine --grain fine only"
+            "a trace with reconfigurations needs coarse elections and fine steps to replay on Apache ZooKeeper",
+            hint="repeat the check with `--election coarse --discovery fine --grain fine`",
         )
     run = prepend_startup(evaluator, path, states)
     path, states = run.path, run.states
@@ -121,7 +122,7 @@ def replay_on_apache(
         run.count_trace_steps(steps),
         divergence.message if divergence else "",
         clients=tuple(clients),
-        executed_by=f"unmodified servers of ZooKeeper {detect_release(jars)}",
+        executed_by=f"Apache ZooKeeper {detect_release(jars)}",
         divergence=divergence,
     )
 
@@ -187,5 +188,7 @@ def _compare_servers(
                 )
             except (OSError, UsageError) as error:
                 yield Divergence(
-                    DivergenceKind.UNREADABLE_FILES, f"server {sid}: {error}", type(error).__name__
+                    DivergenceKind.UNREADABLE_FILES,
+                    f"cannot read the files of server {sid}: {error}",
+                    type(error).__name__,
                 )

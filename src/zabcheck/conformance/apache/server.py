@@ -265,13 +265,12 @@ class DebuggedServer:
         deadline = time.monotonic() + timeout
         while not (result := condition()):
             if self.vm.has_ended:
-                raise StepFailedError(
-                    Divergence(DivergenceKind.SERVER_EXITED, f"server {self.sid} has ended")
-                )
+                raise StepFailedError(Divergence(DivergenceKind.SERVER_EXITED, f"server {self.sid} exited"))
             if self.vm.failure:
                 raise StepFailedError(
                     Divergence(
-                        DivergenceKind.DEBUGGER_ERROR, f"the debugger of server {self.sid}: {self.vm.failure}"
+                        DivergenceKind.DEBUGGER_ERROR,
+                        f"debugger error on server {self.sid}: {self.vm.failure}",
                     )
                 )
             if time.monotonic() > deadline:
@@ -300,7 +299,7 @@ class DebuggedServer:
                 for point in self.breakpoints.values()
                 for hit in point.hits
             ]
-        return f"it stands: {', '.join(descriptions) or 'nowhere'}"
+        return f"suspended threads: {', '.join(descriptions) or 'none'}"
 
     def _describe_missing_hit(self, name: str, learner: int | None, kind: str | None) -> Divergence:
         """Return the divergence for a breakpoint that no thread reached, listing where the threads are instead."""
@@ -309,6 +308,6 @@ class DebuggedServer:
         for_learner = f" for server {learner}" if learner is not None else ""
         return Divergence(
             DivergenceKind.BREAKPOINT_NOT_REACHED,
-            f"server {self.sid} does not come to {location}{for_learner}; {self.suspended_summary}",
+            f"server {self.sid} did not reach {location}{for_learner} ({self.suspended_summary})",
             location,
         )

@@ -36,17 +36,17 @@ WRITE_BY_PATH = {get_znode_path(write): write for write in range(-99, 100) if wr
 LABELS = {
     DivergenceKind.ACCEPTED_EPOCH: "acceptedEpoch",
     DivergenceKind.CURRENT_EPOCH: "currentEpoch",
-    DivergenceKind.STORED_TRANSACTIONS: "the transactions on disk",
-    DivergenceKind.LOG_RECORDS: "the log on disk",
+    DivergenceKind.STORED_TRANSACTIONS: "the history on disk",
+    DivergenceKind.LOG_RECORDS: "the transaction log",
     DivergenceKind.SNAPSHOT_ZXID: "the zxid of the newest snapshot",
     DivergenceKind.SNAPSHOT: "the newest snapshot",
     DivergenceKind.CONFIGURATION: "the configuration",
-    DivergenceKind.LAST_SEEN_CONFIGURATION: "the last seen configuration on disk",
+    DivergenceKind.LAST_SEEN_CONFIGURATION: "the last-seen configuration on disk",
     DivergenceKind.ROLE: "the role",
     DivergenceKind.LAST_PROCESSED_ZXID: "lastProcessedZxid",
-    DivergenceKind.OUTSTANDING_PROPOSALS: "what is outstanding",
+    DivergenceKind.OUTSTANDING_PROPOSALS: "outstandingProposals",
     DivergenceKind.ALLOWED_TO_COMMIT: "allowedToCommit",
-    DivergenceKind.QUEUED_PACKETS: "the number of packets on their way to server {learner}",
+    DivergenceKind.QUEUED_PACKETS: "the number of packets queued for server {learner}",
 }
 
 
@@ -69,8 +69,8 @@ def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer 
     return [
         Divergence(
             kind,
-            f"server {sid}: {LABELS[kind].format(learner=learner)} is {format_value(actual)}, "
-            f"in the model {format_value(expected)}",
+            f"on server {sid}, {LABELS[kind].format(learner=learner)} is {format_value(actual)}, "
+            f"but the model has {format_value(expected)}",
         )
         for kind, expected, actual, learner in comparisons
         if actual != expected
@@ -136,7 +136,7 @@ def _observe_memory(
 
 def format_value(value: object) -> str:
     """Format a compared value for a divergence message."""
-    return value.value if isinstance(value, Role) else str(value)
+    return value.name if isinstance(value, Role) else str(value) or "none"
 
 
 def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:

@@ -74,7 +74,7 @@ class StepExecutor(ElectionSteps):
             raise StepFailedError(
                 Divergence(
                     DivergenceKind.UNSUPPORTED_TRANSITION,
-                    f"{instance.name} cannot be asked of real servers yet",
+                    f"transition {instance.name} cannot be replayed on Apache ZooKeeper",
                 )
             )
         self._before = before
@@ -136,11 +136,13 @@ class StepExecutor(ElectionSteps):
         leader_server = self._servers[leader]
         leader_server.wait_until(
             lambda: leader_server.role is Role.LEADING,
-            lambda: Divergence(DivergenceKind.LEADER_NOT_ELECTED, f"the votes do not elect server {leader}"),
+            lambda: Divergence(DivergenceKind.LEADER_NOT_ELECTED, f"server {leader} was not elected"),
         )
         leader_server.wait_until(
             lambda: all(self._servers[sid].proposed_leader == leader for sid in learners),
-            lambda: Divergence(DivergenceKind.VOTE_NOT_ADOPTED, f"not all vote for server {leader}"),
+            lambda: Divergence(
+                DivergenceKind.VOTE_NOT_ADOPTED, f"a supporter did not vote for server {leader}"
+            ),
         )
         self._ensemble.heal_pairwise(learners)
         for sid in learners:
@@ -177,9 +179,7 @@ class StepExecutor(ElectionSteps):
             server.resume_at("connect")  # to the wrong leader, named by stale votes
             self._leave_role(server, wrong_leader)
         raise StepFailedError(
-            Divergence(
-                DivergenceKind.LEADER_NOT_FOUND, f"server {learner} does not find that server {leader} leads"
-            )
+            Divergence(DivergenceKind.LEADER_NOT_FOUND, f"server {learner} did not discover leader {leader}")
         )
 
     def _allocate_round(self) -> int:
@@ -208,7 +208,7 @@ class StepExecutor(ElectionSteps):
         leader_server.wait_until(
             lambda: leader_server.register_handler(learner),
             lambda: Divergence(
-                DivergenceKind.LEARNER_NOT_CONNECTED, f"server {learner} does not connect to server {leader}"
+                DivergenceKind.LEARNER_NOT_CONNECTED, f"server {learner} did not connect to leader {leader}"
             ),
         )
 
@@ -314,7 +314,9 @@ class StepExecutor(ElectionSteps):
         server.wait_until(
             try_advance,
             lambda: Divergence(
-                DivergenceKind.SYNC_STALLED, f"server {server.sid} does not come to {target}", target
+                DivergenceKind.SYNC_STALLED,
+                f"server {server.sid} did not reach {server.breakpoints[target].method} during synchronization",
+                target,
             ),
         )
 
@@ -384,7 +386,8 @@ class StepExecutor(ElectionSteps):
         server.wait_until(
             has_adopted,
             lambda: Divergence(
-                DivergenceKind.CONFIGURATION_NOT_ADOPTED, f"server {receiver} does not take {new} from a vote"
+                DivergenceKind.CONFIGURATION_NOT_ADOPTED,
+                f"server {receiver} did not adopt configuration {new} from a vote",
             ),
         )
         if new.differs_from(self._before.servers[receiver].configuration):
@@ -392,7 +395,7 @@ class StepExecutor(ElectionSteps):
             server.wait_until(
                 lambda: server.vm.read_field(server.peer, stop_flag),
                 lambda: Divergence(
-                    DivergenceKind.ELECTION_NOT_RESTARTED, f"server {receiver} keeps its election"
+                    DivergenceKind.ELECTION_NOT_RESTARTED, f"server {receiver} did not restart its election"
                 ),
             )
             server.resume_at("election")
@@ -505,7 +508,7 @@ class StepExecutor(ElectionSteps):
             try_leave,
             lambda: Divergence(
                 DivergenceKind.ROLE_NOT_LEFT,
-                f"server {server.sid} does not look for a leader; {server.suspended_summary}",
+                f"server {server.sid} did not return to LOOKING ({server.suspended_summary})",
             ),
         )
         while hit := server.find_hit("apply"):

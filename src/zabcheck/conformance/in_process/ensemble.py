@@ -141,7 +141,7 @@ class InProcessEnsemble(State):
         if not election.try_finalize(leader, learner):
             process = self.processes[learner]
             process.elected = self.processes[leader].elected
-            process.tracer.emit(events.Missing, what="the votes by which it learned of its leader")
+            process.tracer.emit(events.Missing, what="the votes that identified the leader were not recorded")
 
     def round_trip_vote(self, sender: int, notification: Notification) -> Notification:
         """Encode a vote in the election wire format and decode it again."""

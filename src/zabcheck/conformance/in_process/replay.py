@@ -45,9 +45,9 @@ class _ScriptedContext:
 def explain_unsupported(scope: Scope) -> str:
     """Return why the in-process ensemble cannot replay runs of ``scope``; empty if it can."""
     if scope.reconfigurations:
-        return "the ensemble in this process does not change; --on apache takes it"
+        return "the in-process ensemble does not support reconfiguration; use `--on apache`"
     if not scope.switches.logs_what_was_proposed:
-        return "a transaction of real servers is bytes, and cannot be mangled as the variant does it"
+        return "the variant corrupts transactions in a way that real servers cannot encode"
     return ""
 
 
@@ -71,7 +71,7 @@ def replay_in_process(
                 mismatch = _expand_election(ensemble, step.instance)
                 step.instance.function(ensemble, *step.instance.arguments)
             except NotEnabled:
-                mismatch = "the servers cannot take this step"
+                mismatch = "the step is not enabled on the servers"
             else:
                 ensemble.finish_step()
                 mismatch = mismatch or _find_mismatch(evaluator, ensemble, state)
@@ -91,7 +91,7 @@ def _expand_election(ensemble: InProcessEnsemble, instance: Instance) -> str:
     """Run the real election behind an ``elect`` or ``join`` step. Returns a message if another server wins."""
     if instance.function is replication.elect:
         leader, supporters = instance.arguments
-        return "" if ensemble.elect(leader, *supporters) else f"the votes do not elect server {leader}"
+        return "" if ensemble.elect(leader, *supporters) else f"server {leader} was not elected"
     if instance.function is replication.join:
         ensemble.join(*instance.arguments)
     return ""
@@ -103,7 +103,7 @@ def _find_mismatch(evaluator: Evaluator, ensemble: InProcessEnsemble, state: Val
     for field, value, expected in zip(evaluator.schema.fields[:-1], actual_state, state, strict=False):
         actual = to_model_value(value)
         if actual != expected:
-            return f"{field.label} is {render(actual)}, in the model {render(expected)}"
+            return f"{field.label} is {render(actual)}, but the model has {render(expected)}"
     return ensemble.find_disk_mismatch()
 
 

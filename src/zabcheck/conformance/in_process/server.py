@@ -128,5 +128,5 @@ class InProcessServer:
             ("the database", reconstruct_log(self.database), me.tree.log if self.is_running else None),
         ):
             if expected is not None and actual != expected:
-                return f"{label} of server {me.sid} is {actual}, the server takes it for {expected}"
+                return f"on server {me.sid}, {label} is {actual}, but the protocol state has {expected}"
         return ""

@@ -77,7 +77,9 @@ def create_client(hosts: str, timeout: float = SESSION_TIMEOUT, **options: Any) 
     try:
         return KazooClient(hosts, timeout=timeout, logger=SILENT_LOGGER, **retries, **options)
     except ValueError as error:
-        raise UsageError(f"expected servers such as a:2181,b:2181, not {hosts}") from error
+        raise UsageError(
+            f"invalid connect string '{hosts}'", hint="use HOST:PORT pairs, such as a:2181,b:2181"
+        ) from error
 
 
 def start_client(client: KazooClient, cancelled: threading.Event) -> None:
@@ -90,7 +92,7 @@ def start_client(client: KazooClient, cancelled: threading.Event) -> None:
     while not connected.wait(POLL_INTERVAL):
         if cancelled.is_set() or time.monotonic() > deadline:
             stop_client(client)
-            raise KazooTimeoutError("no server answers")
+            raise KazooTimeoutError("no server responded")
 
 
 def stop_client(client: KazooClient) -> None:

@@ -46,7 +46,7 @@ class KazooAdapter:
     ) -> Any:
         """Execute ``request`` synchronously and return its result, adding its details to the history ``entry``."""
         if not isinstance(request, (*requests.READS, *requests.WRITES)):
-            raise TypeError("this is no request")
+            raise TypeError("not a ZooKeeper request")
         if isinstance(request, requests.Sync):
             return client.sync("/") and None
         if isinstance(request, requests.Multi):

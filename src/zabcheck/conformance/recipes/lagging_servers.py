@@ -84,7 +84,7 @@ class LaggingServers:
             target_zxid = self.leader_zxid
             wait_until(
                 lambda: all(self._read_zxid(sid) >= target_zxid for sid in sids),
-                "a server does not get a write",
+                "a follower did not catch up",
             )
 
     @contextmanager
@@ -116,5 +116,5 @@ def wait_until(condition: Callable[[], bool], message: str) -> None:
     deadline = time.monotonic() + WAIT_TIMEOUT
     while not condition():
         if time.monotonic() > deadline:
-            raise ServerError(f"{message} in {WAIT_TIMEOUT:g} seconds")
+            raise ServerError(f"{message} within {WAIT_TIMEOUT:g} s")
         time.sleep(0.02)

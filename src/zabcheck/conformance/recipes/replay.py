@@ -52,9 +52,9 @@ SILENT_STEPS = (service.decide, service.arrive, service.expire, service.reap)
 def explain_unsupported(model: Coordination, run: ReplayedRun) -> str:
     """Return why this counterexample cannot be replayed on real servers; empty if it can."""
     if model.properties[run.result.property].kind in LIVENESS_KINDS:
-        return "what is repeated for ever has no end at which clients could be looked at"
+        return "a liveness counterexample is infinite, so real clients cannot replay it"
     if run.evaluator.scope.earlier:
-        return f"it takes too long to make {run.evaluator.scope.earlier} nodes before"
+        return f"creating {run.evaluator.scope.earlier:,} earlier sequential znodes would take too long"
     return ""
 
 
@@ -80,7 +80,10 @@ def replay_recipe(model: Coordination, run: ReplayedRun, ensemble: LocalEnsemble
         expects_stuck = model.properties[run.result.property].kind is PropertyKind.FINAL
         progress = replay.check_still_stuck() if expects_stuck else ""
         return ServerReplayResult(
-            steps, progress, clients=tuple(replay.describe_clients(expects_stuck=expects_stuck))
+            steps,
+            progress,
+            clients=tuple(replay.describe_clients(expects_stuck=expects_stuck)),
+            executed_by="kazoo clients on a local ensemble",
         )
     except ServerError as error:
         return ServerReplayResult(steps, str(error))
@@ -147,10 +150,10 @@ class _RecipeReplay:
         client.resume_recipe(response)
         if client.task == after.tasks[client_id]:
             return ""
-        lag_note = ", as its server is not as far behind as in the model" * (
+        lag_note = ", because its server lags less than in the model" * (
             self._applied[client_id] > after.applied[client_id]
         )
-        return f"{client_id} asks to {request}, and is told {_format_response(response, request)}{lag_note}"
+        return f"{client_id} got a different response to '{request}' ({_format_response(response, request)}){lag_note}"
 
     def _perform(
         self, number: int, step: Callable[..., None], client: SteppedClient, *, notices_later: bool
@@ -201,7 +204,7 @@ class _RecipeReplay:
         newest = self._servers.leader_zxid
         send()
         if logged:
-            wait_until(lambda: self._servers.leader_zxid > newest, "no write gets to the leader")
+            wait_until(lambda: self._servers.leader_zxid > newest, "the leader did not log the write")
 
     def _move_client(self, client: SteppedClient, *, reports_loss: bool) -> None:
         """Reconnect a client to a spare. With ``reports_loss``, its next wait for an event raises ConnectionLoss."""
@@ -263,7 +266,7 @@ class _RecipeReplay:
         freed = [
             str(client_id) for client_id, client in self._clients.items() if client.task != tasks[client_id]
         ]
-        return f"{' and '.join(freed)} went on once nothing was held up" if freed else ""
+        return f"{' and '.join(freed)} made progress once replication was unblocked" if freed else ""
 
     def describe_clients(self, *, expects_stuck: bool) -> Iterator[str]:
         """Yield one sentence per client on its claims or pending request, and its ephemeral znodes."""
@@ -274,18 +277,18 @@ class _RecipeReplay:
             if client.claims:
                 description = " and ".join(f"{client_id} {claim}" for claim in client.claims)
             elif client_id not in waiting:
-                description = f"{client_id} has come to its end"
+                description = f"{client_id} has finished"
             elif expects_stuck:
-                alone = ", alone" if waiting == [client_id] else ""
-                description = f"{client_id} still waits after {STUCK_SECONDS:g} seconds{alone}"
+                alone = ", with no other client running" if waiting == [client_id] else ""
+                description = f"{client_id} is still blocked after {STUCK_SECONDS:g} s{alone}"
             else:
                 description = describe_wait(client_id, client.request)
             if not expects_stuck and not (event := client.await_event(EVENT_TIMEOUT)).error:
-                description += f" and is told {event.value}"
+                description += f" and receives the watch event '{event.value}'"
             ephemerals = sorted(
                 path for path, owner in nodes.items() if self._find_session_owner(owner) == client_id
             )
-            yield description + (f"; its nodes: {', '.join(ephemerals)}" if ephemerals else "")
+            yield description + (f"; its session owns {', '.join(ephemerals)}" if ephemerals else "")
 
     def _find_session_owner(self, session: int) -> Id | None:
         known = self._names.get(f"{session:x}")

@@ -118,7 +118,7 @@ class SteppedClient:
         try:
             value = pending.result(WAIT_TIMEOUT)
         except TimeoutError:
-            return Answer(error=f"no answer in {WAIT_TIMEOUT:g} seconds")
+            return Answer(error=f"no response within {WAIT_TIMEOUT:g} s")
         except tuple(RECIPE_ERRORS) as error:
             return Answer(error=RECIPE_ERRORS[type(error)].__name__)
         if isinstance(value, requests.Node):
@@ -130,7 +130,7 @@ class SteppedClient:
         try:
             return self._events.get(timeout=seconds)
         except queue.Empty:
-            return Answer(error=f"no event in {seconds:g} seconds")
+            return Answer(error=f"no watch event within {seconds:g} s")
 
     def resume_recipe(self, response: Answer) -> None:
         """Resume the recipe with ``response`` and run it up to its next non-local request."""
@@ -168,7 +168,7 @@ class SteppedClient:
         old_socket.shutdown(socket.SHUT_RDWR)
         wait_until(
             lambda: self._client.connected and connection._socket is not old_socket,  # noqa: SLF001
-            f"{self.name} finds no server",
+            f"{self.name} did not reconnect",
         )
         connection._xid = xid  # noqa: SLF001
         self._events = queue.SimpleQueue()
@@ -180,7 +180,7 @@ class SteppedClient:
         old_session_id = self._client.client_id[0]
         wait_until(
             lambda: self._client.connected and self._client.client_id[0] not in (0, old_session_id),
-            f"{self.name} gets no new session",
+            f"{self.name} did not get a new session",
         )
         self._begin_session(self._client)
 

@@ -104,7 +104,10 @@ class RecipeWorkload:
                 driver.connect()
         except (KazooException, KazooTimeoutError) as error:
             self.__exit__()
-            raise UsageError(f"no server lets clients write: {error or type(error).__name__}") from error
+            raise UsageError(
+                f"cannot write to the ensemble: {error or type(error).__name__}",
+                hint="check that a quorum of servers is running and that clients may create znodes",
+            ) from error
         self._thread.start()
         return self
 
