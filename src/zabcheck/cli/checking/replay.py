@@ -143,7 +143,9 @@ def run(arguments: Sequence[str]) -> int:
     writer.write_and_show(
         serialize_replay(replayed.result, *server_details),
         lambda console: print_replay(console, replayed.result, subject, *server_details),
-        brief=replace(summary, next_commands=tuple(_suggest_commands(args, server_result))),
+        brief=replace(
+            summary, next_commands=tuple(_suggest_commands(args, has_recording=outcome is not None))
+        ),
     )
     if args.watch and not args.quiet:
         shown_trace = replayed.result.trace or recorded
@@ -217,14 +219,12 @@ def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.
     return run_campaign(args, generate_runs, len(divergences), is_replay=True)
 
 
-def _suggest_commands(
-    args: argparse.Namespace, server_result: ServerReplayResult | None
-) -> Iterator[tuple[str, str]]:
+def _suggest_commands(args: argparse.Namespace, *, has_recording: bool) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a replay."""
     yield "Full trace", format_command(args, "--verbose")
-    if server_result and args.data:
+    if has_recording and args.data:
         yield "Validate", shlex.join(["zabcheck", "validate", args.data])
-    elif server_result:
+    elif has_recording:
         yield "Keep data", format_command(args, "--data", "servers")
 
 
