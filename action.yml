@@ -33,21 +33,21 @@ inputs:
     description: Where to write JUnit XML
     default: zabcheck.xml
   evidence:
-    description: The folder for the evidence of failed checks, which is uploaded as an artifact
+    description: The directory for the evidence of failed checks, which is uploaded as an artifact
     default: zabcheck-evidence
 
 outputs:
   verdict:
-    description: "`passed`, `failed`, `mistaken` (an invalid check or gate file) or `undecided`"
+    description: "`passed`, `failed`, `mistaken` (an invalid check or gate file) or `undecided` (inconclusive)"
     value: ${{ steps.gate.outputs.verdict }}
   sarif:
-    description: Where SARIF was written
+    description: The path of the SARIF report, if it was written
     value: ${{ steps.gate.outputs.sarif }}
   junit:
-    description: Where JUnit XML was written
+    description: The path of the JUnit XML report, if it was written
     value: ${{ steps.gate.outputs.junit }}
   evidence:
-    description: The folder with the evidence, if something failed
+    description: The evidence directory, if a check failed
     value: ${{ steps.gate.outputs.evidence }}
 
 runs:
@@ -118,7 +118,7 @@ runs:
         EVIDENCE: ${{ inputs.evidence }}
       run: |
         status=0
-        # The arguments are several words.
+        # ARGUMENTS is split into words on purpose.
         # shellcheck disable=SC2086
         zabcheck gate "$FILE" --github --markdown "$GITHUB_STEP_SUMMARY" --sarif "$SARIF" --junit "$JUNIT" \
           --evidence "$EVIDENCE" $ARGUMENTS || status=$?

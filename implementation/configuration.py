@@ -51,7 +51,7 @@ class SettingsReader:
             return default
         number = line.parse_int(line.trimmed, bits=32)
         if number < minimum:
-            raise line.make_error(f"it must not be less than {minimum}")
+            raise line.make_error(f"must be at least {minimum}")
         return number
 
     def get_ratio(self, key: str, default: float) -> float:
@@ -63,13 +63,13 @@ class SettingsReader:
         except ValueError:
             ratio = math.nan
         if math.isnan(ratio):
-            raise line.make_error(f"expected a number, not {line.value!r}")
+            raise line.make_error(f"expected a number, got {line.value!r}")
         return ratio if ratio <= 1 else default
 
     def get_required_int(self, key: str, hint: str) -> int:
-        """Return the positive value of ``key``; raise `ServerError`, quoting ``hint``, if it is unset."""
+        """Return the positive value of ``key``; raise `ServerError` with ``hint`` if it is unset."""
         if key not in self.properties:
-            raise ServerError(f"{self.path}: {key} is not set; {hint}")
+            raise ServerError(f"{self.path}: {key} is not set", hint=hint)
         return self.get_int(key, 1, minimum=1)
 
     def get_path(self, key: str) -> Path | None:
@@ -111,7 +111,7 @@ def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> Serv
     settings = SettingsReader(path, properties)
     data_dir = settings.get_path("dataDir")
     if data_dir is None:
-        raise ServerError(f"{path}: dataDir is not set; say where the server keeps its data")
+        raise ServerError(f"{path}: dataDir is not set", hint="add a line such as dataDir=data")
     tick_ms = settings.get_int("tickTime", 3000)
     snap_dir = data_dir / VERSION_DIR
     log_dir = (settings.get_path("dataLogDir") or data_dir) / VERSION_DIR
@@ -151,14 +151,16 @@ def _parse_client_settings(
         line_address = (own_server.client[0] or ANY_HOST, own_server.client[1])
         if (port and port != line_address[1]) or host not in ("", ANY_HOST, line_address[0]):
             raise ServerError(
-                f"{settings.path}: clientPort and clientPortAddress are not those in "
-                f"server.{own_server.sid}; remove them"
+                f"{settings.path}: clientPort or clientPortAddress conflicts with server.{own_server.sid}",
+                hint="remove clientPort and clientPortAddress",
             )
         host, port = own_server.client
     if not port:
-        raise ServerError(f"{settings.path}: clientPort is not set; say where clients connect")
+        raise ServerError(
+            f"{settings.path}: clientPort is not set", hint="add a line such as clientPort=2181"
+        )
     if port > 65535:
-        raise ServerError(f"{settings.path}: clientPort: there is no port {port}")
+        raise ServerError(f"{settings.path}: clientPort: {port} is out of range (1 to 65535)")
     min_timeout = settings.get_int("minSessionTimeout", -1, minimum=-1)
     max_timeout = settings.get_int("maxSessionTimeout", -1, minimum=-1)
     min_timeout = 2 * tick_ms if min_timeout == -1 else min_timeout

@@ -62,12 +62,17 @@ def build_peer_configuration(
     """
     ensemble = configuration.ensemble
     assert ensemble is not None  # noqa: S101 - checked by the caller
-    settings, hint = configuration.settings, "say how many ticks it is"
+    settings, hint = configuration.settings, "set initLimit and syncLimit in ticks, such as 10 and 5"
     myid_path = configuration.snap_dir.parent / epoch_files.MYID
     if (sid := epoch_files.read_long_if_exists(myid_path)) is None:
-        raise ServerError(f"there is no file {myid_path}; write the number of this server into it")
+        raise ServerError(
+            f"{myid_path} does not exist", hint="create the file with this server's id as its content"
+        )
     if sid not in ensemble.endpoints:
-        raise ServerError(f"{settings.path}: there is no line server.{sid}, the number that is in myid")
+        raise ServerError(
+            f"{settings.path}: myid is {sid}, but there is no server.{sid} line",
+            hint=f"add that line, or correct {myid_path}",
+        )
     scope = build_recorded_ensemble(
         frozenset(s.sid for s in ensemble.voters),
         frozenset(s.sid for s in ensemble.observers),

@@ -79,4 +79,4 @@ class QuorumPeerMain:
             self._log(f"{self.peer.role} in epoch {self.peer.epoch}, zxid 0x{self.database.last_zxid:x}")
         else:
             self._client_port.close_connections()
-            self._log("looking for a leader")
+            self._log("LOOKING, not serving clients")

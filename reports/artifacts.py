@@ -18,13 +18,13 @@ if TYPE_CHECKING:
 
 README_NAME, DIAGRAM_NAME = "README.txt", "picture.svg"
 # Separates the README's description of the failure from its list of files. The gate splits the README here.
-FILE_LIST_HEADING = "\n\nIn this folder:\n"
+FILE_LIST_HEADING = "\n\nFiles in this directory:\n"
 # {model} expands to a --model option for models in a user's file, and to nothing for shipped models.
 _FILE_DESCRIPTIONS = {
-    "page.html": "the same as a page, for a browser",
-    DIAGRAM_NAME: "a picture, for a ticket or a mail",
-    "run.json": "the run: zabcheck replay run.json{model}",
-    "events.jsonl": "the recording: zabcheck validate events.jsonl, zabcheck explore events.jsonl",
+    "page.html": "the HTML report",
+    DIAGRAM_NAME: "the diagram, for attaching to a ticket",
+    "run.json": "the counterexample; replay it with `zabcheck replay run.json{model}`",
+    "events.jsonl": "the recorded events; browse them with `zabcheck explore events.jsonl`",
 }
 
 

@@ -37,7 +37,7 @@ _TEXT_REPORT = re.compile(
             r"<!doctype html>.{0,500}?default-src 'none'",
             r'<svg\b[^>]*\bclass="(?:diagram|course)"',
             r"<graphml\b",
-            r"### .*?\n\|(?: \| asked \| found | \| \| )\|\n",
+            r"### .*?\n\|(?: \| Check \| zabcheck result | \| asked \| found | \| \| )\|\n",
             r"sequenceDiagram\n.*?(?:participant|Note over) p0\b",
             r"digraph .*?node \[shape=box fontname=monospace",
             re.escape(r"(?<host>\S+) (?<clock>"),

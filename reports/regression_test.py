@@ -49,10 +49,10 @@ def generate_regression_test(result: CheckResult, model: str, initial: int = 0) 
     lines += [
         "",
         f"def test_{_to_snake_case(name)}(zabcheck):",
-        "    question = zabcheck(",
+        "    check = zabcheck(",
         *(f"        {argument}," for argument in _format_fixture_arguments(result, model, name)),
         "    )",
-        f"    question{along}.{assertion}",
+        f"    check{along}.{assertion}",
     ]
     return "\n".join(lines) + "\n"
 
@@ -67,16 +67,16 @@ def _find_violated_property(result: CheckResult) -> str | None:
 
 
 _EXPLANATIONS = {
-    "keeps": "The test replays the steps below and, if they do not violate {name}, searches the whole scope. "
-    "It fails until the defect is fixed. To expect the defect, change keeps to violates.",
-    "violates": "The defect is intentional. The test replays the steps below and, if they do not violate {name}, "
-    "searches the whole scope. It fails if no violation is found. To require a fix, change violates to keeps.",
-    "holds": "No finite schedule shows this violation, so the test searches the whole scope. It fails until the "
-    "defect is fixed. To expect the defect, use violated_by.",
-    "reaches": "The test searches the scope and fails until the goal is reached. To expect an unreachable goal, "
-    "use violated_by.",
-    "violated_by": "The defect is intentional. No finite schedule shows it, so the test searches the whole "
-    "scope. It fails if no violation is found.",
+    "keeps": "The test replays the steps below. If they do not violate {name}, it searches the state space. "
+    "It fails until the defect is fixed. To expect the violation, replace keeps() with violates().",
+    "violates": "The defect is injected. The test replays the steps below. If they do not violate {name}, it "
+    "searches the state space. It fails if no violation is found. To require a fix, replace violates() with keeps().",
+    "holds": "A liveness violation has no finite trace to replay, so the test searches the state space. It fails "
+    "until the defect is fixed. To expect the violation, use violated_by().",
+    "reaches": "The test searches the state space and fails until the goal is reachable. To expect an unreachable "
+    "goal, use violated_by().",
+    "violated_by": "The defect is injected. There is no finite trace to replay, so the test searches the state "
+    "space. It fails if no violation is found.",
 }
 
 

@@ -85,7 +85,7 @@ class ClientPort:
             )
         except OSError as error:
             reason = str(error.strerror or error).rpartition(": ")[2]  # drop asyncio's copy of the address
-            raise ServerError(f"cannot listen to {settings.host}:{settings.port}: {reason}") from error
+            raise ServerError(f"cannot listen on {settings.host}:{settings.port}: {reason}") from error
         port: int = self._server.sockets[0].getsockname()[1]
         return port
 
@@ -220,8 +220,8 @@ class ClientPort:
         if index:
             first = pending[0][0].xid
             self.log(
-                f"session 0x{session:x}: the answer to request {cxid} came before that to {first}; "
-                "the client is disconnected"
+                f"session 0x{session:x}: the response to request {cxid} overtook the response to request {first}; "
+                "disconnecting the client"
             )
             for _, connection in self._pending_by_session.pop(session):
                 connection.close()

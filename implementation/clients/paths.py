@@ -20,7 +20,7 @@ _INVALID_PATH = re.compile("[\0-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff]|//|/$|/
 def read_path(reader: JuteReader) -> str:
     """Read the path of a request; raise `UnreadableError` if it is null, which ZooKeeper cannot process either."""
     if (path := reader.read_buffer()) is None:
-        raise reader.make_error("no path", back=4)
+        raise reader.make_error("the path is null", back=4)
     return path.decode("utf-8", "replace")
 
 

@@ -204,7 +204,7 @@ class ReadRequestHandler:
         """Add a persistent or persistent recursive watch."""
         path, mode = read_path(reader), _ADD_WATCH_MODES.get(reader.read_int())
         if mode is None:
-            raise reader.make_error("no such mode of a watch", back=4)
+            raise reader.make_error("unknown watch mode", back=4)
         self._add_persistent_watch(path, mode)
         return jute.encode_int(ErrorCode.OK)
 
@@ -230,7 +230,7 @@ class ReadRequestHandler:
         if watcher_type not in _MODES_BY_WATCHER_TYPE or (
             watcher_type >= _FIRST_PERSISTENT_WATCHER_TYPE and not self._behavior.watches_keep_modes
         ):
-            raise reader.make_error("no such kind of watch", back=4)
+            raise reader.make_error("unknown watcher type", back=4)
         return path, *_MODES_BY_WATCHER_TYPE[watcher_type]
 
     def remove_all_watches(self) -> None:

@@ -52,7 +52,7 @@ Operation = CreateRequest | CheckVersionTxn | SetDataTxn | SetAclTxn | ReadOpera
 def read_operation(opcode: int, reader: JuteReader) -> Operation:
     """Read the request body for ``opcode``; raise `UnreadableError` if the opcode is unknown."""
     if opcode not in _READERS:
-        raise reader.make_error(f"no operation of type {opcode}")
+        raise reader.make_error(f"unknown opcode {opcode}")
     return _READERS[opcode](reader)
 
 
@@ -65,7 +65,7 @@ def read_multi(reader: JuteReader, allowed: frozenset[int]) -> list[tuple[int, O
         if done:
             return operations
         if opcode not in allowed:
-            raise reader.make_error(f"no operation of type {opcode} inside of a multi")
+            raise reader.make_error(f"opcode {opcode} is not allowed in a multi")
         operations.append((opcode, read_operation(opcode, reader)))
 
 

@@ -226,11 +226,11 @@ class DataTree:
                 continue
             parent = self.nodes.get(get_parent_path(path)) if path.startswith("/") else None
             if parent is None:
-                raise reader.make_error(f"the node {path} has no parent")
+                raise reader.make_error(f"znode {path} has no parent")
             parent.children.add(path[path.rindex("/") + 1 :])
             self._add_node(path, node)
         if "/" not in self.nodes:
-            raise reader.make_error("there is no root")
+            raise reader.make_error("the root znode is missing")
         self._quotas = QuotaTracker(self.nodes)
 
 

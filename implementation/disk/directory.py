@@ -48,5 +48,7 @@ def lock_directory(directory: Path) -> int:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
         os.close(fd)
-        raise ServerError(f"{directory} is used by another server") from error
+        raise ServerError(
+            f"{directory} is locked by another server", hint="stop that server, or use another directory"
+        ) from error
     return fd

@@ -21,7 +21,7 @@ def encode_entry(txn: Txn) -> bytes:
 def decode_entry(payload: bytes) -> Txn:
     """Parse the header of a serialized transaction, leaving the body undecoded."""
     if len(payload) < TXN_HEADER.size:
-        raise DecodeError(f"a transaction of {len(payload)} bytes has no header")
+        raise DecodeError(f"a transaction of {len(payload)} bytes is shorter than its header")
     session, cxid, packed_zxid, time, txn_type = TXN_HEADER.unpack_from(payload)
     signed_session = session - 2**64 if session >= 2**63 else session
     return Txn(

@@ -130,7 +130,9 @@ class TransactionLog:
         """Yield (offset, payload) for each record in one file."""
         for offset, _, payload in transaction_log.TxnLogReader(source_from_file(path)):
             if len(payload) < TXN_HEADER.size:
-                raise ServerError(f"{path} at byte {offset}: a record of {len(payload)} bytes has no header")
+                raise ServerError(
+                    f"{path} at byte {offset}: a record of {len(payload)} bytes is shorter than its header"
+                )
             yield offset, payload
 
     def _require_fd(self) -> int:

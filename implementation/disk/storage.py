@@ -112,12 +112,13 @@ class Storage:
             return start
         if snapshot_files.list_snapshots(self.snap_dir):
             raise ServerError(
-                f"{self.snap_dir}: every snapshot is damaged; back up the folder before you change it"
+                f"{self.snap_dir}: all snapshots are corrupt",
+                hint="back up the directory, then restore a valid snapshot",
             )
         if self._log.read_last_zxid():
             raise ServerError(
-                f"{self.snap_dir}: no snapshot, but {self._log.log_dir} has transactions; "
-                "the snapshot was lost: restore it"
+                f"no snapshot in {self.snap_dir}, but {self._log.log_dir} contains transactions",
+                hint="restore the missing snapshot",
             )
         snapshot_files.write_snapshot(self.snap_dir, 0, machine.serialize())
         return 0

@@ -42,7 +42,9 @@ class LogRange:
                 yield record_zxid, payload
             if last_zxid == self.until:
                 return
-        raise ServerError(f"the log in {self.log.log_dir} has lost what a learner is sent from it")
+        raise ServerError(
+            f"the log in {self.log.log_dir} lost transactions while they were being sent to a learner"
+        )
 
 
 def find_sync_records(log: TransactionLog, peer_zxid: int, until_zxid: int) -> tuple[Txn, ...]:

@@ -60,8 +60,9 @@ def find_installed_jar_dir() -> Path:
     """Return the directory with Debian's ZooKeeper jars; raise `UsageError` if they are not installed."""
     if not any(DEBIAN_JAR_DIR.glob("zookeeper-3*.jar")):
         raise UsageError(
-            "Apache ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper, "
-            "or name the folder with the jars of a release: --jars DIR"
+            "Apache ZooKeeper is not installed",
+            hint="run `apt-get install --no-install-recommends zookeeper`, "
+            "or pass the directory with a release's jar files as --jars DIR",
         )
     return DEBIAN_JAR_DIR
 
@@ -70,12 +71,16 @@ def detect_release(jar_dir: Path) -> str:
     """Return the ZooKeeper version of the server jar in ``jar_dir``; raise `UsageError` if there is none."""
     if not jar_dir.is_dir():
         raise UsageError(
-            f"there is no folder {jar_dir}: name the one with the jars of a release of ZooKeeper"
+            f"{jar_dir} is not a directory",
+            hint="pass the directory with the jar files of a ZooKeeper release",
         )
     for jar in sorted(jar_dir.glob("zookeeper-3*.jar")):
         if is_zipfile(jar) and MAIN_CLASS_ENTRY in ZipFile(jar).namelist():
             return jar.stem.removeprefix("zookeeper-")
-    raise UsageError(f"there is no zookeeper-3.*.jar with a server in {jar_dir}")
+    raise UsageError(
+        f"no ZooKeeper server jar (zookeeper-3.*.jar) found in {jar_dir}",
+        hint="pass the lib directory of a binary release",
+    )
 
 
 def build_classpath(jar_dir: Path) -> list[Path]:
@@ -95,8 +100,8 @@ class ApacheEnsemble(LocalEnsemble):
         self.release = detect_release(jars)
         if shutil.which("java") is None:
             raise UsageError(
-                "Apache ZooKeeper's servers need java, and there is none on the PATH: "
-                "apt-get install default-jre-headless"
+                "Apache ZooKeeper requires java, which is not on the PATH",
+                hint="run `apt-get install default-jre-headless`",
             )
         self._jars = jars
         super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))

@@ -198,10 +198,11 @@ class LocalEnsemble:
         """Raise `ServerError` unless ``sids`` are distinct members of an ensemble that has proxied links."""
         self.layout.require(*sids)
         if len(set(sids)) < len(sids):
-            raise ServerError("a link is between two servers, not one")
+            raise ServerError("a link requires two different servers")
         if not self._links.routes:
             raise ServerError(
-                f"the servers in {self.layout.folder} have no relays between them; take an empty folder"
+                f"the servers in {self.layout.folder} connect without proxies, so their links cannot be controlled",
+                hint="start a new ensemble without reconfigEnabled in an empty directory",
             )
 
     def ended(self) -> dict[int, str]:
@@ -220,10 +221,10 @@ class LocalEnsemble:
     def _describe_exit(self, sid: int, status: int) -> str:
         """Return why a server exited: the signal that killed it, or the error on its last line of output."""
         if status <= 0:
-            return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
+            return f"terminated by {signal.Signals(-status or signal.SIGTERM).name}"
         last_line = str(parse_error_output(self._read_output(sid)))
         if not last_line or last_line.startswith(CLI_PREFIX + format_status_prefix(sid)):
-            return f"it could not say why; see whether {self.layout.home(sid)} is there and has room"
+            return f"exited without an error message (check that {self.layout.home(sid)} exists and has free space)"
         return last_line.removeprefix(CLI_PREFIX)
 
     def _read_output(self, sid: int) -> list[str]:
@@ -273,7 +274,8 @@ class LocalEnsemble:
                 return leaders[0]
             time.sleep(0.05)
         raise ServerError(
-            f"no leader after {seconds:g} seconds; {self.layout.folder}/s*/server.out may say why"
+            f"the ensemble is not serving with a single leader after {seconds:g} seconds",
+            hint=f"see {self.layout.folder}/s*/server.out",
         )
 
 

@@ -73,7 +73,7 @@ class EnsembleLayout:
     def require(self, *sids: int) -> None:
         """Raise `ServerError` if any of ``sids`` is not a server of this ensemble."""
         if unknown := set(sids) - set(self.sids):
-            raise ServerError(f"there is no server {min(unknown)}; there are 1 to {len(self.sids)}")
+            raise ServerError(f"unknown server {min(unknown)}", hint=f"server ids are 1 to {len(self.sids)}")
 
     @property
     def options(self) -> list[str]:
@@ -112,26 +112,28 @@ class EnsembleLayout:
         own, proxied = self._read_addresses()
         if self.changes and own != proxied:
             raise ServerError(
-                f"{self.folder} has relays between its servers, which reconfig cannot keep: take an empty folder"
+                f"the ensemble in {self.folder} uses proxies, which are incompatible with reconfigEnabled",
+                hint="choose an empty directory",
             )
         if any(self.folder.glob("s*/zoo.cfg.dynamic.*")):
             if self.settings and not self.changes:
                 raise ServerError(
-                    f"the servers in {self.folder} rewrite their zoo.cfg: edit it there, in place of --set"
+                    f"--set cannot be applied, because the servers in {self.folder} rewrite their own zoo.cfg",
+                    hint="edit each server's zoo.cfg instead",
                 )
             return
         if not own:
             own, proxied = self._allocate_addresses()
         elif (existing.servers, existing.observers) != (self.servers, self.observers):
             raise ServerError(
-                f"{self.folder} has another ensemble, of {existing.servers} servers and "
-                f"{existing.observers} observers; "
-                "go on with that, or take an empty folder"
+                f"{self.folder} contains an ensemble with --servers {existing.servers} "
+                f"--observers {existing.observers}",
+                hint="use the same options, or choose an empty directory",
             )
         elif existing.client_port != self.client_port:
             raise ServerError(
-                f"{self.folder} was made with --client-port {existing.client_port}; go on with that, "
-                "or take an empty folder"
+                f"{self.folder} contains an ensemble with --client-port {existing.client_port}",
+                hint="use the same port, or choose an empty directory",
             )
         try:
             for sid in own:
@@ -175,17 +177,17 @@ class EnsembleLayout:
         lines = {key: replace(line, location="zoo.cfg") for key, line in parse_properties(text, "").items()}
         for key in parse_properties("\n".join(self.settings), ""):
             if key in PER_SERVER_KEYS or key.startswith("server."):
-                raise lines[key].make_error("each server has its own, which the ensemble gives it")
+                raise lines[key].make_error("cannot be overridden, because it is generated for each server")
         configuration = parse_configuration(Path("zoo.cfg"), lines)
         for key in ("initLimit", "syncLimit"):
             configuration.settings.get_int(key, 1, minimum=1)
         if not configuration.clients.command_whitelist & {"srvr", "*"}:
             line = lines["4lw.commands.whitelist"]
-            raise line.make_error("srvr must be in it: that is how the roles of the servers are known")
+            raise line.make_error("must include srvr, which zabcheck uses to read each server's role")
         if configuration.clients.host not in (HOST, server_line.ANY_HOST):
             line = lines["clientPortAddress"]
             raise line.make_error(
-                f"it must be {HOST}, or {server_line.ANY_HOST} for clients of other machines too"
+                f"must be {HOST}, or {server_line.ANY_HOST} to accept clients from other machines"
             )
 
     def _read_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
@@ -223,10 +225,10 @@ class EnsembleLayout:
         """Raise `ServerError` if server ``sid`` is not in its own configuration or one of its ports is in use."""
         own = zoo_cfg.read_ensemble(self.home(sid) / "zoo.cfg").endpoints.get(sid)
         if own is None:
-            raise ServerError("it is no member of the ensemble, as its configuration has it")
+            raise ServerError(f"server {sid} is not a member of the ensemble in its own configuration")
         for port in (self.port(sid), own.quorum_port, own.election_port):
             if not _is_port_free(port):
-                raise ServerError(f"{HOST}:{port} is taken by another process")
+                raise ServerError(f"{HOST}:{port} is in use by another process")
 
     def has_quorum(self, without: Collection[int]) -> bool:
         """Return whether the servers other than those in ``without`` contain a quorum."""
@@ -295,7 +297,7 @@ def _read_port_range() -> range:
         return range(*DEFAULT_PORT_RANGE)
     bounds = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", text)
     if not bounds or not 0 < int(bounds[1]) <= int(bounds[2]) < 2**16:
-        raise UsageError(f"{PORTS_VARIABLE}: expected a range of ports such as 12000-16999, not {text!r}")
+        raise UsageError(f"{PORTS_VARIABLE}: expected a port range such as 12000-16999, got {text!r}")
     return range(int(bounds[1]), int(bounds[2]) + 1)
 
 

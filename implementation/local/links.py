@@ -37,8 +37,8 @@ class ProxyThread:
         needed = 2 * len(self.routes) ** 2
         if needed > (allowed := resource.getrlimit(resource.RLIMIT_NOFILE)[0]):
             raise ServerError(
-                f"the links of {len(self.routes)} servers need {needed} open files, and {allowed} are allowed; "
-                f"take fewer servers, or say: ulimit -n {needed}"
+                f"the proxies of {len(self.routes)} servers need {needed} open files, but the limit is {allowed}",
+                hint=f"use fewer servers, or run `ulimit -n {needed}`",
             )
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="links", daemon=True)
@@ -48,7 +48,7 @@ class ProxyThread:
             asyncio.run_coroutine_threadsafe(self._proxy.open(), self._loop).result()
         except OSError as error:
             self.close()
-            raise ServerError(f"cannot listen between the servers: {error}") from error
+            raise ServerError(f"cannot start the proxies between the servers: {error}") from error
         self.set_blocked(self.blocked)
 
     def close(self) -> None:

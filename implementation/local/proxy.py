@@ -142,7 +142,7 @@ class EnsembleProxy:
         """Return the connecting server's id and the bytes read, with its proxy address put in the handshake."""
         handshake, data = await _read_first_message(reader, ElectionDecoder(from_initiator=True))
         if not isinstance(handshake, InitialMessage) or handshake.sid not in self._routes:
-            raise DecodeError("a server that is not in the ensemble")
+            raise DecodeError("handshake from a server outside the ensemble")
         if not handshake.address:
             return handshake.sid, data
         proxy_address = self._routes[handshake.sid].proxy
@@ -157,7 +157,7 @@ async def _read_quorum_handshake(reader: EofAwareReader) -> tuple[int, bytes]:
     raw, data = await _read_first_message(reader, QuorumDecoder(keep_payloads=True))
     learner = decode_from_learner(raw)
     if not isinstance(learner, LearnerInfo):
-        raise DecodeError("not the first packet of a learner")
+        raise DecodeError("expected FOLLOWERINFO or OBSERVERINFO as the first packet")
     return learner.sid, data
 
 
@@ -166,7 +166,7 @@ async def _read_first_message(reader: EofAwareReader, decoder: IncrementalDecode
     data, messages = b"", list[T]()
     while not messages:
         if not (chunk := await reader.read(CHUNK_SIZE)):
-            raise ConnectionError("hung up without a word")
+            raise ConnectionError("connection closed before the handshake")
         data += chunk
         messages = decoder.feed(chunk)
     return messages[0], data

@@ -186,7 +186,7 @@ class LeaderRole(BaseRole):
                 )
                 self._out.send_wire(sender, RevalidateResponse(session, valid, last_proposed))
             case _:
-                raise DecodeError(f"{type(packet).__name__} comes a second time")
+                raise DecodeError(f"duplicate {type(packet).__name__}")
 
     def disconnect(self, sid: int, _: str = "") -> None:
         """Drop the connection to learner ``sid``. The reason is not traced here; the learner traces its own."""

@@ -150,11 +150,11 @@ class LearnerRole(BaseRole):
                     on_result(valid)
             case SyncResponse():
                 if not self._pending_syncs:
-                    raise DecodeError("no client waits for a sync")
+                    raise DecodeError("SYNC without a pending sync request")
                 request = self._pending_syncs.popleft()
                 self._machine.complete_sync(request.session, request.cxid)
             case _:
-                raise DecodeError(f"{type(packet).__name__} comes a second time")
+                raise DecodeError(f"duplicate {type(packet).__name__}")
 
     def disconnect(self, sid: int, reason: str) -> None:
         """Drop the connection to ``sid``. If it is the current leader, stop following and trace ``reason``."""

@@ -157,12 +157,12 @@ class QuorumPeer:
         me.role = Role.DOWN
         if not threads.can_start(me) or me.accepted_epoch >= MAX_EPOCH:
             reason = (
-                f"the current epoch is {me.current_epoch}, the accepted one {me.accepted_epoch}, "
+                f"currentEpoch is {me.current_epoch}, acceptedEpoch is {me.accepted_epoch}, "
                 f"and the last transaction is {me.disk.zxid}"
             )
             self._tracer.emit(trace_events.Refused, reason=reason)
             self._tracer.flush()
-            raise ServerError(f"{self.configuration.snap_dir}: not consistent, {reason}")
+            raise ServerError(f"{self.configuration.snap_dir} is inconsistent: {reason}")
         threads.start(me)
         self._persistent.start_tracing()
 
@@ -192,7 +192,7 @@ class QuorumPeer:
                         self._handle_event(event)
                 await self._persist_then_send()
         except ViolationError as error:
-            raise ServerError(f"a step of this server itself broke {error}: it cannot go on") from error
+            raise ServerError(f"the server stopped because one of its own steps violated {error}") from error
         finally:
             ticker.cancel()
             self._election.cancel_timer()
@@ -248,13 +248,13 @@ class QuorumPeer:
             return
         for sid, link in tuple(self._out.links.items()):
             if now - link.last_activity > self._timeouts.get_read_timeout(serving=role.is_link_synced(sid)):
-                role.disconnect(sid, "nothing was heard of it for too long")
+                role.disconnect(sid, "no packet received within the read timeout")
         if me.role in (Role.LOOKING, Role.DOWN):
             return
         role.tick(self._timeouts.init_timeout)
         if self._timeouts.has_exceeded_init_limit(me, now) or (is_full_tick and role.has_lost_quorum()):
             role.shut_down()
-            self._tracer.trace_state_changes(me, "it took too long")
+            self._tracer.trace_state_changes(me, "initLimit exceeded or quorum lost")
 
     # After each batch: internal steps, then the disk, then the outbox
 
@@ -287,7 +287,9 @@ class QuorumPeer:
         """
         if self.me.role is Role.DOWN:
             self._tracer.flush()
-            raise ServerError("told to commit another transaction than the next, the server has ended itself")
+            raise ServerError(
+                "the server stopped because a COMMIT did not match the next pending transaction"
+            )
         self._roles.update_serving()
         self._tracer.trace_state_changes(self.me)
         if self._membership and (ensemble := self._membership.persist()):

@@ -67,7 +67,7 @@ def _apply_incremental_change(old: Configuration, joining: list[str], leaving: l
         for key, _, rest in (line.partition("=") for line in joining)
     }
     if not isinstance(old.quorums, Majority) or None in leaving_ids or None in joiners:
-        raise DecodeError("servers join and leave by their numbers, and only where a majority decides")
+        raise DecodeError("incremental reconfig requires numeric server ids and majority quorums")
     lines = [line for sid, _, line in old.lines if sid not in leaving_ids]
     ensemble = config_string.parse_config_string(
         "\n".join([*lines, *(f"server.{sid}={rest}" for sid, rest in joiners.items())])
@@ -79,7 +79,7 @@ def _apply_incremental_change(old: Configuration, joining: list[str], leaving: l
             for other in servers
             if other is not joiner
         ):
-            raise DecodeError("a server that joins has three ports, which no other has")
+            raise DecodeError("a joining server needs a client port, and ports that no other server uses")
     return config_string.to_model_configuration(ensemble)
 
 

@@ -102,7 +102,10 @@ class TraceWriter:
         lines = path.read_bytes().split(b"\n", 2)
         if len(lines) == 3 and b'"missing"' not in lines[1]:
             event = Missing(
-                track=f"s{self._sid}/log", seq=0, server=self._sid, what="earlier parts were thrown away"
+                track=f"s{self._sid}/log",
+                seq=0,
+                server=self._sid,
+                what="older events were deleted by rotation",
             )
             temporary = path.with_name(f"{path.name}.tmp")
             temporary.write_bytes(b"\n".join([lines[0], jsonl.line(event).rstrip(b"\n"), *lines[1:]]))

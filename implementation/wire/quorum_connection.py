@@ -76,7 +76,7 @@ class QuorumConnection:
                 if len(self.packets) > MAX_QUEUED_PACKETS:
                     self._has_room.clear()
                     await self._has_room.wait()
-            self.end_reason = "the other side closed it"
+            self.end_reason = "connection closed by the peer"
         except (OSError, DecodeError) as error:
             self.end_reason = str(error) or type(error).__name__
         self.has_ended = True

@@ -182,7 +182,7 @@ def _reject_short_data(
         try:
             return decode(packet, data)
         except struct.error:
-            raise DecodeError(f"{packet.type} with {len(data)} bytes of data") from None
+            raise DecodeError(f"{packet.type} has an invalid data length of {len(data)} bytes") from None
 
     return decode_checked
 
@@ -209,7 +209,7 @@ def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
             return Ping(unpack_zxid(packet.zxid), tuple(_SESSION.iter_unpack(data[:usable_size])))
         case "REVALIDATE":
             return RevalidateRequest(*_SESSION.unpack_from(data))
-    raise DecodeError(f"a learner does not send {packet.type}")
+    raise DecodeError(f"unexpected {packet.type} from a learner")
 
 
 @_reject_short_data
@@ -252,7 +252,7 @@ def decode_from_leader(packet: QuorumPacket, data: bytes) -> QuorumMessage:
             last_proposed = NO_ZXID if packet.zxid == NO_ZXID % 2**64 else packet.zxid
             session, valid = _REVALIDATE_RESPONSE.unpack_from(data)
             return RevalidateResponse(session, valid, last_proposed)
-    raise DecodeError(f"a leader does not send {packet.type}")
+    raise DecodeError(f"unexpected {packet.type} from a leader")
 
 
 def add_reconfig_fields(message: QuorumMessage, packet: QuorumPacket) -> QuorumMessage:
@@ -277,6 +277,6 @@ def _check_zxid_matches(packet: QuorumPacket, txn: Txn) -> Txn:
     """Return ``txn``; raise `DecodeError` if its zxid differs from that of the enclosing packet."""
     if pack_zxid(txn.zxid) != packet.zxid:
         raise DecodeError(
-            f"{packet.type} {packet.zxid:#x} has the transaction {pack_zxid(txn.zxid):#x} in it"
+            f"{packet.type} has zxid {packet.zxid:#x}, but its transaction has zxid {pack_zxid(txn.zxid):#x}"
         )
     return txn

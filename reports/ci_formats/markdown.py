@@ -19,8 +19,8 @@ _MARKDOWN_SYNTAX = re.compile(r"[\\`*\[\]|~@!]|(?<![^\W_])_|_(?![^\W_])|:(?=\S)|
 # In display order.
 _STATUS_LABELS = {
     "failed": "✗ failed",
-    "mistaken": "✗ mistaken",
-    "undecided": "? undecided",
+    "mistaken": "✗ error",
+    "undecided": "? inconclusive",
     "passed": "✓",
     "skipped": "– skipped",
 }
@@ -41,7 +41,7 @@ def _render_suite(suite: Suite) -> Iterator[str]:
     for remark in suite.remarks:
         yield _escape_markdown(replace_controls(sanitize_text(remark)))
         yield ""
-    yield "| | asked | found |"
+    yield "| | Check | zabcheck result |"  # `file_kind` recognizes reports by this line
     yield "|---|---|---|"
     for label, names, message in _group_table_rows(suite):
         cell = replace_controls(sanitize_text(message, _MAX_CELL_LENGTH).replace("\n", " "))
@@ -54,7 +54,7 @@ def _render_suite(suite: Suite) -> Iterator[str]:
         yield from (f"    {line}".rstrip() for line in sanitize_text(case.details).split("\n"))
         yield ""
     if len(detailed) > _MAX_DETAILED_CASES:
-        yield f"There are {len(detailed) - _MAX_DETAILED_CASES} more, which the other reports tell of."
+        yield f"Details of {len(detailed) - _MAX_DETAILED_CASES} more results are omitted; use --junit to get them."
         yield ""
 
 

@@ -6,8 +6,10 @@ with a reference to that case.
 
 from __future__ import annotations
 
+import re
 import textwrap
 from dataclasses import dataclass, replace
+from itertools import count
 from typing import TYPE_CHECKING, Literal
 
 from zabcheck.reports.text.sanitize import replace_controls
@@ -23,10 +25,12 @@ if TYPE_CHECKING:
 Status = Literal["passed", "failed", "undecided", "mistaken", "skipped"]
 
 # Starts the line of `Case.details` with the command that reproduces the result. The gate finds the command by it.
-REPRODUCE_PREFIX = "to see it again: "
+REPRODUCE_PREFIX = "Reproduce: "
 DETAILS_WIDTH = 76  # fits 80 columns when indented
 # Severity in SARIF and GitHub annotations. Other statuses are not reported there.
 LEVEL_BY_STATUS = {"failed": "error", "mistaken": "error", "undecided": "warning"}
+# A command in backticks, or an option with a numeric value.
+_UNBREAKABLE = re.compile(r"`[^`\n]{1,500}`|--[a-z-]+ \d\S*")
 
 
 @dataclass(frozen=True)
@@ -78,14 +82,18 @@ class Suite:
 
 
 def wrap_sentences(sentences: Iterable[str]) -> list[str]:
-    """Wrap each sentence to `DETAILS_WIDTH` columns with a hanging indent."""
-    return [
-        line
-        for sentence in sentences
-        for line in textwrap.wrap(
-            sentence, DETAILS_WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
-        )
-    ]
+    """Wrap each sentence to `DETAILS_WIDTH` columns with a hanging indent, keeping commands on one line."""
+    return [line for sentence in sentences for line in _wrap_sentence(sentence)]
+
+
+def _wrap_sentence(sentence: str) -> list[str]:
+    # textwrap breaks only at ASCII white space. Any character that the sentence lacks can stand for a fixed space.
+    fixed_space = next(chr(code) for code in count(0xE000) if chr(code) not in sentence)
+    masked = _UNBREAKABLE.sub(lambda span: span[0].replace(" ", fixed_space), sentence)
+    lines = textwrap.wrap(
+        masked, DETAILS_WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+    )
+    return [line.replace(fixed_space, " ") for line in lines]
 
 
 def join_paragraphs(*parts: Iterable[str], command: str = "") -> str:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 RENDERERS = {"junit": render_junit, "sarif": render_sarif, "markdown": render_markdown}
 
 _MAX_ANNOTATION_LENGTH = 4000
+_STATUS_WORDING = {"mistaken": "error", "undecided": "inconclusive"}
 
 
 def render_github_annotations(suites: Sequence[Suite]) -> str:
@@ -33,7 +34,8 @@ def render_github_annotations(suites: Sequence[Suite]) -> str:
 
 
 def _format_title(case: Case) -> str:
-    return f"{case.name}: {'vacuous' if case.vacuous else case.status}"
+    status = "vacuous" if case.vacuous else _STATUS_WORDING.get(case.status, case.status)
+    return f"{case.name}: {status}"
 
 
 def _format_message(suite: Suite, case: Case) -> str:

@@ -10,17 +10,17 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from zabcheck.reports.ci_formats.suite import REPRODUCE_PREFIX
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_wrapped
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_next_commands, print_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from zabcheck.reports.ci_formats.suite import Case, Status
+    from zabcheck.reports.ci_formats.suite import Status
 
 STATUS_MARKS: dict[Status, tuple[str, str]] = {
     "passed": ("✓", "green"),
@@ -30,16 +30,17 @@ STATUS_MARKS: dict[Status, tuple[str, str]] = {
 }
 
 
-# Most severe first.
+# Most severe first: the first status that occurs is the gate's verdict.
 STATUS_DESCRIPTIONS = {
-    "failed": "not as expected",
-    "mistaken": "that cannot be asked",
-    "undecided": "not decided",
-    "passed": "as expected",
+    "mistaken": "could not run",
+    "failed": "had an unexpected result",
+    "undecided": "had no conclusive result",
+    "passed": "had the expected result",
 }
 
 # The summary of a failure shows only its first paragraphs: the violation, the known bug and the trace summary.
 SUMMARY_PARAGRAPHS = 3
+_LABEL_WIDTH = len("Reproduce")
 
 
 @dataclass(frozen=True)
@@ -53,15 +54,35 @@ class GateResult:
     evidence: Mapping[str, str] = field(default_factory=dict)  # file contents by name
     vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
     bounds: Mapping[str, Any] = field(default_factory=dict)
+    hint: str = ""  # how to fix a check that could not run
+
+    @property
+    def reason_with_hint(self) -> str:
+        return f"{self.reason} ({self.hint})" if self.hint else self.reason
 
     @property
     def description(self) -> str:
-        """The reason, followed by the vacuous properties if there are any."""
-        return self.reason + describe_vacuous(self.vacuous)
+        """The reason and hint, followed by the vacuous properties if there are any."""
+        return self.reason_with_hint + describe_vacuous(self.vacuous)
+
+
+@dataclass(frozen=True)
+class GateEntry:
+    """One check in the gate's terminal output."""
+
+    title: str
+    location: str  # FILE:LINE of the check's table
+    expected: str
+    result: GateResult
+    explanation: tuple[str, ...] = ()  # paragraphs that describe a failure
+    command: str = ""  # reproduces an unsuccessful check
 
 
 class ProgressBoard:
-    """Progress of the gate's checks: a live table on a terminal, otherwise one line per finished check."""
+    """Progress of the gate's checks: a transient table on a terminal, otherwise one line per started check.
+
+    Those lines omit the results, which would appear twice in a log that merges standard output and standard error.
+    """
 
     def __init__(self, checks: Sequence[tuple[str, str]], stream: TextIO, *, quiet: bool) -> None:
         """``checks`` holds the title and the expectation of each check."""
@@ -84,18 +105,18 @@ class ProgressBoard:
 
     def update(self, index: int, result: GateResult | None) -> None:
         """Record that a check has finished or, if ``result`` is ``None``, started."""
-        if result is None:
-            self._marks[index] = Text("…")
+        if result is not None:
+            self._marks[index] = Text(*STATUS_MARKS[result.status])
+            self._descriptions[index] = sanitize_line(result.description) + _format_cache_mark(result)
             return
-        mark = self._marks[index] = Text(*STATUS_MARKS[result.status])
-        description = sanitize_line(result.description) + (" (as before)" if result.cached else "")
-        self._descriptions[index] = description
+        self._marks[index] = Text("…")
         if not self._quiet and not self._console.is_terminal:
-            title, expected = map(sanitize_line, self._checks[index])
-            self._console.print(Text(f"{mark} {title}: {description}, expected: {expected}"), soft_wrap=True)
+            title = sanitize_line(self._checks[index][0])
+            line = f"zabcheck: starting {index + 1} of {len(self._checks)}: {title}"
+            self._console.print(Text(line), soft_wrap=True)
 
     def _render_table(self) -> Table:
-        table = Table("", "check", "expected", "found", box=None, pad_edge=False)
+        table = Table("", "Check", "Expected", "Actual", box=None, pad_edge=False)
         for (title, expected), mark, description in zip(
             self._checks, self._marks, self._descriptions, strict=True
         ):
@@ -103,71 +124,103 @@ class ProgressBoard:
         return table
 
 
-def summarize_gate(counts: Mapping[str, int], cases: Sequence[Case], evidence_page: str) -> Summary:
+def summarize_gate(
+    counts: Mapping[str, int], entries: Sequence[GateEntry], evidence_page: str, verbose_command: str
+) -> Summary:
     """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
-    lines = (line for case in _sort_by_severity(cases) for line in case.details.splitlines())
-    command = next(
-        (line.removeprefix(REPRODUCE_PREFIX) for line in lines if line.startswith(REPRODUCE_PREFIX)), ""
-    )
-    vacuous = sum(case.vacuous for case in cases)
+    vacuous = sum(entry.result.status == "passed" and bool(entry.result.vacuous) for entry in entries)
+    explained = sum(bool(entry.explanation) for entry in entries)
     return Summary(
         f"gate {decide_gate_verdict(counts)}",
         _describe_counts(counts) + (f" ({vacuous} vacuous)" if vacuous else ""),
-        print_body=lambda console: _print_cases(console, cases, max_detailed=1),
-        next_commands=(("the first of them", command),) if command else (),
-        caveats=(f"pages, pictures and runs of what failed: {evidence_page}",) if evidence_page else (),
+        print_body=lambda console: _print_entries(console, entries, verbose=False),
+        caveats=(Field("Evidence", evidence_page),) if evidence_page else (),
+        next_commands=(("Details", verbose_command),) if explained > 1 else (),
     )
 
 
-def print_gate(console: Console, summary: Summary, cases: Sequence[Case]) -> None:
+def print_gate(console: Console, summary: Summary, entries: Sequence[GateEntry]) -> None:
     """Print the verdict and the full details of every check."""
     print_verdict(console, summary)
-    _print_cases(console, cases)
-    for sentence in summary.caveats:
-        print_wrapped(console, Text(str(sentence)), hanging=2)
+    _print_entries(console, entries, verbose=True)
+    print_fields(console, summary.caveats)
 
 
 def _describe_counts(counts: Mapping[str, int]) -> str:
     """Describe the number of checks per status, most severe status first."""
-    total = sum(counts.values())
-    if counts.get("passed") == total:
-        return f"{format_count(total, 'check')} as expected"
-    (worst, number), *others = (
-        (STATUS_DESCRIPTIONS[status], counts[status]) for status in STATUS_DESCRIPTIONS if counts.get(status)
-    )
+    worst, *others = (status for status in STATUS_DESCRIPTIONS if counts.get(status))
+    total = format_count(sum(counts.values()), "check")
     return ", ".join(
         (
-            f"{number} of {format_count(total, 'check')} {worst}",
-            *(f"{count} {description}" for description, count in others),
+            f"{counts[worst]} of {total} {STATUS_DESCRIPTIONS[worst]}",
+            *(f"{counts[status]} {'inconclusive' if status == 'undecided' else status}" for status in others),
         )
     )
 
 
-def _print_cases(console: Console, cases: Sequence[Case], max_detailed: int | None = None) -> None:
-    """Print one line per check, most severe first, with details.
+def _print_entries(console: Console, entries: Sequence[GateEntry], *, verbose: bool) -> None:
+    """Print a block for each unsuccessful check, most severe first, and then a line for each passed check.
 
-    With ``max_detailed``, only that many unsuccessful checks get details, and those are shortened.
+    Without ``verbose``, only the first failure is explained, and its explanation is shortened.
     """
-    for index, case in enumerate(_sort_by_severity(cases)):
-        mark, style = STATUS_MARKS[case.status]
-        line = Text(f"{mark} ", style=style).append(case.name, style="none")
-        if case.level:
-            line.append(f": {case.message}", style="none")
-        print_wrapped(console, line, hanging=2)
-        if max_detailed is None or (case.status != "passed" and index < max_detailed):
-            paragraphs = case.details.split("\n\n")[: None if max_detailed is None else SUMMARY_PARAGRAPHS]
-            for detail in "\n".join(paragraphs).splitlines():
-                margin = len(detail) - len(detail.lstrip())
-                print_wrapped(console, Text(detail.lstrip()), indent=4 + margin)
+    order = list(STATUS_DESCRIPTIONS)
+    entries = sorted(entries, key=lambda entry: order.index(entry.result.status))
+    unsuccessful = [entry for entry in entries if entry.result.status != "passed"]
+    first_explained = next((entry for entry in entries if entry.explanation), None)
+    for entry in unsuccessful:
+        console.print()
+        _print_comparison(console, entry)
+        if verbose:
+            _print_explanation(console, entry.explanation)
+        elif entry is first_explained:
+            _print_explanation(console, entry.explanation[:SUMMARY_PARAGRAPHS])
+    passed = entries[len(unsuccessful) :]
+    if unsuccessful and passed:
+        console.print()
+    for entry in passed:
+        _print_marked_line(console, entry, f"{entry.title}: {entry.result.description}")
+        if verbose and entry.result.bounds:
+            print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
+    if any(entry.result.status == "failed" for entry in entries):
+        console.print()  # separates the last check from the path of the evidence
 
 
-def _sort_by_severity(cases: Sequence[Case]) -> list[Case]:
-    return sorted(cases, key=lambda case: list(STATUS_DESCRIPTIONS).index(case.status))
+def _print_comparison(console: Console, entry: GateEntry) -> None:
+    """Print the location of an unsuccessful check, its expected and actual result, and its reproduce command."""
+    result = entry.result
+    _print_marked_line(console, entry, f"{entry.location}  {entry.title}")
+    prefix = {"mistaken": "error: ", "undecided": "inconclusive: "}.get(result.status, "")
+    fields = [
+        Field("Expected", entry.expected),
+        Field("Actual", prefix + result.reason + describe_vacuous(result.vacuous)),
+        *([Field("Action", result.hint)] if result.hint else []),
+    ]
+    print_fields(console, fields, _LABEL_WIDTH)
+    print_next_commands(console, [("Reproduce", entry.command)] if entry.command else [])
+
+
+def _print_marked_line(console: Console, entry: GateEntry, text: str) -> None:
+    """Print ``text`` after the check's status mark. It contains a command line, so it is never wrapped."""
+    mark, style = STATUS_MARKS[entry.result.status]
+    line = Text.assemble((mark, style), " ", sanitize_line(text), _format_cache_mark(entry.result))
+    console.print(line, soft_wrap=True)
+
+
+def _print_explanation(console: Console, paragraphs: Sequence[str]) -> None:
+    if paragraphs:
+        console.print()
+    for line in "\n".join(paragraphs).splitlines():
+        margin = len(line) - len(line.lstrip())
+        print_wrapped(console, Text(line.lstrip()), indent=2 + margin)
+
+
+def _format_cache_mark(result: GateResult) -> str:
+    return " (cached)" if result.cached else ""
 
 
 def decide_gate_verdict(counts: Mapping[str, int]) -> str:
     """Return the overall status. Usage errors take precedence over failures, and failures over undecided checks."""
-    return next((status for status in ("mistaken", "failed", "undecided") if counts.get(status)), "passed")
+    return next((status for status in STATUS_DESCRIPTIONS if counts.get(status)), "passed")
 
 
 def serialize_gate(checks: list[dict[str, Any]], counts: Mapping[str, int]) -> dict[str, Any]:

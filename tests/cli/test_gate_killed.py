@@ -86,9 +86,9 @@ def test_signal_during_a_check_leaves_consistent_state(
     signum: signal.Signals,
     golden,
 ) -> None:
-    process = start("gate", folder / "zabcheck.toml", *report_options(folder, "killed"))
+    process = start("gate", folder / "zabcheck.toml", "--jobs", "1", *report_options(folder, "killed"))
     assert process.stderr is not None
-    assert process.stderr.readline().startswith("✓ check zab")
+    assert process.stderr.readline().startswith("zabcheck: starting 1 of 2: check zab")
     next(None for _ in attempts() if (folder / "begun").exists())
     process.send_signal(signum)
     out, err = process.communicate(timeout=TIMEOUT)

@@ -116,7 +116,7 @@ def check_edit(name, monkeypatch, capsys, golden):
     if table != USER_MODEL:
         capsys.readouterr()
         assert main(["gate"]) == 0
-        golden(f"{name}: {capsys.readouterr().err}")  # the result is reported as cached
+        golden(f"{name}: {capsys.readouterr().out.splitlines()[-1]}")  # the result is reported as cached
     edit(1, monkeypatch)
     assert (main(["gate"]), main(["gate", "--no-cache"])) == (1, 1), name
     edit(0, monkeypatch)

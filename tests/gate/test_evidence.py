@@ -83,7 +83,9 @@ def test_next_run_replaces_or_removes_evidence(capsys: pytest.CaptureFixture[str
     evidence = Path("ci/zabcheck-evidence")
     first = {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()}
     run_gate(cached)
-    assert {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()} == first, "as before"
+    assert {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()} == first, (
+        "the cached evidence differs"
+    )
     assert run_gate(HASTY.format(MODEL, "violated by consistent"))[0] == 0
     assert not evidence.exists()
     run_gate(HASTY.format(MODEL, "holds"))

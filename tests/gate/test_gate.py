@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree as ET
 
 import pytest
 
-from tests.cli.masking import mask_measurements
 from tests.errors import is_one_error
 from tests.reports.consumers import without_times
 from tests.traces.outages import write
@@ -36,11 +37,6 @@ def run_gate(tmp_path: Path, text: str, *options: str) -> tuple[int, dict[str, A
 
 def list_statuses(document: dict[str, Any]) -> list[str]:
     return [check["status"] for check in document["cells"]]
-
-
-def sort_progress(stderr: str) -> str:
-    """Sort the progress lines, because parallel checks finish in any order."""
-    return "\n".join(sorted(mask_measurements(stderr).splitlines()))
 
 
 def test_passes_when_every_check_meets_its_expectation(tmp_path: Path) -> None:
@@ -122,7 +118,7 @@ def test_invalid_file_error_names_line_and_key(
     error = capsys.readouterr().err
     assert f"zabcheck.toml:{location}" in error
     assert is_one_error(error)
-    golden(re.sub(r"(?<=not TOML: ).*", "<tomllib's message>", error))
+    golden(re.sub(r"(?<=invalid TOML: ).*", "<tomllib's message>", error))
 
 
 @pytest.mark.slow
@@ -145,7 +141,7 @@ def test_second_run_is_cached_and_writes_identical_reports(
         ]
         assert main(["gate", str(tmp_path / "zabcheck.toml"), "--jobs", jobs, *options]) == 0
         reports.append([without_times(Path(name).read_bytes()) for name in names])
-        golden(sort_progress(capsys.readouterr().err))  # only the second run reports cached results
+        golden(capsys.readouterr().out)  # only the second run reports cached results
     assert reports[0] == reports[1]
     assert ET.fromstring(reports[0][1]).iter("testcase")  # noqa: S314 - trusted output
 
@@ -173,7 +169,7 @@ def test_worker_count_is_not_part_of_cache_key(
     text = f'[[check]]\n{TINY}workers = [1, 2]\nexpect = "holds"\n'
     assert run_gate(tmp_path, text, "--jobs", "1")[0] == 0
     assert main(["gate", str(tmp_path / "zabcheck.toml")]) == 0
-    golden(sort_progress(capsys.readouterr().err))
+    golden(capsys.readouterr().out)
 
 
 def test_init_does_not_overwrite_existing_file(
@@ -192,7 +188,55 @@ def test_violation_of_other_property_does_not_meet_expectation() -> None:
         {"verdict": "violated", "properties": {"A": "holds", "B": "violated"}, "reason": ""}
     ) == (
         "failed",
-        "B violated",
+        "B is violated",
     )
     undecided = {"verdict": "incomplete", "properties": {"A": "incomplete"}, "reason": "the limit"}
     assert expected.evaluate(undecided) == ("undecided", "the limit")
+
+
+LONG_OPTIONS = "--servers 2 --timeouts 0 --transactions 1 --epochs 1 --restarts 0"
+EVERY_STATUS = (
+    f'[[check]]\n{TINY}expect = "reaches LeaderInBroadcast"\n'
+    f'[[check]]\n{TINY}expect = "violated by P1s"\n'
+    f'[[check]]\n{TINY}max-depth = 2\nexpect = "holds"\n'
+    '[[check]]\nmodel = "missing.py"\nexpect = "holds"\n'
+)
+
+
+@pytest.mark.parametrize("options", [(), ("--verbose",)], ids=["summary", "verbose"])
+def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkeypatch, golden, options):
+    """CI services merge both streams into one pipe."""
+    (tmp_path / "zabcheck.toml").write_text(EVERY_STATUS, encoding="utf-8")
+    monkeypatch.setenv("COLUMNS", "60")
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2] / "src"))
+    process = subprocess.run(
+        [sys.executable, "-m", "zabcheck", "gate", "--jobs", "1", *options],
+        cwd=tmp_path,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        encoding="utf-8",
+        check=False,
+    )
+    log = process.stdout
+    assert process.returncode == 2, log
+    for result in ("LeaderInBroadcast is reached", "P1s holds", "inconclusive:", "error:", *"✓✗?!"):
+        assert log.count(result) == 1, (result, log)
+    assert re.findall(r"^  Reproduce: (.*)", log, re.MULTILINE) == [
+        "zabcheck check missing.py",
+        f"zabcheck check zab {LONG_OPTIONS} --property P1s",
+        f"zabcheck check zab {LONG_OPTIONS} --max-depth 2",
+    ]
+    golden(log)
+
+
+def test_failure_is_explained_and_reproduced_from_the_working_directory(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "40")
+    Path("ci").mkdir()
+    text = '[[check]]\nmodel = "two-phase-commit"\nvariant = "hasty"\nexpect = "holds"\n'
+    Path("ci/zabcheck.toml").write_text(text, encoding="utf-8")
+    assert main(["gate", "ci/zabcheck.toml"]) == 1
+    out = capsys.readouterr().out
+    assert out.startswith("gate failed: ")
+    assert re.findall(r"Reproduce: (.*)", out) == ["cd ci && zabcheck check two-phase-commit --variant hasty"]
+    assert "\n  1. " in out, "the counterexample is missing"

@@ -75,6 +75,20 @@ SUBJECTS = [
     ("validate", f'recordings = "{RECORDING}"\nexpect = "conforms"', None),
 ]
 
+# Phrases of the errors that the schema must catch too, each with a line that causes the error.
+SCHEMA_LEVEL_ERRORS = {
+    "(or a list of these)": 'servers = "3"',
+    "unknown option": "unknown = 3",
+    "an empty list": "servers = []",
+    "not allowed in a gate file": 'json = "x"',
+}
+
+
+@pytest.mark.parametrize(("phrase", "line"), SCHEMA_LEVEL_ERRORS.items())
+def test_listed_error_phrases_are_current(tmp_path: Path, phrase: str, line: str) -> None:
+    """A reworded message would make the negative assertion of the next test vacuous."""
+    assert phrase in get_gate_error(tmp_path, f'[[check]]\nmodel = "zab"\nexpect = "holds"\n{line}\n')
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "subject", "model"), SUBJECTS)
@@ -90,7 +104,7 @@ def test_schema_and_gate_agree_on_keys_and_types(
                 assert error, text
                 refused += 1
             elif error:  # the command's parser may reject a value for reasons that the schema cannot express
-                assert not any(kind in error for kind in ("is expected", "unknown option", "an empty list"))
+                assert not any(kind in error for kind in SCHEMA_LEVEL_ERRORS)
     assert refused > len(VALUES) * 4
 
 

@@ -81,7 +81,7 @@ def test_warns_about_unsupported_settings(tmp_path: Path, capsys: pytest.Capture
     stderr_lines = capsys.readouterr().err.splitlines()
     assert (
         stderr_lines[0]
-        == f"zabcheck: {path}: this server does without localSessionsEnabled, secureClientPort"
+        == f"zabcheck: warning: {path}: ignoring unsupported settings: localSessionsEnabled, secureClientPort"
     )
     assert "cannot listen" in stderr_lines[1]
 

@@ -17,11 +17,17 @@ Found = list[tuple[str, str]]  # case names with their status or level
 MAX_DESCRIPTION_LENGTH = 1024  # GitHub's limit
 TABLE_CELL_LEVEL = 4  # markdown-it's nesting level of a cell in a table body
 LEVELS = {"failed": "error", "mistaken": "error", "undecided": "warning"}  # in SARIF and annotations
+_ANNOTATION_LEVELS = {
+    "failed": "error",
+    "error": "error",
+    "inconclusive": "warning",
+}  # by the end of the title
 _JUNIT = {Failure: ("failed",), Error: ("undecided", "mistaken"), Skipped: ("skipped",)}
 _MARKS = {
     "✓": "passed",
-    **{f"✗ {status}": status for status in ("failed", "mistaken")},
-    "? undecided": "undecided",
+    "✗ failed": "failed",
+    "✗ error": "mistaken",
+    "? inconclusive": "undecided",
     "– skipped": "skipped",
 }
 
@@ -111,6 +117,6 @@ def of_annotations(text: str) -> Found:
         attributes = dict(pair.split("=", 1) for pair in command[2].split(","))
         assert attributes.keys() <= {"file", "line", "title"}
         name, _, status = unquote(attributes["title"]).rpartition(": ")
-        assert LEVELS.get(status) == command[1]
+        assert _ANNOTATION_LEVELS.get(status) == command[1]
         found.append((name, command[1]))
     return found

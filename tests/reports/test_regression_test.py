@@ -31,9 +31,9 @@ def get_assertion(result: CheckResult) -> str:
 
 
 def test_expects_injected_defect_and_forbids_discovered_one(violated: CheckResult) -> None:
-    assert get_assertion(violated) == 'question.along(*STEPS, search=True).violates("consistent")'
+    assert get_assertion(violated) == 'check.along(*STEPS, search=True).violates("consistent")'
     found = dataclasses.replace(violated, variants=())
-    assert get_assertion(found) == 'question.along(*STEPS, search=True).keeps("consistent")'
+    assert get_assertion(found) == 'check.along(*STEPS, search=True).keeps("consistent")'
 
 
 def test_the_header_has_both_versions(violated, golden):
@@ -58,15 +58,15 @@ def test_unreached_goal_asserts_reaches() -> None:
             "all_committed": dataclasses.replace(result.properties["all_committed"], verdict="unreached")
         },
     )
-    assert get_assertion(unreached) == 'question.reaches("all_committed")'
+    assert get_assertion(unreached) == 'check.reaches("all_committed")'
 
 
 def test_liveness_violation_searches_instead_of_replaying(violated: CheckResult) -> None:
     assert violated.counterexample
     lasso = dataclasses.replace(violated.counterexample, since=1, cycle_from=2)
     result = dataclasses.replace(violated, counterexample=lasso)
-    assert get_assertion(result) == 'question.violated_by("consistent")'
-    assert get_assertion(dataclasses.replace(result, variants=())) == "question.holds()"
+    assert get_assertion(result) == 'check.violated_by("consistent")'
+    assert get_assertion(dataclasses.replace(result, variants=())) == "check.holds()"
 
 
 HOSTILE = 'a"""b\'\n\x1b[31m\u202e\\'

@@ -13,6 +13,7 @@ from tests.cli.masking import mask_measurements
 from tests.model import two_phase_commit
 from zabcheck.checker import native_available
 from zabcheck.testing.check_fixture import CheckFixture
+from zabcheck.testing.recording_fixture import RecordingFixture
 
 HERE = Path(__file__).parent
 STEPS = ("prepare(rm3)", "choose_to_abort(rm2)", "hear_prepared(rm3)", "decide_commit()", "hear_commit(rm3)")
@@ -175,3 +176,9 @@ def test_schedule_rejects_an_unknown_step_property_or_initial_state(
         with pytest.raises(FAILED) as caught:
             claim()
         golden(mask_location(get_message(caught)))
+
+
+def test_unreadable_recording_is_reported_at_the_assertion(tmp_path):
+    with pytest.raises(FAILED) as caught:
+        RecordingFixture(tmp_path / "missing", {}).conforms()
+    assert mask_location(get_message(caught)).startswith("test_check_fixture.py:N: ")

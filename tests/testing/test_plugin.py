@@ -145,7 +145,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester, g
 @pytest.mark.parametrize(
     ("arguments", "expected_line"),
     [
-        (["--variant", "hasty"], 'question.along(*STEPS, search=True).violates("consistent")'),
+        (["--variant", "hasty"], 'check.along(*STEPS, search=True).violates("consistent")'),
         (["--property", "all_committed", "--max-depth", "3"], ""),
     ],
     ids=["violation", "no violation"],

@@ -95,7 +95,7 @@ class JuteReader:
     def skip(self, length: int) -> int:
         """Consume ``length`` bytes and return the index in `data` at which they start."""
         if len(self.data) - self.position < length and (remaining := self.fill(length)) < length:
-            raise self.make_error(f"{length} bytes expected, but it ends after {remaining}")
+            raise self.make_error(f"unexpected end of data (expected {length} bytes, got {remaining})")
         index = self.position
         self.position = index + length
         return index
@@ -125,7 +125,7 @@ class JuteReader:
     def read_vector_length(self) -> int:
         """Read the item count of a vector; a null vector has 0 items."""
         if (count := self.read_int()) < -1:
-            raise self.make_error(f"a vector of {count} items", back=4)
+            raise self.make_error(f"invalid vector length {count}", back=4)
         return max(count, 0)
 
     def read_buffer(self) -> bytes | None:
@@ -140,7 +140,7 @@ class JuteReader:
         if length == -1:
             return None
         if not 0 <= length <= MAX_BUFFER_SIZE:
-            raise self.make_error(f"a length of {length}", back=4)
+            raise self.make_error(f"invalid buffer length {length}", back=4)
         index = self.skip(length)
         return self.data[index : index + length]
 

@@ -277,7 +277,7 @@ def encode_body(txn_type: int, body: TxnBody) -> bytes:
 def _read_body(txn_type: int, reader: JuteReader, start: int) -> TxnBody:
     """Read a body of type ``txn_type``. An unknown type is reported at the file offset ``start``."""
     if txn_type not in _BODY_READERS:
-        raise reader.make_error(f"there is no transaction of type {txn_type}", back=reader.offset - start)
+        raise reader.make_error(f"unknown transaction type {txn_type}", back=reader.offset - start)
     return _BODY_READERS[txn_type](reader)
 
 
@@ -326,7 +326,7 @@ def _read_multi(reader: JuteReader) -> MultiTxn:
         data = reader.read_buffer() or b""
         inner = JuteReader(reader.file, data, start=reader.offset - len(data))
         if txn_type == MULTI:
-            raise inner.make_error("a multi inside of a multi")
+            raise inner.make_error("nested multi transaction")
         operations.append((txn_type, _read_body(txn_type, inner, start)))
     return MultiTxn(tuple(operations))
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-from dataclasses import replace
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import IntegerParser, parse_memory
@@ -40,29 +40,33 @@ DEFAULT_GATE_FILE = "zabcheck.toml"
 DEFAULT_EVIDENCE_DIRECTORY = "zabcheck-evidence"
 
 DESCRIPTION = """\
-Ask everything that a file lists: checks of models and validations of recordings, each with what is
-expected of it. A check that expects a violation and does not get it fails; one that is not decided
-never passes. Results for shipped models and recordings are cached until an input changes;
-your own models and kazoo code are checked on every run."""
+Run the model checks and trace validations listed in a TOML file, and compare
+each result with the expected one. A check fails if an expected violation is
+not found. An inconclusive check never passes.
+
+Results for built-in models and for recordings are cached until an input
+changes. Your own models and kazoo code are checked on every run. The evidence
+for failed checks goes to zabcheck-evidence next to FILE, or to --evidence."""
 
 EPILOG = """\
-exit status: 0 every check is as expected, 1 one is not, 2 a check or the file makes no sense,
-             3 none failed, but one is not decided"""
+Exit codes: 0 all checks passed, 1 unexpected result, 2 invalid file or check,
+            3 no check failed, but at least one is inconclusive"""
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("gate", DESCRIPTION, EPILOG)
-    add_option(
-        parser, "FILE", f"the checks (default {DEFAULT_GATE_FILE})", nargs="?", default=DEFAULT_GATE_FILE
-    )
-    add_option(parser, "--init", "write an example to FILE, if there is none")
-    add_option(parser, "--list", "print the checks as command lines, and ask nothing")
-    add_option(parser, "--schema", "print the JSON Schema of such files")
-    help_text = "workers of all checks that are asked at a time (default: one per processor)"
+    help_text = f"the gate file (default: {DEFAULT_GATE_FILE})"
+    add_option(parser, "FILE", help_text, nargs="?", default=DEFAULT_GATE_FILE)
+    add_option(parser, "--init", "create FILE with example checks; an existing file is never overwritten")
+    add_option(parser, "--list", "validate FILE and print its checks as commands without running them")
+    add_option(parser, "--schema", "print the JSON Schema of the gate file")
+    help_text = "total number of workers, shared by all running checks (default: one per CPU)"
     add_option(parser, "--jobs N", help_text, type=IntegerParser(1, MAX_WORKERS), default=count_usable_cpus())
-    help_text = "memory of all of them together (default: three quarters of what there is)"
+    help_text = (
+        "total memory limit for all running checks (default: 3/4 of the machine's or container's memory)"
+    )
     add_option(parser, "--max-memory SIZE", help_text, type=parse_memory)
-    add_option(parser, "--no-cache", "neither read nor write any cache")
+    add_option(parser, "--no-cache", "do not read or write any cache")
     add_json_option(parser)
     add_ci_options(parser)
     add_verbose_option(parser)
@@ -100,20 +104,16 @@ def run(arguments: Sequence[str]) -> int:
         results = GateRunner(path.parent, pool, uses_cache=not parsed.no_cache).run(checks, board.update)
     counts: Counter[str] = Counter(result.status for result in results)
     report = GateReport(path, Path(evidence.name), list(zip(checks, results, strict=True)))
-    suite, files = report.suite, report.evidence_files
-    summary = summarize_gate(counts, suite.cases, f"{evidence.name}/{INDEX_NAME}" if files else "")
-    if counts["failed"] > 1:
-        summary = replace(
-            summary,
-            next_commands=(*summary.next_commands, ("every story", format_command(parsed, "--verbose"))),
-        )
+    suite, files, entries = report.suite, report.evidence_files, report.entries
+    evidence_page = f"{evidence.name}/{INDEX_NAME}" if files else ""
+    summary = summarize_gate(counts, entries, evidence_page, format_command(parsed, "--verbose"))
     try:
         if files:
             write_folder(evidence, files)
     finally:
         writer.write_and_show(
             serialize_gate(report.serialized_checks, counts),
-            lambda console: print_gate(console, summary, suite.cases),
+            lambda console: print_gate(console, summary, entries),
             [suite],
             brief=summary,
         )
@@ -126,8 +126,9 @@ def _write_example(path: Path) -> int:
         with path.open("x", encoding="utf-8") as file:
             file.write(EXAMPLE)
     except FileExistsError:
-        raise UsageError(f"{path} is there already, and is left as it is") from None
+        raise UsageError(f"{path} already exists", hint="edit that file, or pass another file name") from None
     except OSError as error:
         raise UsageError(f"cannot write {path}: {error.strerror}") from None
-    print_stderr(f"zabcheck: wrote {path}; zabcheck gate {path} asks what is in it")
+    command = "zabcheck gate" if path == Path(DEFAULT_GATE_FILE) else f"zabcheck gate {quote(str(path))}"
+    print_stderr(f"zabcheck: wrote {path}; run its checks with `{command}`")
     return ExitStatus.HOLDS

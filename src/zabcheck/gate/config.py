@@ -5,11 +5,12 @@ from __future__ import annotations
 import re
 import tomllib
 from dataclasses import dataclass, field
+from shlex import quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck import __version__
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
 
 if TYPE_CHECKING:
@@ -21,35 +22,40 @@ TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 
 EXAMPLE = f"""\
-# Each table is a question and what is expected of it; `zabcheck gate` asks all of them.
-# Keys are the options of `zabcheck check` and `zabcheck validate`. A list multiplies: a check for each value.
+# `zabcheck gate` runs each table below and compares the result with `expect`.
+# The other keys are options of `zabcheck check` or `zabcheck validate`, without
+# the leading dashes. A list of values defines one check per value.
 
 {FORMAT_KEY} = {GATE_FILE.version}
 {TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
 
-# Committed proposals survive a leader's crash, and proposals that only this leader had are discarded.
+# After a leader crash, committed proposals survive, and proposals that only
+# that leader logged are discarded.
 [[check]]
 model = "failover"
 expect = "holds"
 
+# The published Zab specification.
 [[check]]
 model = "zab"
 timeouts = 2
 epochs = 3
 expect = "holds"
 
+# ZooKeeper with all known bugs fixed, under two storage models (two checks).
 [[check]]
 model = "zookeeper"
 release = "fixed"
 storage = ["coarse", "fine"]
 expect = "holds"
 
+# An expected violation: this check fails if the bug is not detected.
 [[check]]
 model = "zookeeper"
 bug = "ZOOKEEPER-4643"
 expect = "violated by LeaderLogCompleteness"
 
-# Recordings of your ensembles, each path one recording:
+# Validate recordings of your own ensembles. Each matching path is one recording.
 #
 # [[validate]]
 # recordings = "recordings/*"
@@ -67,10 +73,10 @@ class GateTable:
     line: int = 1
     key_lines: dict[str, int] = field(default_factory=dict)
 
-    def make_error(self, key: str | None, message: str) -> UsageError:
+    def make_error(self, key: str | None, message: str, hint: str = "") -> UsageError:
         """Return an error that points at the line of ``key``, or at the table's header."""
         line = self.key_lines.get(key, self.line) if key else self.line
-        return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{message}")
+        return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{message}", hint=hint)
 
 
 @dataclass(frozen=True)
@@ -87,14 +93,21 @@ def read_gate_file(path: Path) -> GateFile:
         text = path.read_text(encoding="utf-8-sig")
         content = tomllib.loads(text)
     except FileNotFoundError:
-        raise UsageError(f"there is no {path}; zabcheck gate --init writes one") from None
+        command = (
+            "zabcheck gate --init"
+            if str(path) == "zabcheck.toml"
+            else f"zabcheck gate --init {quote(str(path))}"
+        )
+        raise UsageError(f"gate file {path} does not exist", hint=f"create it with `{command}`") from None
     except tomllib.TOMLDecodeError as error:
         line = re.search(r"at line (\d+)", str(error))
         raise UsageError(
-            f"{path}:{line[1] if line else max(text.count(chr(10)), 1)}: not TOML: {error}"
+            f"{path}:{line[1] if line else max(text.count(chr(10)), 1)}: invalid TOML: {error}"
         ) from None
-    except (OSError, UnicodeDecodeError) as error:
-        raise UsageError(f"{path}:1: cannot read it: {error}") from None
+    except OSError as error:
+        raise UsageError(f"{path}:1: cannot read the gate file: {error.strerror}") from None
+    except UnicodeDecodeError:
+        raise UsageError(f"{path}:1: the gate file is not UTF-8 text") from None
     try:
         GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
     except FormatVersionError as error:
@@ -107,20 +120,21 @@ def read_gate_file(path: Path) -> GateFile:
     evidence = content.pop(EVIDENCE_KEY, None)
     if evidence is not None and not (isinstance(evidence, str) and evidence):
         raise UsageError(
-            f"{path}:{_find_line(EVIDENCE_KEY, text)}: {EVIDENCE_KEY}: the name of a folder is expected"
+            f"{path}:{_find_line(EVIDENCE_KEY, text)}: {EVIDENCE_KEY}: expected a directory name, got {evidence!r}"
         )
     gate_tables = []
     for name, tables in content.items():
         if name not in COMMANDS:
             kind = "table" if isinstance(tables, (dict, list)) else "key"
-            suggestion = suggest_name(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
             raise UsageError(
-                f"{path}:{_find_line(name, text)}: unknown {kind} {name}{suggestion}; "
-                f"there are [[check]] and [[validate]], and before them {EVIDENCE_KEY}"
+                f"{path}:{_find_line(name, text)}: unknown {kind} '{name}'",
+                hint=format_suggestion(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
+                or "options belong inside a [[check]] or [[validate]] table",
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
             raise UsageError(
-                f"{path}:{_find_line(name, text)}: write [[{name}]], with two brackets, for each question"
+                f"{path}:{_find_line(name, text)}: '{name}' must be an array of tables",
+                hint=f"start each table with [[{name}]], in double brackets",
             )
         gate_tables += [
             GateTable(path, name, values, *table_lines.get((name, occurrence), ()))
@@ -128,7 +142,8 @@ def read_gate_file(path: Path) -> GateFile:
         ]
     if not gate_tables:
         raise UsageError(
-            f"{path}:1: no [[check]] and no [[validate]]; zabcheck gate --init writes an example"
+            f"{path}:1: the gate file has no [[check]] or [[validate]] table",
+            hint="`zabcheck gate --init example.toml` writes an example",
         )
     return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence)
 

@@ -22,6 +22,9 @@ EXPECTATION_PATTERNS = {
     "validate": {"conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
 }
 
+# Property statuses whose JSON value does not read well in a sentence.
+_STATUS_WORDING = {"not decidable": "not checked (no evidence in the recording)"}
+
 
 @dataclass(frozen=True)
 class Expectation:
@@ -32,6 +35,13 @@ class Expectation:
 
     def __str__(self) -> str:
         return f"{self.form.rpartition(' ')[0]} {self.name}" if self.name else self.form
+
+    @property
+    def description(self) -> str:
+        """The expectation as a clause, in the wording that `evaluate` uses for actual results."""
+        if self.name:
+            return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
+        return "all checked properties hold" if self.form == "holds" else "the recording conforms"
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -59,17 +69,14 @@ class Expectation:
             return "undecided", result["reason"] or verdict
         violated = [name for name, status in properties.items() if status == "violated"]
         if verdict in ("violated", "violates") and violated:
-            return "failed", f"{', '.join(violated)} violated"
+            return "failed", f"{_format_subject(violated)} violated"
         unreached = [name for name, status in properties.items() if status == "unreached"]
         if verdict == "violated" and unreached:
-            return "failed", f"{', '.join(unreached)} reached in no state"
+            return "failed", f"{_format_subject(unreached)} not reached"
+        if named_status == "holds":
+            return "failed", f"{self.name} holds"
         if named_status:
-            return (
-                "failed",
-                f"{self.name} {named_status}"
-                if named_status == "holds"
-                else f"{self.name} is {named_status}",
-            )
+            return "failed", f"{self.name} is {_STATUS_WORDING.get(named_status, named_status)}"
         return "failed", str(verdict)
 
     @property
@@ -77,10 +84,14 @@ class Expectation:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
 
 
+def _format_subject(names: list[str]) -> str:
+    return f"{', '.join(names)} {'is' if len(names) == 1 else 'are'}"
+
+
 def parse_expectation(command: str, text: object) -> Expectation:
     """Parse the ``expect`` value of a ``check`` or ``validate`` table."""
     for form, pattern in EXPECTATION_PATTERNS[command].items():
         if isinstance(text, str) and (match := re.fullmatch(pattern, text)):
             return Expectation(form, *match.groups())
-    forms = ", ".join(f'"{form}"' for form in EXPECTATION_PATTERNS[command])
-    raise UsageError(f"expect is one of {forms}, not {text!r}")
+    *forms, last = (f'"{form}"' for form in EXPECTATION_PATTERNS[command])
+    raise UsageError(f"invalid value {text!r}", hint=f"use {', '.join(forms)} or {last}")

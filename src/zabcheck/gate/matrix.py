@@ -10,11 +10,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.checking import check
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
-from zabcheck.gate.expectation import Expectation, parse_expectation
+from zabcheck.gate.expectation import EXPECTATION_PATTERNS, Expectation, parse_expectation
 from zabcheck.gate.options import (
     JSON_TYPES,
     RESERVED_OPTIONS,
@@ -78,7 +78,7 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
     try:
         expected = parse_expectation(table.command, table.values["expect"])
     except UsageError as error:
-        raise table.make_error("expect", str(error)) from None
+        raise table.make_error("expect", error.message, error.hint) from None
     keys = [key for key in table.values if key not in (subject_key, "expect")]
     for subject in _expand_subjects(table, subject_key):
         options = _load_options(table, subject)
@@ -89,7 +89,11 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
             command = (table.command, subject, *itertools.chain(*arguments.values()), *expected.arguments)
             parsed = _parse_command(table, (*command, *worker_arguments), expected)
             if parsed.max_memory and parsed.max_memory > memory:
-                raise table.make_error("max-memory", f"more than the gate may use, which is {memory >> 20}M")
+                raise table.make_error(
+                    "max-memory",
+                    f"exceeds the gate's total limit of {memory >> 20}M",
+                    "lower this value, or raise the total with `zabcheck gate --max-memory SIZE`",
+                )
             workers = getattr(parsed, "workers", None) or 1
             yield GateCheck(command, expected, table.line, workers, parsed.max_memory)
 
@@ -97,16 +101,25 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
 def _make_missing_key_error(table: GateTable, key: str) -> UsageError:
     """Return the error for a missing required key, pointing at a misspelling of that key if there is one."""
     for other in table.values.keys() - collect_options(table.command):
-        if suggestion := suggest_name(other, [key]):
-            return table.make_error(other, f"unknown key{suggestion}")
-    return table.make_error(None, f"[[{table.command}]] has no {key}")
+        if suggestion := format_suggestion(other, [key]):
+            return table.make_error(other, "unknown key", suggestion)
+    examples = {
+        "model": "zab",
+        "recordings": "recordings/*",
+        "expect": next(iter(EXPECTATION_PATTERNS[table.command])),
+    }
+    return table.make_error(
+        None,
+        f"[[{table.command}]] is missing the key '{key}'",
+        f'add a line such as {key} = "{examples[key]}"',
+    )
 
 
 def _list_values(table: GateTable, key: str) -> list[Any]:
     """Return the matrix values of ``key``: the elements of a list, or else the single value."""
     value = table.values[key]
     if value == []:
-        raise table.make_error(key, "an empty list asks nothing")
+        raise table.make_error(key, "an empty list defines no checks", "give at least one value")
     return value if isinstance(value, list) else [value]
 
 
@@ -114,13 +127,15 @@ def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
     """Yield the table's models, or the recordings that its glob patterns match."""
     for value in _list_values(table, key):
         if not isinstance(value, str):
-            raise table.make_error(key, f"a text is expected, or a list of them, not {value!r}")
+            raise table.make_error(key, f"expected a string or a list of strings, got {value!r}")
         if key == "model":
             yield resolve_dotted_name(value, table.path.parent)
             continue
         matched = sorted(glob.glob(value, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
         if not matched:
-            raise table.make_error(key, f"nothing matches {value}")
+            raise table.make_error(
+                key, f"no path matches '{value}'", "patterns are relative to the gate file"
+            )
         yield from matched
 
 
@@ -135,7 +150,7 @@ def _load_options(table: GateTable, subject: str) -> dict[str, argparse.Action]:
             None if table.command == "validate" or is_model_path(subject) else load_model(subject),
         )
     except UsageError as error:
-        raise table.make_error("model", str(error)) from None
+        raise table.make_error("model", error.message, error.hint) from None
 
 
 def _expand_option(
@@ -143,8 +158,11 @@ def _expand_option(
 ) -> Iterator[tuple[str, ...]]:
     """Yield the command-line arguments for each matrix value of ``key``. A nested list repeats the option."""
     if key.replace("-", "_") in RESERVED_OPTIONS:
-        message = "a gate says what is expected, takes each recording by itself, and writes the reports"
-        raise table.make_error(key, message)
+        raise table.make_error(
+            key,
+            "this option is not allowed in a gate file",
+            "remove the key; the gate validates each recording once and writes the reports itself",
+        )
     option = options.get(key)
     types = (build_value_schema(option)["type"],) if option else tuple(JSON_TYPES)
     for choice in _list_values(table, key):
@@ -153,7 +171,7 @@ def _expand_option(
         for value in choice if is_repeated else [choice]:
             if not any(has_json_type(value, name) for name in types):
                 expected_types = " or ".join(JSON_TYPES[name][1] for name in types)
-                raise table.make_error(key, f"{expected_types} is expected, or a list of such, not {value!r}")
+                raise table.make_error(key, f"expected {expected_types} (or a list of these), got {value!r}")
             if value is not False:
                 arguments += [f"--{key}"] if value is True else [f"--{key}", str(value)]
         yield tuple(arguments)
@@ -172,11 +190,11 @@ def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expecta
             build_query(model, parsed)
             return parsed
     except UsageError as error:
-        message = str(error)
+        message = error.message
         matches = {key: re.search(rf"--{re.escape(key)}(?![\w-])", message) for key in table.values}
         positions = {key: match.start() for key, match in matches.items() if match}
         # Blame the first option in the message; later ones are spelling suggestions.
         key = min(positions, key=positions.__getitem__, default=None)
         if key is None and expected.name and expected.name in message:
             key = "expect"
-        raise table.make_error(key, message) from None
+        raise table.make_error(key, message.removeprefix(f"--{key}: "), error.hint) from None

@@ -29,9 +29,9 @@ RESERVED_OPTIONS = {*REPORTING_OPTIONS, "help", "each", "follow"}
 # Each JSON Schema type with its Python types and its description in error messages.
 JSON_TYPES: dict[str, tuple[type | tuple[type, ...], str]] = {
     "boolean": (bool, "true or false"),
-    "integer": (int, "a whole number"),
+    "integer": (int, "an integer"),
     "number": ((int, float), "a number"),
-    "string": (str, "a text"),
+    "string": (str, "a string"),
 }
 
 

@@ -11,6 +11,7 @@ from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports.artifacts import DIAGRAM_NAME, FILE_LIST_HEADING, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import REPRODUCE_PREFIX, Case, Suite, join_paragraphs
+from zabcheck.reports.commands.gate import GateEntry
 from zabcheck.reports.diagram.index import render_index_page
 
 if TYPE_CHECKING:
@@ -41,13 +42,18 @@ class GateReport:
                 "cell": check.title,
                 "expected": str(check.expected),
                 "status": result.status,
-                "reason": result.reason,
+                "reason": result.reason_with_hint,
                 "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
                 "vacuous": list(result.vacuous),
                 "bounds": dict(result.bounds),
             }
             for number, (check, result) in enumerate(self._results, 1)
         ]
+
+    @property
+    def entries(self) -> list[GateEntry]:
+        """The checks as the terminal shows them."""
+        return [self._build_entry(check, result) for check, result in self._results]
 
     @property
     def suite(self) -> Suite:
@@ -65,7 +71,7 @@ class GateReport:
         for number, (check, result) in enumerate(self._results, 1):
             if result.status == "failed":
                 _, heading, file_list = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)
-                comparison = _format_expected_and_actual(check, result)
+                comparison = f"Expected: {check.expected.description}\nActual:   {result.description}"
                 readme = f"{comparison}\n\n{self._describe_failure(check, result)}{heading}{file_list}"
                 files = {**result.evidence, README_NAME: f"{readme.rstrip()}\n"}
                 name = self._get_check_directory(number).name
@@ -84,16 +90,30 @@ class GateReport:
         slug = re.sub(r"[^A-Za-z0-9_.=]+", "-", self._results[number - 1][0].title)
         return self._evidence_directory / f"{number}-{slug[:MAX_SLUG_LENGTH].strip('-.')}"
 
+    def _build_entry(self, check: GateCheck, result: GateResult) -> GateEntry:
+        """Split the details of an unsuccessful check into its explanation and its reproduce command."""
+        details = "" if result.status == "passed" else self._describe_failure(check, result)
+        paragraphs = [paragraph for paragraph in details.split("\n\n") if paragraph]
+        commands = [paragraph for paragraph in paragraphs if paragraph.startswith(REPRODUCE_PREFIX)]
+        return GateEntry(
+            check.title,
+            f"{self._path}:{check.line}",
+            check.expected.description,
+            result,
+            tuple(paragraph for paragraph in paragraphs if paragraph not in commands),
+            commands[-1].removeprefix(REPRODUCE_PREFIX) if commands else "",
+        )
+
     def _build_case(self, number: int, check: GateCheck, result: GateResult) -> Case:
         """Build the CI test case of a check. Duplicate titles are disambiguated by the expectation."""
         details, diagram_path = "", ""
         if result.status != "passed":
             details = self._describe_failure(check, result)
         elif result.bounds:
-            details = f"bounds: {format_flags(result.bounds)}"
+            details = f"Bounds: {format_flags(result.bounds)}"
         if result.status == "failed":
             directory = self._get_check_directory(number)
-            details += f"\n\nevidence: {directory}"
+            details += f"\n\nEvidence: {directory}"
             diagram_path = str(directory / DIAGRAM_NAME) if DIAGRAM_NAME in result.evidence else ""
         titles = [other.title for other, _ in self._results]
         return Case(
@@ -103,7 +123,7 @@ class GateReport:
             details,
             (Location(str(self._path), check.line),),
             result.seconds,
-            f"expected: {check.expected}",
+            f"Expected: {check.expected.description}",
             diagram_path,
             vacuous=result.status == "passed" and bool(result.vacuous),
         )
@@ -119,4 +139,4 @@ class GateReport:
 
 
 def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:
-    return f"expected: {check.expected}; found: {result.description}"
+    return f"expected: {check.expected.description}; actual: {result.description}"

@@ -33,7 +33,9 @@ class ResourcePool:
 
     def __init__(self, jobs: int, memory: int) -> None:
         if memory < MIN_CHECK_MEMORY:
-            raise UsageError(f"--max-memory: a check needs {MIN_CHECK_MEMORY >> 20}M to begin")
+            raise UsageError(
+                f"--max-memory must be at least {MIN_CHECK_MEMORY >> 20}M, the minimum for one check"
+            )
         self.workers = min(jobs, memory // MIN_CHECK_MEMORY)
         self.memory = memory
         self._free = ResourceAllocation(self.workers, memory)

@@ -15,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.errors import parse_error_output
+from zabcheck.checker.errors import CheckerError, parse_error_output
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.gate import cache
 from zabcheck.reports.commands.gate import GateResult
@@ -88,12 +88,15 @@ class GateRunner:
         started = time.monotonic()
         with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as temporary:
             evidence, inputs = Path(temporary, "evidence"), Path(temporary, "inputs.json")
-            status, error_line = self._run_subprocess(
+            status, error = self._run_subprocess(
                 check, allocation, report.fileno(), evidence, inputs if key else None
             )
             seconds = time.monotonic() - started
             if status == ExitStatus.BAD_INPUT:
-                return GateResult("mistaken", error_line or "it could not be asked", seconds=seconds)
+                reason = (
+                    error.message.removeprefix("zabcheck: ") or "the check failed without an error message"
+                )
+                return GateResult("mistaken", reason, seconds=seconds, hint=error.hint)
             report.seek(0)
             try:
                 result = json.loads(report.read())
@@ -120,8 +123,8 @@ class GateRunner:
         report_fd: int,
         evidence: Path,
         inputs: Path | None,
-    ) -> tuple[int, str]:
-        """Run ``check`` with its JSON report going to ``report_fd``. Return its exit status and last error line."""
+    ) -> tuple[int, CheckerError]:
+        """Run ``check`` with its JSON report going to ``report_fd``. Return its exit status and last error."""
         command = [
             sys.executable,
             "-P",
@@ -142,7 +145,7 @@ class GateRunner:
         ]
         with self._lock:
             if self._stopped:
-                return -1, ""
+                return -1, CheckerError("")
             process = subprocess.Popen(  # noqa: S603 - runs zabcheck itself
                 command,
                 cwd=self._directory,
@@ -161,9 +164,7 @@ class GateRunner:
         finally:
             with self._lock:
                 self._running.discard(process)
-        return process.returncode, str(parse_error_output(stderr.strip().splitlines())).removeprefix(
-            "zabcheck: "
-        )
+        return process.returncode, parse_error_output(stderr.strip().splitlines())
 
 
 def _evaluate_result(check: GateCheck, result: dict[str, Any]) -> GateResult:
@@ -185,7 +186,7 @@ def _open_liveness_pipe() -> Iterator[int]:
 
 def _describe_exit(status: int) -> str:
     return (
-        f"its process was ended by signal {-status}"
+        f"the check's process was killed by signal {-status}"
         if status < 0
-        else f"its process ended with status {status}"
+        else f"the check's process exited with code {status} and no result"
     )

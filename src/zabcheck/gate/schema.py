@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 Schema = dict[str, Any]
 
 TABLE_DESCRIPTIONS = {
-    "check": "a check of a model: options of `zabcheck check`; a list makes a check for each of its values",
-    "validate": "recordings, each validated by itself: options of `zabcheck validate`",
+    "check": "a model check; keys are options of `zabcheck check`, and a list defines one check per value",
+    "validate": "a validation of each matching recording; keys are options of `zabcheck validate`",
 }
 MODEL_PATH_PATTERN = r"\.py$|/"  # distinguishes a path from the name of a shipped model
 
@@ -43,7 +43,7 @@ def build_gate_schema() -> Schema:
         for command in SUBJECT_KEYS
     }
     tables["evidence"] = {
-        "description": "the folder for pages, pictures and runs of what fails, relative to this file",
+        "description": "the directory for the reports, diagrams and traces of failed checks, relative to this file",
         "type": "string",
         "minLength": 1,
         "default": "zabcheck-evidence",
@@ -58,7 +58,7 @@ def build_gate_schema() -> Schema:
     return {
         "$schema": "http://json-schema.org/draft-07/schema#",
         "title": "zabcheck.toml",
-        "description": "what `zabcheck gate` asks, and what is expected of each answer",
+        "description": "the checks that `zabcheck gate` runs, each with its expected result",
         "type": "object",
         "properties": tables,
         "additionalProperties": False,

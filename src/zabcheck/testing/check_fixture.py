@@ -57,7 +57,10 @@ class CheckFixture:
             loaded = load_model(self._folder / str(model) if is_file else model)
             bounds = {*(f.name for f in scope_options(loaded.scope)), "quorum"}
             for name in REPORTING_OPTIONS & set(options):
-                raise UsageError(f"check() takes no {name}: a claim such as .holds() says what is expected")
+                raise UsageError(
+                    f"the zabcheck fixture does not accept the option '{name}'",
+                    hint="assertions such as `.holds()` return the result",
+                )
             require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
             if "quorum" in scope:
@@ -84,7 +87,7 @@ class ModelAssertions:
         """Assert that every selected property (by default all) holds in the whole scope."""
         query, result = self._run_query()
         if result.verdict != "holds":
-            _fail_check(self, query, result, "hold")
+            _fail_check(self, query, result, "all checked properties to hold")
         if result.vacuous:  # appears in pytest's JUnit XML
             self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
         return result
@@ -93,14 +96,14 @@ class ModelAssertions:
         """Assert that the property ``name`` is violated in the scope. Others are checked only if selected."""
         query, result = self._run_query(name)
         if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
-            _fail_check(self, query, result, f"violate {name}")
+            _fail_check(self, query, result, f"{name} to be violated")
         return result
 
     def reaches(self, name: str) -> CheckResult:
         """Assert that the search reaches the goal ``name``, even if a limit ends it early."""
         query, result = self._run_query(name, witness=name)
         if result.properties[self.model.property_name(name)].verdict != "reached":
-            _fail_check(self, query, result, f"reach {name}")
+            _fail_check(self, query, result, f"{name} to be reached")
         return result
 
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:

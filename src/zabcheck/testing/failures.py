@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import sys
 from pathlib import Path
 from typing import NoReturn
@@ -13,10 +14,18 @@ from zabcheck.checker.errors import CheckerError
 _PLUGIN_DIR = Path(__file__).parent
 
 
+def _is_internal(filename: str) -> bool:
+    # `functools.cached_property` puts a frame between a fixture's assertion and its cached result.
+    return (
+        Path(filename).parent == _PLUGIN_DIR
+        or filename == functools.cached_property.__get__.__code__.co_filename
+    )
+
+
 def locate_assertion() -> str:
     """Return ``file:line`` of the innermost caller outside the plugin, which is the test's assertion."""
     frame = sys._getframe()  # noqa: SLF001 - documented, despite the underscore
-    while frame.f_back is not None and Path(frame.f_code.co_filename).parent == _PLUGIN_DIR:
+    while frame.f_back is not None and _is_internal(frame.f_code.co_filename):
         frame = frame.f_back
     path = Path(frame.f_code.co_filename)
     display_path = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
@@ -24,12 +33,12 @@ def locate_assertion() -> str:
 
 
 def fail_test(claim: str, reason: str, details: str = "", *, undecided: bool = False) -> NoReturn:
-    """Fail the test because ``claim``, a verb phrase such as ``hold``, is false or undecided.
+    """Fail the test because ``claim``, a phrase such as ``P to be violated``, is false or undecided.
 
     ``reason`` goes on the first line, the only one that pytest's summary shows. ``details`` follows the location.
     """
-    prefix = "not decided whether it does" if undecided else "it does not"
-    pytest.fail(f"{prefix} {claim}: {reason}\n{locate_assertion()}\n\n{details}".rstrip(), pytrace=False)
+    prefix = f"expected {claim}, but the result is inconclusive" if undecided else f"expected {claim}; actual"
+    pytest.fail(f"{prefix}: {reason}\n{locate_assertion()}\n\n{details}".rstrip(), pytrace=False)
 
 
 class fail_on_checker_error:  # noqa: N801 - used like a function

@@ -17,9 +17,9 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the ``recordings`` marker."""
     config.addinivalue_line(
         "markers",
-        f"{RECORDINGS_MARKER}(*patterns, **options): run the test with each recording that matches, "
-        "as the fixture 'recording'; patterns are relative to the file of the test, "
-        "options are those of zabcheck validate",
+        f"{RECORDINGS_MARKER}(*patterns, **options): run the test once per matching recording, "
+        "passed as the 'recording' fixture. Patterns are relative to the test file; "
+        "options are those of `zabcheck validate`.",
     )
 
 
@@ -57,10 +57,13 @@ def _create_check(request: pytest.FixtureRequest) -> CheckFixture:
 
 @pytest.fixture
 def recording(request: pytest.FixtureRequest) -> RecordingFixture:
-    """One of the recordings that ``@pytest.mark.recordings`` names: ``recording.conforms()``."""
+    """Validate a recording selected by ``@pytest.mark.recordings``: ``recording.conforms()``."""
     from zabcheck.testing.recording_fixture import RecordingFixture  # noqa: PLC0415 - only where it is used
 
     mark = request.node.get_closest_marker(RECORDINGS_MARKER)
     if mark is None:
-        pytest.fail('the fixture recording needs @pytest.mark.recordings("folder/*")', pytrace=False)
+        pytest.fail(
+            "the 'recording' fixture requires a marker such as @pytest.mark.recordings(\"recordings/*\")",
+            pytrace=False,
+        )
     return RecordingFixture(request.param, mark.kwargs)

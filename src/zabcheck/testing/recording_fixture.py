@@ -30,10 +30,10 @@ def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
     for pattern in patterns:
         matched = sorted(path for path in folder.glob(pattern) if not path.name.startswith("."))
         if not matched:
-            raise pytest.Collector.CollectError(f"no recording matches {pattern} in {folder}")
+            raise pytest.Collector.CollectError(f"no recording matches '{pattern}' in {folder}")
         paths |= dict.fromkeys(matched)
     if not paths:
-        raise pytest.Collector.CollectError("@pytest.mark.recordings names no recording")
+        raise pytest.Collector.CollectError("@pytest.mark.recordings requires at least one pattern")
     return list(paths)
 
 
@@ -55,14 +55,17 @@ class RecordingFixture:
     def conforms(self) -> Outcome:
         """Assert that the recording conforms to the model and shows no data loss. An outage only causes a warning."""
         outcome = self.outcome
-        self._require(met=outcome.verdict == "conforms" and not outcome.has_lost, claim="conform")
+        self._require(
+            met=outcome.verdict == "conforms" and not outcome.has_lost,
+            claim="the recording to conform without data loss",
+        )
         if outcome.incident is not None and outcome.incident.needs_help:
             warnings.warn(f"{self.path.name}: {describe_incident(outcome)[0]}", stacklevel=2)
         return outcome
 
     def rejected_by(self, name: str) -> Outcome:
         """Assert that the recording conclusively violates the property ``name``."""
-        self._require(met=self.outcome.violates(name), claim=f"violate {name}")
+        self._require(met=self.outcome.violates(name), claim=f"{name} to be violated")
         return self.outcome
 
     def _require(self, *, met: bool, claim: str) -> None:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class _SearchAssertions(Protocol):
-    """The assertions that a search of the whole scope decides; implemented by `Claims`."""
+    """The assertions that a search of the whole scope decides; implemented by `ModelAssertions`."""
 
     def holds(self) -> object: ...
 
@@ -44,7 +44,10 @@ class Schedule:
         self._item = item
         self._stepper = Stepper(query.model, query.scope, variants=query.variants)
         if not 0 <= initial < len(self._stepper.initial):
-            raise UsageError(f"there is no initial state {initial}; there are {len(self._stepper.initial)}")
+            raise UsageError(
+                f"initial state {initial} does not exist",
+                hint=f"the highest index is {len(self._stepper.initial) - 1}",
+            )
         self._initial = initial
 
     def keeps(self, name: str) -> None:
@@ -54,7 +57,7 @@ class Schedule:
         """
         violation, reached, blocked = self._replay(name)
         if violation is not None:
-            fail_test(f"keep {name}", f"after step {reached}, {violation}", self._query.title)
+            fail_test(f"{name} to hold", f"after step {reached}, {violation}", self._query.title)
         self._report_blocked(reached, blocked)
         if self._search:
             self._restrict_to(name).holds()
@@ -71,12 +74,12 @@ class Schedule:
         if blocked or self._search:
             self._restrict_to(name).violated_by(name)
         else:
-            fail_test(f"violate {name}", blocked or f"true after all {reached} steps", self._query.title)
+            fail_test(f"{name} to be violated", f"{name} holds after all {reached} steps", self._query.title)
 
     def _report_blocked(self, reached: int, blocked: str) -> None:
         """Add a note to the test's report if the schedule stopped at a disabled step."""
         if blocked:
-            note = f"step {reached + 1} of {len(self._steps)} is not possible any more: {blocked}"
+            note = f"step {reached + 1} of {len(self._steps)} is not enabled: {blocked}"
             self._item.add_report_section("call", "zabcheck", note)
 
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:

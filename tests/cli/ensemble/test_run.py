@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.errors import is_one_error
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.shell_commands import SHELL_COMMANDS, execute_command, list_completions
 from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState
@@ -46,13 +47,13 @@ def test_links_are_cut_and_healed(ensemble: LocalEnsemble, golden) -> None:
     execute_command(ensemble, "  mute  3 1 ")
     golden("\n".join(list_cut_links(ensemble)))
     execute_command(ensemble, "cut 1 3")
-    assert list_cut_links(ensemble) == ["cut: 1-2, 1-3"]
+    assert list_cut_links(ensemble) == ["partitioned: 1-2, 1-3"]
     execute_command(ensemble, "heal 3")
-    assert list_cut_links(ensemble) == ["cut: 1-2"]
+    assert list_cut_links(ensemble) == ["partitioned: 1-2"]
     execute_command(ensemble, "isolate 3")
-    assert list_cut_links(ensemble) == ["cut: 1-2, 1-3, 2-3"]
+    assert list_cut_links(ensemble) == ["partitioned: 1-2, 1-3, 2-3"]
     execute_command(ensemble, "heal 2 1")
-    assert list_cut_links(ensemble) == ["cut: 1-3, 2-3"]
+    assert list_cut_links(ensemble) == ["partitioned: 1-3, 2-3"]
     execute_command(ensemble, "heal")
     assert list_cut_links(ensemble) == []
 
@@ -175,7 +176,7 @@ def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error,
     for folder in (tmp_path / "file", tmp_path / "file" / "below", tmp_path / ("x" * 300)):
         golden_error(zabcheck("run", "--data", folder))
     outcome = zabcheck("run", "--data", "/proc/nowhere")  # the errno depends on the system
-    assert (outcome.status, outcome.out, outcome.err.count("\n")) == (2, "", 1)
+    assert (outcome.status, outcome.out, is_one_error(outcome.err)) == (2, "", True)
     golden(outcome.err.rpartition(": ")[0])
 
 
@@ -214,7 +215,7 @@ def test_executes_commands_from_the_control_socket(
         assert (outcome.status, outcome.out, outcome.err) == (0, "", "")
         status = zabcheck("run", "--data", folder, "--tell", "status").out.splitlines()
         assert status[1].split()[:2] == ["1", "down"]
-        assert status[4:] == ["cut: 2-3"]
+        assert status[4:] == ["partitioned: 2-3"]
         golden_error(zabcheck("run", "--data", folder, "--tell", "kill 7"))
         golden_error(zabcheck("run", *options))
         assert zabcheck("validate", folder).status == 0
@@ -225,7 +226,7 @@ def test_executes_commands_from_the_control_socket(
         running.send_signal(signal.SIGTERM)
         out, err = running.communicate()
     assert out == ""
-    assert "zabcheck: server 1: no leader yet, epoch 0\n" in err
+    assert "zabcheck: server 1: not serving, epoch 0\n" in err
 
 
 @pytest.fixture
@@ -260,8 +261,8 @@ def test_executes_commands_at_the_prompt(terminal: int) -> None:
     os.write(terminal, b"kill 2\r")
     await_output(terminal, b"server 2: down")
     os.write(terminal, b"cut 1 3\r")
-    await_output(terminal, b"cut: 1-3")
+    await_output(terminal, b"partitioned: 1-3")
     os.write(terminal, b"nonsense\r")
-    await_output(terminal, b"unknown order nonsense")
+    await_output(terminal, b"unknown command 'nonsense'")
     os.write(terminal, b"quit\r")
-    await_output(terminal, b"stopped; zabcheck validate ")
+    await_output(terminal, b"stopped; check the recording with `zabcheck validate ")

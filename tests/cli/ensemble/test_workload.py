@@ -74,8 +74,8 @@ def test_leaves_no_znodes_on_external_servers(
         assert client.get_children("/") == ["zookeeper"]
     assert (running.returncode, err.count("\n")) == (3, 1)
     assert out.startswith("inconclusive: lock: 2 clients, ")
-    assert "\n  all that was noted conforms: " in out
-    assert out.endswith(f"\n  what the servers did:  zabcheck validate {folder}\n")
+    assert "\n  Protocol:  conforms (" in out
+    assert out.endswith(f"\n  Details:   zabcheck validate {folder}\n")
 
 
 @pytest.mark.slow
@@ -93,4 +93,4 @@ def test_injects_faults_and_reports_the_verdict(
     layout = ("--data", tmp_path / "e", "--client-port", free_ports(3)[0], "--tick", 200)
     outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, "--seconds", 10, *layout, *options)
     assert (outcome.status, outcome.out.startswith(verdict)) == (status, True)
-    assert "\n  meanwhile: " in outcome.out
+    assert "\n  Faults: " in outcome.out

@@ -223,7 +223,7 @@ def test_run_exits_if_its_directory_is_removed(tmp_path: Path, golden) -> None:
     folder = tmp_path / "e"
     process = command("run", "--data", str(folder), "--client-port", str(free_ports(3)[0]))
     assert process.stderr is not None
-    while "no leader yet" not in process.stderr.readline():
+    while "not serving" not in process.stderr.readline():
         assert process.poll() is None
     folder.rename(tmp_path / "elsewhere")
     _, stderr = process.communicate(timeout=TIMEOUT)

@@ -125,7 +125,9 @@ def test_rejects_invalid_record_length(length: int, golden) -> None:
 )
 def test_reports_valid_records_after_damage(between: bytes) -> None:
     data = log(record(payload(FIRST)), between, record(payload(FIRST + 1)), record(payload(FIRST + 2)))
-    with pytest.raises(UnreadableError, match=f"from byte {16 + len(record(payload(FIRST))) + len(between)}"):
+    with pytest.raises(
+        UnreadableError, match=f"follow at byte {16 + len(record(payload(FIRST))) + len(between)}"
+    ):
         read_bytes(data)
 
 

@@ -1,7 +1,7 @@
 """The Unix socket in an ensemble's directory through which other processes send shell commands.
 
 A request is one line holding a JSON string. The response is one line holding a JSON object, with either the command's
-output or an error message.
+output, or an error message and its hint.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import json
 import socket
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SOCKET_NAME = "control.socket"
-OUTPUT_KEY, ERROR_KEY = "said", "mistake"
+OUTPUT_KEY, ERROR_KEY, HINT_KEY = "said", "mistake", "hint"
 
 
 def send_command(folder: Path, command: str) -> str:
@@ -35,10 +36,14 @@ def send_command(folder: Path, command: str) -> str:
             response = json.loads(stream.readline() or "{}")
     except OSError as error:
         raise UsageError(
-            f"no ensemble runs in {folder} ({error.strerror}); zabcheck run --data {folder} starts one"
+            f"no ensemble is running in {folder} ({error.strerror})",
+            hint=f"start one with `zabcheck run --data {quote(str(folder))}`",
         ) from error
     if OUTPUT_KEY not in response:
-        raise UsageError(response.get(ERROR_KEY, f"the ensemble in {folder} ended before it answered"))
+        raise UsageError(
+            response.get(ERROR_KEY, f"the ensemble in {folder} stopped before it responded"),
+            hint=response.get(HINT_KEY, ""),
+        )
     return str(response[OUTPUT_KEY])
 
 
@@ -63,7 +68,8 @@ def bind_control_socket(folder: Path) -> Iterator[socket.socket]:
     with contextlib.suppress(OSError):
         _connect(folder).close()
         raise UsageError(
-            f"an ensemble runs in {folder}; zabcheck run --data {folder} --tell status says more of it"
+            f"an ensemble is already running in {folder}",
+            hint=f"show its servers with `zabcheck run --data {quote(str(folder))} --tell status`",
         )
     with socket.socket(socket.AF_UNIX) as listener:
         try:
@@ -71,7 +77,7 @@ def bind_control_socket(folder: Path) -> Iterator[socket.socket]:
             with contextlib.chdir(folder):
                 listener.bind(SOCKET_NAME)
         except OSError as error:
-            raise UsageError(f"cannot use {folder} for orders: {error.strerror}") from error
+            raise UsageError(f"cannot create the control socket in {folder}: {error.strerror}") from error
         listener.listen()
         try:
             yield listener
@@ -91,7 +97,7 @@ async def serve_commands(
             try:
                 response = {OUTPUT_KEY: await execute(str(command))}
             except UsageError as error:
-                response = {ERROR_KEY: str(error)}
+                response = {ERROR_KEY: error.message, HINT_KEY: error.hint}
             writer.write(json.dumps(response).encode() + b"\n")
             await writer.drain()
 

@@ -12,10 +12,9 @@ from typing import TYPE_CHECKING
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser, parse_seconds
 from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.arguments import CommandParser, add_option
-from zabcheck.cli.ensemble.control_socket import bind_control_socket
-from zabcheck.cli.ensemble.control_socket import send_command as give
+from zabcheck.cli.ensemble.control_socket import bind_control_socket, send_command
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
 from zabcheck.cli.output import open_stdout
@@ -28,57 +27,55 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
 DESCRIPTION = """\
-Run an ensemble of ZooKeeper servers on this machine, a process each, and show their roles until
-Ctrl-C, SIGTERM or `quit`. Everything that they write is in DIR, which `zabcheck validate DIR` can
-be given at any time. On a terminal there is a prompt at which servers are killed, paused and
-started, and links between them are cut and healed; `help` lists the orders. With --tell, an order
-is given to the ensemble that runs in DIR, from another terminal or a script.
+Start a local ensemble of reference servers, one process each, and print their
+role changes until Ctrl-C, SIGTERM or `quit`. The servers write their data and
+events to DIR; check them at any time with `zabcheck validate DIR`.
 
-With --recipe, clients run a recipe on it, such as lock, while servers are killed and links cut; then
-the ensemble stops, and what the clients and servers noted is judged."""
+On a terminal, a prompt accepts commands that kill, pause and restart servers
+and partition the network; `help` lists them. --tell sends the same commands
+from another terminal or a script.
+
+With --recipe, kazoo clients run a recipe such as lock under random faults. The
+ensemble then stops, and the client and server histories are validated."""
 
 EPILOG = """\
-exit status: 0 the ensemble was stopped, or has done what it was told, 2 too few servers could
-             start for a first leader, or it could not do that; one line says why
-with --recipe: 0 all that was noted conforms, 1 a property is violated, or a client waits for ever,
-             2 the recipe has a mistake, or no server answers, 3 not decided"""
+Exit codes: 0 stopped normally, or the --tell command succeeded,
+            2 usage error, failed command, or too few servers started
+With --recipe: 0 conforms, 1 violation or stuck client,
+               2 invalid recipe or no server responds, 3 inconclusive"""
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("run", DESCRIPTION, EPILOG)
-    add_option(
-        parser,
-        "--data DIR",
-        "the folder; one that has an ensemble goes on (default: a new one, which is kept)",
-    )
-    add_option(parser, "--servers N", "how many vote (default 3)", type=IntegerParser(2, 99))
-    add_option(parser, "--observers N", "how many do not (default 0)", type=IntegerParser(0, 99))
-    help_text = "of the first server, the others count on (default 2181)"
+    help_text = "directory of a new or existing ensemble (default: a new temporary directory, kept on exit)"
+    add_option(parser, "--data DIR", help_text)
+    add_option(parser, "--servers N", "number of voting servers (default: 3)", type=IntegerParser(2, 99))
+    add_option(parser, "--observers N", "number of observers (default: 0)", type=IntegerParser(0, 99))
+    help_text = "client port of server 1; the other servers use the following ports (default: 2181)"
     add_option(parser, "--client-port PORT", help_text, type=IntegerParser(1, 65000))
-    add_option(parser, "--tick MS", "tickTime in milliseconds (default 500)", type=IntegerParser(10, 60_000))
-    add_option(
-        parser,
-        "--set KEY=VALUE...",
-        "a line in the zoo.cfg of all servers, such as snapCount=1000 (repeatable)",
-    )
+    add_option(parser, "--tick MS", "tickTime in milliseconds (default: 500)", type=IntegerParser(10, 60_000))
+    help_text = "add a setting, such as snapCount=1000, to every server's zoo.cfg (repeatable)"
+    add_option(parser, "--set KEY=VALUE...", help_text)
     add_release_options(parser)
     add_option(
-        parser, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR"
+        parser, "--tell COMMAND", "send a command, such as 'kill leader', to the ensemble running in DIR"
     )
     recipe = parser.add_argument_group("recipes")
     add_option(
-        recipe, "--recipe NAME", "let clients run this recipe (zabcheck models), or that of a .py file"
+        recipe, "--recipe NAME", "run a recipe listed by `zabcheck models`, or one defined in a .py file"
     )
     add_option(
-        recipe, "--clients N", "how many clients (default: as in the model)", type=IntegerParser(1, 99)
+        recipe, "--clients N", "number of clients (default: the model's default)", type=IntegerParser(1, 99)
     )
+    help_text = "enable a bug of the recipe, as listed by `zabcheck variants RECIPE` (repeatable)"
+    add_option(recipe, "--variant NAME...", help_text)
+    add_option(recipe, "--seconds S", "duration of the workload in seconds (default: 30)", type=parse_seconds)
     add_option(
-        recipe, "--variant NAME...", "with this known bug of the recipe (zabcheck variants; repeatable)"
+        recipe, "--seed N", "seed for fault injection (default: 0)", type=IntegerParser(0, MAX_INTEGER)
     )
-    add_option(recipe, "--seconds S", "for so long (default 30)", type=parse_seconds)
-    add_option(recipe, "--seed N", "other faults (default 0)", type=IntegerParser(0, MAX_INTEGER))
     help_text = (
-        "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
+        "use existing servers, such as a:2181,b:2181, and inject no faults; "
+        "the clients work under one new znode, which is deleted afterward"
     )
     add_option(recipe, "--hosts HOSTS", help_text)
     return parser
@@ -89,7 +86,7 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     _check_option_conflicts(args)
     if args.tell is not None:
-        if output := give(Path(args.data), args.tell):
+        if output := send_command(Path(args.data), args.tell):
             with open_stdout() as stream:
                 stream.write(f"{output}\n")
         return ExitStatus.HOLDS
@@ -122,8 +119,8 @@ def check_paths(paths: CommandPaths) -> None:
         raise UsageError(f"cannot use {folder}: {error.strerror}") from error
     if foreign:
         raise UsageError(
-            f"--data: refusing to overwrite {foreign[0]}: zabcheck run did not write its zoo.cfg or myid; "
-            "choose a new or empty folder"
+            f"--data: refusing to overwrite {foreign[0]}, whose zoo.cfg or myid was not written by `zabcheck run`",
+            hint="choose a new or empty directory",
         )
 
 
@@ -143,22 +140,30 @@ def _is_foreign(home: Path) -> bool:
 def _check_option_conflicts(args: Namespace) -> None:
     """Raise a `UsageError` for options that conflict or that lack a required companion option."""
     if args.data == "":
-        raise UsageError("--data: expected a folder, not an empty name; without --data, a new one is made")
+        raise UsageError(
+            "--data: the directory name is empty", hint="omit --data to use a temporary directory"
+        )
     if args.data is None and args.tell is not None:
-        raise UsageError("--tell needs the folder of the ensemble: --data DIR")
+        raise UsageError(
+            "--tell requires --data", hint="pass the directory of the running ensemble as --data DIR"
+        )
     if args.data is None and args.quiet:
-        raise UsageError("--quiet does not say where a new folder is: name one with --data DIR")
+        raise UsageError(
+            "--quiet requires --data, because the temporary directory's name would not be printed",
+            hint="choose a directory with --data DIR",
+        )
     given = [name for name, value in vars(args).items() if value not in (None, [], False)]
     for name in ("clients", "variant", "seconds", "seed", "hosts"):
         if args.recipe is None and name in given:
-            raise UsageError(f"--{name} needs a recipe: --recipe NAME, such as lock")
+            raise UsageError(f"--{name} requires --recipe", hint="add a recipe, such as `--recipe lock`")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed"):
         if args.hosts is not None and name in given:
             raise UsageError(
-                f"{format_flag(name)} is about servers that are started here, not those of --hosts"
+                f"{format_flag(name)} cannot be used with --hosts",
+                hint="remove it; it applies only to a local ensemble",
             )
     if args.tell is not None and args.recipe is not None:
-        raise UsageError("--tell gives an order to an ensemble that runs: leave --recipe out")
+        raise UsageError("--tell cannot be used with --recipe", hint="remove one of the two options")
 
 
 def _create_history_dir(args: Namespace) -> Path:
@@ -169,7 +174,9 @@ def _create_history_dir(args: Namespace) -> Path:
     try:
         folder.mkdir(parents=True, exist_ok=True)
         if any(folder.iterdir()):
-            raise UsageError(f"{folder} is not empty; take another one, so that no old history is judged")
+            raise UsageError(
+                f"{folder} is not empty", hint="choose an empty directory, so that only this run is validated"
+            )
     except OSError as error:
         raise UsageError(f"cannot use {folder}: {error.strerror}") from error
     return folder
@@ -195,7 +202,10 @@ def _parse_setting(setting: str) -> str:
 
     key, equals, value = setting.partition("=")
     if not (key and equals and setting.isprintable()):
-        raise UsageError(f"--set: expected KEY=VALUE, such as snapCount=1000, not {setting!r}")
+        raise UsageError(f"--set: expected KEY=VALUE, such as snapCount=1000, got {setting!r}")
     for line in find_unsupported_settings([JavaProperty(key, value, "--set")]):
-        raise line.make_error(f"our servers do not have that{suggest_name(key, SUPPORTED_KEYS)}")
+        raise line.make_error(
+            "the reference server does not support this setting",
+            hint="" if key in SUPPORTED_KEYS else format_suggestion(key, SUPPORTED_KEYS),
+        )
     return f"{key}={value}".replace("\\", "\\\\")

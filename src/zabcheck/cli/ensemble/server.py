@@ -19,11 +19,15 @@ if TYPE_CHECKING:
     from zabcheck.implementation.standalone import StandaloneServer
 
 DESCRIPTION = """\
-Run a ZooKeeper server that speaks ZooKeeper's client protocol and keeps its data in ZooKeeper's
-own formats. SIGTERM or Ctrl-C stops it."""
+Start the reference server, standalone or as a member of an ensemble, until
+Ctrl-C or SIGTERM. It implements ZooKeeper's client and quorum protocols and
+its data file formats.
+
+The server is meant for testing. It does not support TLS or SASL, and does not
+enforce settings that require them: it warns and accepts anonymous clients."""
 
 EPILOG = """\
-exit status: 0 the server was stopped, 2 it could not start or not go on; one line says why"""
+Exit codes: 0 stopped normally, 2 could not start or failed while running"""
 
 
 # Allocations between young-generation collections. A server creates few cycles and keeps most objects for long.
@@ -32,8 +36,8 @@ GC_THRESHOLD = 20_000
 
 def build_parser() -> CommandParser:
     parser = CommandParser("server", DESCRIPTION, EPILOG)
-    add_option(parser, "FILE", "the zoo.cfg")
-    add_release_options(parser, "in an ensemble: ")
+    add_option(parser, "FILE", "the configuration file (zoo.cfg)")
+    add_release_options(parser, "ensemble members only: ")
     return parser
 
 
@@ -49,7 +53,7 @@ def run(arguments: Sequence[str]) -> int:
     configuration = read_configuration(Path(args.file))
     if not args.quiet and (ignored := find_unsupported_settings(configuration.settings.properties.values())):
         print_stderr(
-            f"zabcheck: {args.file}: this server does without {', '.join(line.key for line in ignored)}"
+            f"zabcheck: warning: {args.file}: ignoring unsupported settings: {', '.join(line.key for line in ignored)}"
         )
     release, bugs = resolve_release_and_bugs(args)
     server = (

@@ -56,16 +56,15 @@ class EnsembleShell:
             loop.add_signal_handler(signum, self._stopping.set)
         try:
             await self._call_locked(self._ensemble.start)
-            self._log(f"all that the servers write is in {self._ensemble.layout.folder}")
-            self._log(f"clients connect to {self._ensemble.hosts}")
-            self._log(f"{'help lists the orders; ' if self._has_prompt else ''}Ctrl-C stops the ensemble")
+            self._log(f"ensemble directory: {self._ensemble.layout.folder}")
+            self._log(f"connect string: {self._ensemble.hosts}")
+            self._log(f"{'type `help` for commands; ' if self._has_prompt else ''}press Ctrl-C to stop")
             async with serve_commands(control_socket, self._execute):
                 await self._run_tasks(workload)
         finally:
             await self._call_locked(self._ensemble.stop)
-        self._log(
-            f"stopped; zabcheck validate {quote(str(self._ensemble.layout.folder))} judges what they did"
-        )
+        folder = quote(str(self._ensemble.layout.folder))
+        self._log(f"stopped; check the recording with `zabcheck validate {folder}`")
 
     def _log(self, message: str) -> None:
         if not self._quiet:
@@ -124,7 +123,7 @@ class EnsembleShell:
     async def _poll_servers(self) -> None:
         """Read the state of every server and print the changes since the previous poll."""
         if not (folder := self._ensemble.layout.folder).exists():
-            raise ServerError(f"{folder} is gone, and so the ensemble ends")
+            raise ServerError(f"the ensemble stopped because its directory {folder} was removed")
         self._states = await self._call_locked(self._ensemble.states)
         self._require_quorum()
         for state in self._states:
@@ -136,7 +135,8 @@ class EnsembleShell:
                 self._log(f"server {state.sid}: {_format_state(state)}")
             elif state.reason not in self._last_error:
                 print_error(
-                    f"server {state.sid} is down: {state.reason}; order `start {state.sid}` to try again"
+                    f"server {state.sid} is down: {state.reason}",
+                    hint=f"retry with the command `start {state.sid}`",
                 )
 
     def _require_quorum(self) -> None:
@@ -145,7 +145,7 @@ class EnsembleShell:
         failed = {state.sid: state.reason for state in self._states if state.reason}
         if failed and not self._has_had_leader and not self._ensemble.layout.has_quorum(without=failed):
             reasons = "; ".join(f"server {sid}: {reason}" for sid, reason in failed.items())
-            raise ServerError(f"too few servers could start for a quorum: {reasons}")
+            raise ServerError(f"too few servers started to form a quorum: {reasons}")
 
     async def _run_prompt(self) -> None:
         """Read and execute commands at a prompt, with the server status table as its toolbar."""
@@ -177,9 +177,9 @@ class EnsembleShell:
                         print_stderr(output)
                 except UsageError as error:
                     self._last_error = str(error)
-                    print_error(self._last_error)
+                    print_error(error.message, error.hint)
 
 
 def _format_state(state: ServerState) -> str:
-    role = state.role or ("no leader yet" if state.process == "running" else state.process)
+    role = state.role or ("not serving" if state.process == "running" else state.process)
     return f"{role}, epoch {state.epoch or 0}" + (f", zxid {state.zxid}" if state.zxid else "")

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -27,7 +27,7 @@ class ShellCommand:
 
 MAX_ARGUMENTS = 1000
 ROLES = ("leader", "follower", "observer")
-ARGUMENT_HELP = "N and M are numbers of servers, or leader, follower, observer"
+ARGUMENT_HELP = "N and M are server ids or roles (leader, follower, observer)"
 
 
 def _apply_to_each(method: str) -> Callable[[LocalEnsemble, Sequence[int]], object]:
@@ -43,46 +43,47 @@ def _start_servers(ensemble: LocalEnsemble, sids: Sequence[int]) -> None:
 
 SHELL_COMMANDS = {
     "start": ShellCommand(
-        "start [N...]", "start servers, or all that are down", _start_servers, range(MAX_ARGUMENTS)
+        "start [N...]", "start servers (default: all that are down)", _start_servers, range(MAX_ARGUMENTS)
     ),
-    "stop": ShellCommand("stop N...", "let servers stop", lambda e, s: e.stop(*s), range(1, MAX_ARGUMENTS)),
+    "stop": ShellCommand(
+        "stop N...", "stop servers with SIGTERM", lambda e, s: e.stop(*s), range(1, MAX_ARGUMENTS)
+    ),
     "kill": ShellCommand(
-        "kill N...", "end servers at once, with SIGKILL", _apply_to_each("kill"), range(1, MAX_ARGUMENTS)
+        "kill N...", "kill servers with SIGKILL", _apply_to_each("kill"), range(1, MAX_ARGUMENTS)
     ),
     "pause": ShellCommand(
-        "pause N...",
-        "let servers stand still, with SIGSTOP",
-        _apply_to_each("pause"),
-        range(1, MAX_ARGUMENTS),
+        "pause N...", "suspend servers with SIGSTOP", _apply_to_each("pause"), range(1, MAX_ARGUMENTS)
     ),
-    "resume": ShellCommand("resume [N...]", "let them go on", _apply_to_each("resume"), range(MAX_ARGUMENTS)),
+    "resume": ShellCommand(
+        "resume [N...]",
+        "resume paused servers (default: all)",
+        _apply_to_each("resume"),
+        range(MAX_ARGUMENTS),
+    ),
     "cut": ShellCommand(
-        "cut N M", "let nothing pass between two servers", lambda e, s: e.cut(*s), range(2, 3)
+        "cut N M", "partition two servers from each other", lambda e, s: e.cut(*s), range(2, 3)
     ),
     "mute": ShellCommand(
-        "mute N M",
-        "let nothing pass from one server to another",
-        lambda e, s: e.cut(*s, one_way=True),
-        range(2, 3),
+        "mute N M", "block traffic from N to M only", lambda e, s: e.cut(*s, one_way=True), range(2, 3)
     ),
     "isolate": ShellCommand(
         "isolate N",
-        "cut all links of a server; clients still reach it",
+        "partition a server from its peers, but not from clients",
         lambda e, s: e.isolate(*s),
         range(1, 2),
     ),
     "reset": ShellCommand(
-        "reset N M", "break the connections of two servers", lambda e, s: e.reset(*s), range(2, 3)
+        "reset N M", "reset the TCP connections between two servers", lambda e, s: e.reset(*s), range(2, 3)
     ),
     "heal": ShellCommand(
         "heal [N [M]]",
-        "let pass everything between all, with one, or between two",
+        "remove all partitions, those of N, or the one between N and M",
         lambda e, s: e.heal(*s),
         range(3),
     ),
-    "status": ShellCommand("status", "say what each server is", lambda _, __: None, range(1)),
-    "help": ShellCommand("help", "say this", lambda _, __: None, range(1)),
-    "quit": ShellCommand("quit", "stop the ensemble", lambda _, __: None, range(1)),
+    "status": ShellCommand("status", "show each server's role, epoch and zxid", lambda _, __: None, range(1)),
+    "help": ShellCommand("help", "list the commands", lambda _, __: None, range(1)),
+    "quit": ShellCommand("quit", "stop the ensemble and exit", lambda _, __: None, range(1)),
 }
 
 
@@ -94,9 +95,10 @@ def execute_command(ensemble: LocalEnsemble, line: str) -> str:
     """
     name, *words = line.split() or ["status"]
     if (command := SHELL_COMMANDS.get(name)) is None:
-        raise UsageError(f"unknown order {name}{suggest_name(name, SHELL_COMMANDS)}; help lists them")
+        hint = format_suggestion(name, SHELL_COMMANDS) or "`help` lists the commands"
+        raise UsageError(f"unknown command '{name}'", hint=hint)
     if len(words) not in command.arity:
-        raise UsageError(f"expected {command.usage}, not {line.strip()}")
+        raise UsageError(f"wrong number of arguments in '{line.strip()}'", hint=f"usage: {command.usage}")
     command.action(ensemble, _resolve_sids(ensemble, words))
     if name == "help":
         return "\n".join(
@@ -113,13 +115,14 @@ def _resolve_sids(ensemble: LocalEnsemble, words: Sequence[str]) -> list[int]:
         if word in ROLES:
             matching = [state.sid for state in states if state.role == word and state.sid not in sids]
             if not matching:
-                raise UsageError(f"no {'other ' if sids else ''}server is {word} now")
+                raise UsageError(f"there is currently no {'other ' if sids else ''}{word}")
             sids.append(matching[0])
         elif word.isascii() and word.isdigit():
             ensemble.layout.require(int(word))
             sids.append(int(word))
         else:
-            raise UsageError(f"there is no server {word}{suggest_name(word, ROLES)}; {ARGUMENT_HELP}")
+            hint = format_suggestion(word, ROLES) or "use a server id, or leader, follower or observer"
+            raise UsageError(f"unknown server '{word}'", hint=hint)
     return sids
 
 
@@ -141,7 +144,7 @@ def format_status_table(states: Iterable[ServerState], cuts: Iterable[tuple[int,
     ]
     blocked = set(cuts)
     if two_way := sorted((a, b) for a, b in blocked if a < b and (b, a) in blocked):
-        lines.append("cut: " + ", ".join(f"{a}-{b}" for a, b in two_way))
+        lines.append("partitioned: " + ", ".join(f"{a}-{b}" for a, b in two_way))
     if one_way := sorted((a, b) for a, b in blocked if (b, a) not in blocked):
-        lines.append("nothing passes: " + ", ".join(f"{a} to {b}" for a, b in one_way))
+        lines.append("blocked one way: " + ", ".join(f"{a} to {b}" for a, b in one_way))
     return lines

@@ -7,7 +7,7 @@ import signal
 import threading
 from collections import Counter
 from pathlib import Path
-from shlex import quote
+from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck import api
@@ -21,13 +21,13 @@ from zabcheck.model.recipes.service import Coordination
 from zabcheck.model_loader import load_model
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.console import create_console
-from zabcheck.reports.tty.summary import Summary, print_summary
+from zabcheck.reports.tty.summary import Field, Summary, print_summary
 
 try:
     from zabcheck.conformance.recipes.driver import create_client
     from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT, RecipeWorkload, WorkloadResult
 except ModuleNotFoundError as error:
-    raise UsageError("--recipe needs kazoo: pip install kazoo greenlet") from error
+    raise UsageError("--recipe requires kazoo", hint="run `pip install kazoo greenlet`") from error
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -52,14 +52,16 @@ def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tupl
     model = load_model(word)
     if not isinstance(model, Coordination):
         raise UsageError(
-            f"--recipe: {word} is no recipe; recipes are {', '.join(RECIPES)}, "
-            "or the path of a .py file that makes one with coordination(...)"
+            f"--recipe: '{word}' is not a recipe",
+            hint=f"choose from {', '.join(RECIPES)}, or pass a .py file that calls coordination(...)",
         )
     query = api.prepare_query(model, {} if clients is None else {"clients": clients}, None, variants)
     if query.scope.earlier:
+        options = [argument for variant in variants for argument in ("--variant", variant)]
         raise UsageError(
-            f"--variant: {' '.join(variants)} shows in folders that have had {query.scope.earlier} nodes, which "
-            f"takes days: zabcheck check {word} shows it"
+            f"--variant: {' '.join(variants)} occurs only after {query.scope.earlier:,} sequential znodes "
+            "were created, which takes days on real servers",
+            hint=f"check the model with `{join(['zabcheck', 'check', word, *options])}`",
         )
     return model, query.varied_scope
 
@@ -112,7 +114,7 @@ class WorkloadRunner:
             asyncio.get_running_loop().add_signal_handler(signum, self.stop)
         if not self._is_quiet:
             print_stderr(
-                f"zabcheck: {self._title} runs on {hosts} for {self._seconds:g} seconds; Ctrl-C ends it"
+                f"zabcheck: running {self._title} on {hosts} for {self._seconds:g} s; press Ctrl-C to stop"
             )
         await asyncio.to_thread(self.run, hosts, folder)
 
@@ -120,12 +122,16 @@ class WorkloadRunner:
         """Validate the recorded history, print the summary, and return the exit status."""
         outcome = api.validate(self._folder)
         status = self._compute_status(outcome)
-        first, *lines = (*self._describe_violations(outcome), *self._describe_statistics(outcome))
+        headline, *others = (*self._describe_violations(outcome), self._describe_rounds())
         summary = Summary(
             VERDICTS[status],
-            f"{self._title}: {first}",
-            caveats=tuple(lines),
-            next_commands=(("what the servers did", f"zabcheck validate {quote(str(self._folder))}"),),
+            f"{self._title}: {headline}",
+            details=(
+                *(Field("Violated", violation) for violation in others[:-1]),
+                *(Field("Workload", rounds) for rounds in others[-1:]),
+            ),
+            caveats=tuple(self._list_statistics(outcome)),
+            next_commands=(("Details", f"zabcheck validate {quote(str(self._folder))}"),),
         )
         with open_stdout() as stream:
             if self._is_quiet:
@@ -146,27 +152,35 @@ class WorkloadRunner:
         """Yield one line per violation: fencing failures, then validator findings, then stuck clients."""
         result = self._result
         if result.unfenced:
-            yield f"Fencing: {format_count(result.unfenced, 'use')} of what is protected came after somebody newer's"
+            yield f"Fencing: the resource accepted {format_count(result.unfenced, 'request')} from a superseded holder"
         for name, finding in {finding.property: finding for finding in reversed(outcome.findings)}.items():
             yield f"{name}: {finding.observed}"
         for waiting in () if self._is_interrupted else result.stuck:
-            yield f"stuck: {waiting}, and nothing happens any more"
+            yield f"stuck client: {waiting}"
 
-    def _describe_statistics(self, outcome: Outcome) -> Iterator[str]:
-        """Yield summary lines on the rounds, injected faults, client errors and validator verdict."""
+    def _describe_rounds(self) -> str:
+        """Describe the number of clients and rounds, and count the clients' claims by kind."""
         result = self._result
         clients, rounds = format_count(self._scope.clients, "client"), format_count(result.rounds, "round")
-        claims = (f"one {claim}, {format_count(number, 'time')}" for claim, number in result.claims.items())
-        yield f"{clients}, {rounds}: {'; '.join(claims) or 'nothing happened'}"
+        claims = (format_count(number, f"'{claim}' claim") for claim, number in result.claims.items())
+        return f"{clients}, {rounds}, {', '.join(claims) or 'no progress'}"
+
+    def _list_statistics(self, outcome: Outcome) -> Iterator[Field]:
+        """Yield summary lines on the injected faults, client errors and validator verdict."""
+        result = self._result
         if self._faults:
-            yield f"meanwhile: {', '.join(f'{fault} ({number})' for fault, number in self._faults.items())}"
+            yield Field("Faults", ", ".join(f"{fault} ({number})" for fault, number in self._faults.items()))
         if self._is_interrupted:
-            yield "it was ended early"
+            yield Field("Undecided", "the workload was interrupted")
         elif result.is_unavailable:
-            yield "in the end no server let clients write, so that nobody can tell who is stuck"
+            yield Field(
+                "Undecided", "no server accepted writes at the end, so stuck clients could not be detected"
+            )
         if result.fatal_errors:
             errors = ", ".join(f"{error} ({number})" for error, number in result.fatal_errors.items())
-            yield f"ended by an error: {errors}"
+            yield Field("Note", f"clients stopped with {errors}")
         if result.fenced:
-            yield f"refused by its old token: {format_count(result.fenced, 'use')} of what is protected"
-        yield f"all that was noted {outcome.verdict}: {outcome.reason}"
+            yield Field(
+                "Note", f"fencing rejected {format_count(result.fenced, 'request')} with a stale token"
+            )
+        yield Field("Protocol", f"{outcome.verdict} ({outcome.reason})")

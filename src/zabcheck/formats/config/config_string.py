@@ -32,12 +32,10 @@ CONFIG_NODE = "/zookeeper/config"
 def parse_config_string(text: str) -> EnsembleConfig:
     """Parse a configuration string (``QuorumPeer.configFromString``); raise `DecodeError` if it is invalid."""
     try:
-        lines = parse_properties(text, "a configuration")
+        lines = parse_properties(text, "configuration")
         if unknown_keys := [key for key in lines if not key.startswith((*MEMBERSHIP_PREFIXES, "version"))]:
-            raise lines[unknown_keys[0]].make_error("this is neither a server, nor a group, nor a weight")
-        return parse_ensemble(
-            Path("a configuration"), lines | parse_properties("standaloneEnabled=false", "")
-        )
+            raise lines[unknown_keys[0]].make_error("expected a server, group or weight key")
+        return parse_ensemble(Path("configuration"), lines | parse_properties("standaloneEnabled=false", ""))
     except UsageError as error:
         raise DecodeError(str(error)) from error
 

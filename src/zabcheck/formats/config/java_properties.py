@@ -42,22 +42,22 @@ class JavaProperty:
         """The value without leading and trailing whitespace, as defined by ``String.trim``."""
         return self.value.strip(JAVA_TRIM_CHARS)
 
-    def make_error(self, message: str) -> UsageError:
+    def make_error(self, message: str, *, hint: str = "") -> UsageError:
         """Return a `UsageError` that prefixes ``message`` with this property's location and key."""
-        return UsageError(f"{self.location}: {self.key}: {message}")
+        return UsageError(f"{self.location}: {self.key}: {message}", hint=hint)
 
     def parse_int(self, text: str, *, bits: int = 64, base: int = 10) -> int:
         """Parse ``text``, a part of this property, as ``parseLong`` or ``parseInt`` does, or raise `UsageError`."""
         if (number := java_compat.parse_int(text, bits=bits, base=base)) is not None:
             return number
-        kind = "whole" if base == 10 else "hexadecimal"
-        hint = "; remove the white space" if text != text.strip() else ""
-        raise self.make_error(f"expected a {kind} number of {bits} bits, not {text!r}{hint}")
+        kind = "integer" if base == 10 else "hexadecimal integer"
+        hint = "remove the whitespace" if text != text.strip() else ""
+        raise self.make_error(f"expected a {bits}-bit {kind}, got {text!r}", hint=hint)
 
     def parse_bool(self) -> bool:
         """Parse the value as ``true`` or ``false``, ignoring case, or raise `UsageError`."""
         if (word := self.trimmed.lower()) not in ("true", "false"):
-            raise self.make_error(f"expected true or false, not {self.value!r}")
+            raise self.make_error(f"expected true or false, got {self.value!r}")
         return word == "true"
 
 
@@ -70,7 +70,7 @@ def load_properties(path: Path) -> dict[str, JavaProperty]:
         reason = (isinstance(error, OSError) and error.strerror) or error
         raise UsageError(f"cannot read {path}: {reason}") from error
     if len(content) > MAX_FILE_SIZE:
-        raise UsageError(f"cannot read {path}: it is larger than 1 MiB, so it is no configuration")
+        raise UsageError(f"{path} is too large for a configuration file (over 1 MiB)")
     return parse_properties(content.decode("latin-1"), str(path))
 
 
@@ -108,7 +108,7 @@ def _unescape(text: str, location: str) -> str:
         if len(code) > 1:
             return chr(int(code[1:], 16))
         if code == "u":
-            raise UsageError(f"{location}: \\u needs four hexadecimal digits after it")
+            raise UsageError(f"{location}: \\u must be followed by four hexadecimal digits")
         return _CONTROL_ESCAPES.get(code, code)
 
     return _ESCAPE.sub(decode_escape, text)

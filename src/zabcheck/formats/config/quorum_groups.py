@@ -26,7 +26,8 @@ def index_by_number(properties: dict[str, JavaProperty], prefix: str) -> dict[in
             number = line.parse_int(key[key.find(".") + 1 :])
             if number in by_number:
                 raise line.make_error(
-                    f"the same as {by_number[number].key} at {by_number[number].location}; remove one"
+                    f"duplicates {by_number[number].key} at {by_number[number].location}",
+                    hint="remove one of the two lines",
                 )
             by_number[number] = line
     return dict(sorted(by_number.items()))
@@ -44,17 +45,26 @@ def parse_hierarchical_quorums(
     groups, members = _parse_groups(index_by_number(properties, "group"))
     for sid, line in voters.items():
         if sid not in members:
-            raise line.make_error("it is in no group; with groups or weights, every voter must be in one")
+            raise line.make_error(
+                "this server is not in any group",
+                hint="with groups or weights, every voter must be in a group",
+            )
     for sid, line in members.items():
         if sid not in voters and sid not in weights:
-            raise line.make_error(f"server {sid} does not vote and has no weight; remove it from the group")
+            raise line.make_error(
+                f"server {sid} is not a voter and has no weight", hint="remove it from the group"
+            )
     if sum(abs(weights.get(sid, 1)) for sid in members) >= 2**63:
-        raise next(iter(weight_lines.values())).make_error("the weights add up to more than 64 bits hold")
+        raise next(iter(weight_lines.values())).make_error(
+            "the sum of the weights overflows a 64-bit integer"
+        )
     warnings = [
-        f"weight.{sid} has no effect: server {sid} is in no group" for sid in weights if sid not in members
+        f"weight.{sid} has no effect, because server {sid} is not in any group"
+        for sid in weights
+        if sid not in members
     ]
     warnings += [
-        f"server {sid} in {line.key} does not vote, but its weight of {weights[sid]} counts in the whole"
+        f"server {sid} in {line.key} is not a voter, but its weight of {weights[sid]} counts toward the group's total"
         for sid, line in members.items()
         if sid not in voters
     ]
@@ -69,11 +79,13 @@ def _parse_groups(lines: dict[int, JavaProperty]) -> tuple[tuple[Group, ...], di
     for number, line in lines.items():
         sids = [line.parse_int(text) for text in split(line.value, ":")]
         if not sids:
-            raise line.make_error("there are no servers in it, yet ZooKeeper would count it; remove the line")
+            raise line.make_error(
+                "the group is empty, but ZooKeeper would still count it", hint="remove the line"
+            )
         for sid in sids:
             if sid in members:
                 raise line.make_error(
-                    f"server {sid} is already in {members[sid].key}; it can be in one group only"
+                    f"server {sid} is already in {members[sid].key}", hint="a server can be in only one group"
                 )
             members[sid] = line
         groups.append(Group(number, frozenset(sids)))

@@ -31,14 +31,18 @@ def parse_server_line(line: JavaProperty, sid: int) -> QuorumServer:
     for text in split(peer_part, "|") or [""]:
         parts = _split_address(line, text)
         if len(parts) not in (3, 4):
-            raise line.make_error(f"{line.value!r} has not the form {SERVER_SYNTAX}")
+            raise line.make_error(f"invalid server address {line.value!r}", hint=f"use {SERVER_SYNTAX}")
         address = PeerAddress(parts[0], _parse_port(line, parts[1]), _parse_port(line, parts[2]))
         if address.quorum_port == address.election_port:
-            raise line.make_error(f"the two ports must differ, but both are {address.quorum_port}")
+            raise line.make_error(
+                f"the quorum and election ports must differ, but both are {address.quorum_port}"
+            )
         addresses.append(address)
         roles.update(_parse_peer_type(line, part) for part in parts[3:])
     if len(roles) > 1:
-        raise line.make_error("its addresses have different roles; give all of them the same")
+        raise line.make_error(
+            "the addresses have different peer types", hint="use the same type for all of them"
+        )
     return QuorumServer(
         sid, tuple(addresses), is_observer=roles == {"observer"}, client=next(iter(client_addresses), None)
     )
@@ -69,7 +73,7 @@ def _format_host(host: str) -> str:
 def _parse_peer_type(line: JavaProperty, text: str) -> str:
     role = text.strip().lower()
     if role not in ("observer", "participant"):
-        raise line.make_error(f"unknown peer type {text!r}; it is participant or observer")
+        raise line.make_error(f"unknown peer type {text!r}", hint="use participant or observer")
     return role
 
 
@@ -79,14 +83,14 @@ def _parse_client_address(line: JavaProperty, text: str) -> tuple[str, int] | No
         return None
     *host, port = _split_address(line, text)
     if len(host) > 1:
-        raise line.make_error(f"{text!r} is no address for clients; that is port or host:port")
+        raise line.make_error(f"invalid client address {text!r}", hint="use PORT or HOST:PORT")
     return "".join(host), _parse_port(line, port)
 
 
 def _parse_port(line: JavaProperty, text: str) -> int:
     port = line.parse_int(text, bits=32)
     if not 0 <= port <= 65535:
-        raise line.make_error(f"there is no port {port}; it is between 0 and 65535")
+        raise line.make_error(f"port {port} is out of range (0 to 65535)")
     return port
 
 
@@ -96,5 +100,5 @@ def _split_address(line: JavaProperty, text: str) -> list[str]:
         return split(text, ":")
     host, bracket, rest = text[1:].partition("]")
     if not bracket or len(rest) == 1:
-        raise line.make_error(f"{text!r} begins with '[' but does not go on with ]:port")
+        raise line.make_error(f"invalid IPv6 address {text!r}", hint="use [ADDRESS]:PORT")
     return [host, *split(rest[1:], ":")] if rest else [host]

@@ -73,12 +73,14 @@ def check_settings(properties: dict[str, JavaProperty]) -> None:
         if key in INT_KEYS or key in LONG_KEYS:
             number = setting.parse_int(setting.trimmed, bits=32 if key in INT_KEYS else 64)
             if key == "electionAlg" and number != 3:
-                raise setting.make_error("only 3 is supported; remove the line")
+                raise setting.make_error("only the value 3 is supported", hint="remove the line")
             if key == "tickTime" and number == 0:
-                raise setting.make_error("it must not be 0")
+                raise setting.make_error("must not be 0")
         elif key == PURGE_INTERVAL_KEY:
             parse_purge_interval(setting)
         elif key in BOOLEAN_KEYS:
             setting.parse_bool()
         elif key == "peerType" and setting.trimmed.lower() not in ("observer", "participant"):
-            raise setting.make_error(f"unknown peer type {setting.value!r}; it is participant or observer")
+            raise setting.make_error(
+                f"unknown peer type {setting.value!r}", hint="use participant or observer"
+            )

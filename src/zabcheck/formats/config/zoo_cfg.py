@@ -79,7 +79,10 @@ def _reject_membership_keys(static: dict[str, JavaProperty]) -> None:
     """Raise `UsageError` if a static configuration that names a dynamic one also defines members."""
     for key, line in static.items():
         if key.startswith(MEMBERSHIP_PREFIXES):
-            raise line.make_error("with dynamicConfigFile, this must be in that file; move it there")
+            raise line.make_error(
+                "not allowed in zoo.cfg when dynamicConfigFile is set",
+                hint="move the line to the dynamic file",
+            )
 
 
 def _find_dynamic_file(static_path: Path, line: JavaProperty) -> Path:
@@ -91,7 +94,7 @@ def _find_dynamic_file(static_path: Path, line: JavaProperty) -> Path:
     candidates = (name, static_path.parent / name, static_path.parent / name.name)
     dynamic_path = next((path for path in candidates if path.is_file()), None)
     if dynamic_path is None:
-        raise line.make_error(f"there is no file {line.value!r}, neither here nor beside {static_path}")
+        raise line.make_error(f"file {line.value!r} not found", hint=f"copy it next to {static_path}")
     return dynamic_path
 
 
@@ -100,10 +103,14 @@ def _load_dynamic_properties(path: Path) -> dict[str, JavaProperty]:
     properties = load_properties(path)
     for key, line in properties.items():
         if key == "version":
-            raise line.make_error("a dynamic configuration has its version in its name; remove the line")
+            raise line.make_error(
+                "not allowed in a dynamic configuration file",
+                hint="remove the line; the version is part of the file name",
+            )
         if not key.strip().startswith(MEMBERSHIP_PREFIXES):
             raise line.make_error(
-                "unknown in a dynamic configuration, which has server, group and weight only"
+                "not allowed in a dynamic configuration file",
+                hint="that file may contain only server, group and weight lines",
             )
     return properties
 
@@ -111,11 +118,13 @@ def _load_dynamic_properties(path: Path) -> dict[str, JavaProperty]:
 def _check_voters(file: str, voters: int, observers: int, *, standalone: bool) -> None:
     """Raise `UsageError` if these numbers of voters and observers do not form an ensemble."""
     if not voters and observers:
-        raise UsageError(f"{file}: there are observers but no participants; add servers that vote")
+        raise UsageError(f"{file}: the ensemble has observers but no participants", hint="add voting servers")
     if not voters:
-        raise UsageError(f"{file}: there is no line server.N=host:port:port, so this is no ensemble")
+        raise UsageError(
+            f"{file}: no servers are configured", hint="add a line server.N=HOST:PORT:PORT per server"
+        )
     if voters == 1 and observers and standalone:
-        raise UsageError(f"{file}: one participant with observers is no ensemble; add servers that vote")
+        raise UsageError(f"{file}: a single participant cannot have observers", hint="add voting servers")
 
 
 def _parse_quorum_verifier(
@@ -124,9 +133,11 @@ def _parse_quorum_verifier(
     """Return the majority or hierarchical quorum system, and warnings about groups and weights."""
     grouped = any(key.startswith(("group", "weight")) for key in properties)
     if oracle and len(voters) <= 2:
-        raise oracle.make_error("an oracle outside this file decides what is a quorum; nothing can be said")
+        raise oracle.make_error(
+            "unsupported with fewer than 3 voters, where an external oracle decides the quorum"
+        )
     if oracle and grouped:
-        return Majority(frozenset(voters)), ["groups and weights have no effect beside oraclePath"]
+        return Majority(frozenset(voters)), ["groups and weights have no effect when oraclePath is set"]
     return parse_hierarchical_quorums(properties, voters) if grouped else (Majority(frozenset(voters)), [])
 
 
@@ -144,5 +155,5 @@ def _list_size_warnings(voters: int, *, standalone: bool) -> list[str]:
 def _list_multi_address_warnings(servers: list[QuorumServer]) -> list[str]:
     """Return a warning if a server has several addresses, which requires a JVM system property."""
     multi_address_keys = [f"server.{s.sid}" for s in servers if len(s.addresses) > 1]
-    hint = "ZooKeeper refuses them without -Dzookeeper.multiAddress.enabled=true"
-    return [f"{', '.join(multi_address_keys)}: several addresses; {hint}"] if multi_address_keys else []
+    warning = "multiple addresses require -Dzookeeper.multiAddress.enabled=true"
+    return [f"{', '.join(multi_address_keys)}: {warning}"] if multi_address_keys else []

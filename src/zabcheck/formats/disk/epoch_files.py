@@ -34,8 +34,8 @@ def read_long(source: Source) -> int:
         content = stream.read(MAX_READ_SIZE).decode("utf-8", "replace")
     line = re.split(r"\r\n|\r|\n", content, maxsplit=1)[0]
     if (number := java_compat.parse_int(line)) is None:
-        detail = f"not {line[:40]!r}" if content else "it is empty"
-        raise UnreadableError(source.name, None, f"expected a number in the first line, {detail}")
+        detail = f"got {line[:40]!r}" if content else "but the file is empty"
+        raise UnreadableError(source.name, None, f"expected a number on the first line, {detail}")
     return number
 
 

@@ -109,14 +109,14 @@ def encode_node(node: SnapshotNode) -> bytes:
 def check_header(reader: JuteReader) -> None:
     """Consume the file header; raise `UnreadableError` if the magic number is wrong."""
     if reader.unpack(FILE_HEADER)[0] != MAGIC:
-        raise reader.make_error("this is no snapshot, which begins with ZKSN", back=FILE_HEADER.size)
+        raise reader.make_error("not a snapshot (the magic number ZKSN is missing)", back=FILE_HEADER.size)
 
 
 def check_seal(reader: JuteReader) -> None:
     """Consume a seal; raise `UnreadableError` unless it matches the checksum of all preceding bytes."""
     checksum = reader.compute_checksum()
     if reader.unpack(_SEAL) != (checksum, 1, b"/"):
-        raise reader.make_error("the checksum is wrong", back=_SEAL.size)
+        raise reader.make_error("checksum mismatch", back=_SEAL.size)
 
 
 def encode_seal(checksum: int) -> bytes:
@@ -156,7 +156,9 @@ def read_trailer(reader: JuteReader) -> SnapshotTrailer:
             start = reader.skip(count)
             tail = (tail + reader.data[start : start + count])[-len(END_OF_NODES) :]
         if tail != END_OF_NODES:
-            raise reader.make_error("it does not end as a snapshot does", back=reader.offset - unknown_offset)
+            raise reader.make_error(
+                "the snapshot's end marker is missing", back=reader.offset - unknown_offset
+            )
     return SnapshotTrailer(digest_zxid, digest, last_zxid, unknown_offset)
 
 

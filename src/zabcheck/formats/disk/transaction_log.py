@@ -98,11 +98,9 @@ class TxnLogReader:
     def _check_header(self, data: bytes) -> None:
         name = self.source.name
         if data[:4] != MAGIC[: len(data)]:
-            raise UnreadableError(name, 0, "this is no transaction log, which begins with ZKLG")
+            raise UnreadableError(name, 0, "not a transaction log (the magic number ZKLG is missing)")
         if len(data) < FILE_HEADER.size:
-            raise UnreadableError(
-                name, len(data), "the file ends within its header; a server does not start with it"
-            )
+            raise UnreadableError(name, len(data), "truncated header; ZooKeeper cannot start with this file")
 
     def _classify_end(self, stream: BinaryIO, rest: bytes, offset: int) -> None:
         """Classify the bytes after the last valid record as padding or a torn record; raise if they are corrupt."""
@@ -113,11 +111,11 @@ class TxnLogReader:
         name = self.source.name
         if not 0 <= length <= MAX_BUFFER_SIZE:
             raise UnreadableError(
-                name, offset + 8, f"a record of {length} bytes; a server does not start with it"
+                name, offset + 8, f"invalid record length {length}; ZooKeeper cannot start with this file"
             )
         if length and len(rest) > 12 + length and rest[12 + length] == END_OF_RECORD:
             raise UnreadableError(
-                name, offset, "the checksum of the record is wrong; a server does not start with this file"
+                name, offset, "record checksum mismatch; ZooKeeper cannot start with this file"
             )
         self._check_no_records_follow(_read_at_least(stream, rest[1:], MAX_SCAN_BYTES), offset + 1)
         self.torn_offset = offset
@@ -140,8 +138,7 @@ class TxnLogReader:
             raise UnreadableError(
                 self.source.name,
                 offset,
-                f"damaged: there are records behind it, from byte {offset + record_offset}, "
-                "which a server would not see",
+                f"corrupt log; valid records follow at byte {offset + record_offset}, but ZooKeeper would ignore them",
             )
 
 

@@ -52,7 +52,7 @@ class IncrementalDecoder(Generic[T]):
                     position += needed
                     needed = advance(bytes(buffer[position - needed : position]))
         except StopIteration:
-            raise DecodeError("something follows the end") from None
+            raise DecodeError("unexpected data after the end of the stream") from None
         finally:
             self._need = needed
             del buffer[:position]

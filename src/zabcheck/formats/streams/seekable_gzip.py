@@ -113,7 +113,7 @@ class SeekableGzipReader(io.RawIOBase):
             self.pending = self.pending or self.compressed.read(CHUNK_SIZE)
             if not self.pending:
                 if self.decompressor is not None and not self.decompressor.eof:
-                    raise EOFError("it ends in the middle of what was packed")
+                    raise EOFError("the compressed data is truncated")
                 return b""
             if self.decompressor is not None and self.decompressor.eof:
                 continue
@@ -122,7 +122,9 @@ class SeekableGzipReader(io.RawIOBase):
             self.pending = self.decompressor.unconsumed_tail or self.decompressor.unused_data
             self.position += len(data)
             if self.position > self.limit:
-                reason = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
+                reason = (
+                    f"decompressed size exceeds {self.limit} bytes; if you trust the file, unpack it manually"
+                )
                 raise UnreadableError(self.name, None, reason)
             if self.index is not None:
                 self.index.maybe_add_checkpoint(self)

@@ -39,7 +39,7 @@ class _SnappyReader(io.RawIOBase):
         self.compressed_offset = HEADER.size
         self.unread = b""
         if self.compressed.read(HEADER.size)[: len(MAGIC)] != MAGIC:
-            raise UnreadableError(self.name, 0, "it does not begin as ZooKeeper packs with snappy")
+            raise UnreadableError(self.name, 0, "the snappy stream header is missing")
 
     def readable(self) -> bool:
         return True
@@ -58,13 +58,13 @@ class _SnappyReader(io.RawIOBase):
         )
         block = self.compressed.read(length) if length < MAX_BLOCK_SIZE else b""
         if len(block) != length:
-            raise UnreadableError(
-                self.name, self.compressed_offset, "it ends in the middle of what was packed"
-            )
+            raise UnreadableError(self.name, self.compressed_offset, "the compressed data is truncated")
         try:
             decompressed = bytes(cramjam.snappy.decompress_raw(block, max_output_size=MAX_BLOCK_SIZE))
         except (cramjam.DecompressionError, cramjam.OutputLimitExceededError) as error:
-            raise UnreadableError(self.name, self.compressed_offset, f"damaged: {error}") from error
+            raise UnreadableError(
+                self.name, self.compressed_offset, f"corrupt snappy block: {error}"
+            ) from error
         self.compressed_offset += BLOCK_LENGTH.size + length
         return decompressed
 

@@ -147,7 +147,7 @@ def _open_regular_file(name: str, path: Path) -> BinaryIO:
         fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
         if not stat.S_ISREG(os.fstat(fd).st_mode):
             os.close(fd)
-            raise UnreadableError(name, None, "this is not a file")
+            raise UnreadableError(name, None, "not a regular file")
         return _guard_stream(name, os.fdopen(fd, "rb", buffering=0), None)
     except (OSError, ValueError) as error:
         raise _make_unreadable_error(name, None, error) from error
@@ -202,7 +202,7 @@ class _BoundedTarInfo(tarfile.TarInfo):
     def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _BoundedTarInfo:
         info = super().frombuf(buf, encoding, errors)
         if info.type in b"gxXLK" and info.size > MAX_TAR_NAME_SIZE:
-            raise tarfile.ReadError(f"a name of {info.size} bytes")
+            raise tarfile.ReadError(f"member name too long ({info.size} bytes)")
         return info
 
 
@@ -253,7 +253,9 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
         def open_member() -> BinaryIO:
             """Reopen the archive and return a guarded stream of this member."""
             if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-                raise UnreadableError(member, None, f"packed by method {info.compress_type}, not by deflate")
+                raise UnreadableError(
+                    member, None, f"unsupported zip compression method {info.compress_type}; use deflate"
+                )
             archive = _open_zip(name, path)
             try:
                 content = archive.open(info)
@@ -337,7 +339,9 @@ class _GuardedReader(io.RawIOBase):
             data = self.inner.read(len(target)) or b""
         self.position += len(data)
         if self.limit is not None and self.position > self.limit:
-            reason = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
+            reason = (
+                f"decompressed size exceeds {self.limit} bytes; if you trust the file, unpack it manually"
+            )
             raise UnreadableError(self.name, None, reason)
         target[: len(data)] = data
         return len(data)

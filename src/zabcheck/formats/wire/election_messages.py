@@ -99,9 +99,9 @@ def _parse_messages(
     while True:
         (length,) = _INT.unpack((yield 4))
         if length == SASL_MAGIC >> 32:
-            raise DecodeError("the servers authenticate each other by SASL, which is not read")
+            raise DecodeError("SASL-authenticated connections are not decoded")
         if not 0 < length <= MAX_MESSAGE_SIZE:
-            raise DecodeError(f"a message cannot have {length} bytes")
+            raise DecodeError(f"invalid message length {length}")
         messages.append(_decode_vote((yield length)))
 
 
@@ -111,30 +111,30 @@ def _parse_initial_message() -> Parser[InitialMessage]:
     if version >= 0:
         return InitialMessage(version, "")
     if version not in PROTOCOL_VERSIONS:
-        raise DecodeError(f"unknown version {version} of the handshake")
+        raise DecodeError(f"unknown handshake version {version}")
     sid, length = struct.unpack(">qi", (yield 12))
     if not 0 < length <= MAX_ADDRESS_SIZE:
-        raise DecodeError(f"an address cannot have {length} bytes")
+        raise DecodeError(f"invalid address length {length}")
     return InitialMessage(sid, (yield length).decode(errors="replace"))
 
 
 def _decode_vote(message: bytes) -> VoteMessage | IgnoredMessage:
     """Decode the body of a notification of any version (``WorkerReceiver.run``)."""
     if len(message) < 28:
-        return IgnoredMessage(f"a notification of {len(message)} bytes")
+        return IgnoredMessage(f"notification too short ({len(message)} bytes)")
     state, leader, zxid, election_epoch = _NOTIFICATION_PREFIX.unpack_from(message)
     if not 0 <= state < len(SERVER_STATES):
-        return IgnoredMessage(f"a notification of a server in state {state}")
+        return IgnoredMessage(f"notification with unknown server state {state}")
     epoch = zxid >> 32
     config = b""
     if len(message) > 28:
         if len(message) < 40:
-            return IgnoredMessage(f"a notification of {len(message)} bytes")
+            return IgnoredMessage(f"notification too short ({len(message)} bytes)")
         epoch, version = struct.unpack_from(">qi", message, 28)
         if len(message) > 40 and version > 1:
             length = _INT.unpack_from(message, 40)[0] if len(message) >= 44 else -1
             if not 0 <= length <= len(message) - 44:
-                return IgnoredMessage(f"a notification with a configuration of {length} bytes")
+                return IgnoredMessage(f"notification with invalid configuration length {length}")
             config = message[44 : 44 + length]
     return VoteMessage(
         SERVER_STATES[state], leader, zxid, election_epoch, epoch, config.decode(errors="replace")

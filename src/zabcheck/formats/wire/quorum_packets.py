@@ -129,7 +129,7 @@ def _parse_packets(keep_payloads: bool, packets: list[QuorumPacket]) -> Parser[N
     while True:
         type_code, zxid, length = _PACKET_HEADER.unpack((yield _PACKET_HEADER.size))
         if not 0 < type_code < 256:
-            raise DecodeError(f"there is no packet of type {type_code}")
+            raise DecodeError(f"unknown packet type {type_code}")
         rest = yield max(_check_length(length), 0) + 4  # the data and the identity count
         data = rest[:-4] if length >= 0 else None
         name = TYPE_NAMES.get(type_code, str(type_code))
@@ -177,7 +177,7 @@ def _skip_snapshot() -> Parser[None]:
         yield from _skip_buffer()
         yield -_NODE_METADATA_SIZE
     if (yield from _parse_buffer()) != SIGNATURE:
-        raise DecodeError("the database of SNAP does not end with its signature")
+        raise DecodeError("the snapshot after SNAP does not end with the expected signature")
 
 
 def _parse_length() -> Parser[int]:
@@ -189,7 +189,7 @@ def _parse_length() -> Parser[int]:
 def _check_length(length: int) -> int:
     """Return ``length``; raise `DecodeError` if it is not a valid buffer length."""
     if not -1 <= length <= jute.MAX_BUFFER_SIZE:
-        raise DecodeError(f"a buffer cannot have {length} bytes")
+        raise DecodeError(f"invalid buffer length {length}")
     return length
 
 
@@ -213,5 +213,5 @@ def _decode_count(data: bytes, *, null: bool) -> int:
     """Decode a 4-byte item count; raise `DecodeError` if it is out of range. With ``null``, -1 reads as 0."""
     (count,) = _INT.unpack(data)
     if not (-1 if null else 0) <= count <= MAX_ENTRIES:
-        raise DecodeError(f"there cannot be {count} entries")
+        raise DecodeError(f"invalid entry count {count}")
     return max(int(count), 0)
