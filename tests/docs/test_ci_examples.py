@@ -70,7 +70,6 @@ def project(tmp_path, monkeypatch):
     """The current directory, with every example and the inputs that the examples name."""
     folder = tmp_path / "project"
     write_files(folder, EXAMPLES)
-    shutil.copy(ROOT / "tests/model/two_phase_commit.py", folder)
     for name, target in (("discarded-write.zip", "recordings"), ("lost-write.zip", "incidents")):
         (folder / target).mkdir()
         shutil.copy(ROOT / "src/zabcheck/recordings" / name, folder / target)
@@ -106,6 +105,7 @@ def application(project, server, tmp_path, monkeypatch):
 def test_every_example_is_a_file_that_is_tested_here():
     assert [text.split()[1] for text in BLOCKS] == [
         "zabcheck.toml",
+        "failing.toml",
         WORKFLOW,
         GITLAB,
         "Jenkinsfile",
@@ -138,6 +138,7 @@ def test_the_pytest_examples_pass(project):
 def test_the_action_checks_kazoo_code(application, server, version):
     steps = yaml.safe_load(EXAMPLES[WORKFLOW])["jobs"]["gate"]["steps"]
     (inputs,) = (step["with"] for step in steps if step.get("id") == "gate")
+    inputs["requirements"] = "requirements.txt"
     for edits, expected in (({}, (0, "passed")), (BROKEN_LOCK, (1, "failed"))):
         write_files(application, edits)
         job = workflow.run(

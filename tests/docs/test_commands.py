@@ -48,6 +48,7 @@ NOT_RUN = {  # with the reason
     "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",
 }
 FILES = {  # the input files that a page shows, identified by their first characters
+    "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/models/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
     "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},

@@ -6,7 +6,6 @@ import asyncio
 import re
 from concurrent.futures import Future
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -14,6 +13,7 @@ import pytest
 from tests.implementation.group import ensemble
 from tests.implementation.tiny import TinyStateMachine, write
 from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.implementation import quorum
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.disk import disk_thread
@@ -33,7 +33,6 @@ from zabcheck.model.zookeeper.state.server import Phase, Server, Stage
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-SERVER_DOCS = Path(__file__).parents[3] / "docs/reference/server.md"
 SYNC = Request(7, 1, OpCode.SYNC, b"\0\0\0\0")
 
 
@@ -75,8 +74,8 @@ def make_leader(me: Server, outbox: FakeOutbox, machine: TinyStateMachine) -> Le
     return LeaderRole(me, outbox, machine, unused, unused)  # type: ignore[arg-type]
 
 
-def test_processor_table_in_docs_names_existing_code() -> None:
-    text = SERVER_DOCS.read_text(encoding="utf-8")
+def test_processor_map_in_the_package_docstring_names_existing_code() -> None:
+    text = quorum.__doc__
     assert set(re.findall(r"`(\w+Processor)\b", text)) == {
         name for name in vars(disk_thread) if name.endswith("Processor")
     }

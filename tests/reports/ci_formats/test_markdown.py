@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.markdown import render_markdown
-from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.ci_formats.suite import Case, Suite, wrap_sentences
 from zabcheck.reports.commands.check_suite import build_check_suite
+from zabcheck.reports.file_kind import FileKind, classify_file
 
 if TYPE_CHECKING:
     from tests.reports.conftest import Samples
@@ -47,3 +48,21 @@ def test_remarks_come_before_the_cases() -> None:
     text = render_markdown(suites).decode()
     assert text.index("known, outside these bounds") < text.index("held")
     assert b"<system-out>known, outside these bounds</system-out>" in render_junit(suites)
+
+
+def test_current_and_former_table_headers_are_recognized(tmp_path):
+    report, path = render_markdown([Suite("a", (Case("held", "passed"),))]).decode(), tmp_path / "report.md"
+    (header,) = (line for line in report.splitlines() if line.startswith("| | "))
+    kinds = {
+        header: FileKind.REPORT,
+        "| | asked | found |": FileKind.REPORT,
+        "| | Check | Result |": FileKind.OTHER,
+    }
+    for line, kind in kinds.items():
+        path.write_text(report.replace(header, line), encoding="utf-8")
+        assert classify_file(path) is kind, line
+
+
+def test_details_keep_a_command_on_one_line():
+    command = "`zabcheck check zookeeper --release 3.9.4 --crashes 2 --storage fine --transactions 2`"
+    assert wrap_sentences([f"Run {command} next."]) == ["Run", f"  {command}", "  next."]
