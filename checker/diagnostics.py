@@ -19,6 +19,15 @@ def abbreviate_names(names: list[str]) -> str:
     return f"{', '.join(names[:MAX_NAMES_SHOWN])} and {len(names) - MAX_NAMES_SHOWN} more"
 
 
+def _format_count(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'s' * (count != 1)}"
+
+
+def _format_memory(size: float) -> str:
+    """Format a size in bytes as whole MiB, the precision that matters for a memory limit."""
+    return f"{size / 2**20:,.0f} MiB" if size >= 2**20 else _format_count(int(size), "byte")
+
+
 class StopCause(Enum):
     """The reason why a search left a property undecided. The comments name the `StopReason` fields that are set."""
 
@@ -51,7 +60,8 @@ class StopReason:
     def __str__(self) -> str:
         if self.walks is None:
             return self._describe_cause()
-        caveat = f"{self.walks:,} random walks with {self.steps:,} steps are not a proof"
+        size = f"{_format_count(self.walks, 'walk')}, {_format_count(self.steps, 'step')}"
+        caveat = f"random simulation ({size}) is not a proof"
         return caveat if self.cause is StopCause.WALKS_FINISHED else f"{self._describe_cause()}; {caveat}"
 
     def _describe_cause(self) -> str:
@@ -62,25 +72,27 @@ class StopReason:
             case StopCause.DEPTH_LIMIT:
                 return f"the depth limit of {limit} was reached"
             case StopCause.STATE_LIMIT:
-                return f"the limit of {limit:,} states was reached"
+                return f"the state limit of {limit:,} was reached"
             case StopCause.TIME_LIMIT:
-                return f"the limit of {limit:g} seconds was reached"
-            case StopCause.MEMORY_LIMIT if limit is None:
-                return "the memory of this machine is used up"
+                return f"the time limit of {limit:g} s was reached"
             case StopCause.MEMORY_LIMIT:
-                return f"the limit of {limit:,} bytes of memory was reached"
+                if limit is None:
+                    return "the machine ran out of memory"
+                return f"the memory limit of {_format_memory(limit)} was reached"
             case StopCause.GRAPH_TOO_LARGE:
-                capacity = "32-bit numbers" if limit is None else f"the limit of {limit:,} bytes of memory"
-                return f"the graph that liveness is decided on does not fit into {capacity}"
+                if limit is None:
+                    return "the liveness graph exceeds the available memory or its 32-bit indices"
+                return f"the liveness graph exceeds the memory limit of {_format_memory(limit)}"
             case StopCause.CONSTRAINT:
-                constraints = " and ".join(self.constraints)
-                return f"{constraints}, a constraint, ends runs on which {self.properties[0]} is still false"
+                noun, verb = ("constraint", "cuts") if len(self.constraints) == 1 else ("constraints", "cut")
+                names = " and ".join(self.constraints)
+                return f"the {noun} {names} {verb} off paths on which {self.properties[0]} is still false"
             case StopCause.VACUOUS:
-                return f"{self.properties[0]} is not decided: {self.detail}"
+                return f"{self.properties[0]} is vacuous because {self.detail}"
             case StopCause.SYMMETRY:
                 return (
-                    f"--symmetry keeps {abbreviate_names(list(self.properties))} from being decided: "
-                    "leave it out, or ask less with --no-liveness or --property"
+                    f"{abbreviate_names(list(self.properties))} cannot be checked with --symmetry "
+                    "(omit --symmetry, or skip liveness with --no-liveness or --property)"
                 )
             case _:
                 return self.detail
@@ -107,11 +119,11 @@ class LimitAdvice:
     def __str__(self) -> str:
         match self.kind:
             case RemedyKind.FINGERPRINT_STORE:
-                return "--store fingerprint takes half the memory or less"
+                return "use --store fingerprint (half the memory or less)"
             case RemedyKind.SYMMETRY:
-                return f"--symmetry leaves up to {self.factor} times fewer states"
+                return f"use --symmetry (up to {self.factor} times fewer states)"
             case RemedyKind.MORE_MACHINES:
-                return "N machines hold N times as many (mpirun -n N zabcheck check)"
+                return "distribute the search with `mpirun -n N zabcheck check ...`"
 
 
 class NoteKind(Enum):
@@ -144,25 +156,26 @@ class SearchNote:
         match self.kind:
             case NoteKind.NO_NATIVE_CORE:
                 return (
-                    "the native core was not built, so the interpreted engine is used; "
-                    "it is about a hundred times slower"
+                    "using the much slower interpreted engine because the native engine is not built; "
+                    "reinstall zabcheck with a C compiler"
                 )
             case NoteKind.FELL_BACK:
-                return "plain Python did the search, since the native engine could learn too little of this model"
+                return "fell back to the interpreted engine because memoization is ineffective for this model"
             case NoteKind.CHECKPOINT_WRITTEN:
                 return f"checkpoint written to {self.path}"
             case NoteKind.CHECKPOINT_RESUMED:
-                return f"resumed {self.path} at {self.states:,} states"
+                return f"resumed {self.path} at {_format_count(self.states, 'state')}"
             case NoteKind.CHECKPOINT_RENAMED:
-                return f"the earlier checkpoint was renamed to {self.path}"
+                return f"the previous checkpoint was renamed to {self.path}"
             case NoteKind.CHECKPOINT_STALE:
                 return (
-                    f"the checkpoint {self.path} cannot be resumed: {self.detail}. "
-                    "The file is kept, and the search runs from the start"
+                    f"the checkpoint {self.path} cannot be resumed ({self.detail}); "
+                    "the file is kept and the search starts over"
                 )
             case NoteKind.RESUMABLE:
-                return "the same command goes on from here (--no-cache: from the start)"
+                return "run the same command to resume the search, or add --no-cache to start over"
             case NoteKind.REMEDIES:
-                return f"what would help: {'; '.join(map(str, self.remedies))}"
+                return f"to explore more states, {', or '.join(map(str, self.remedies))}"
             case NoteKind.DISTRIBUTED:
-                return f"{self.ranks} ranks shared the states, in at most {self.peak_memory_bytes >> 20:,} MiB each"
+                peak = _format_memory(self.peak_memory_bytes)
+                return f"distributed over {self.ranks} MPI ranks, with a peak of {peak} per rank"

@@ -48,7 +48,7 @@ class UsageError(CheckerError):
 
 
 class ContractError(CheckerError):
-    """A violation of the modelling rules, such as a nondeterministic transition or a mutable field value.
+    """A violation of the modeling rules, such as a nondeterministic transition or a mutable field value.
 
     Attributes:
         where: ``file:line`` of the offending function or value, or the model's name if there is no line.

@@ -30,7 +30,7 @@ TOO_NEW = str(SearchNote(NoteKind.FELL_BACK))
 
 EARLIER_QUERY = (
     "the checkpoint was written without widened bounds or coverage goals, so this result may be vacuous; "
-    "omit --resume to include them"
+    "run without --resume to include them"
 )
 
 
@@ -64,7 +64,7 @@ def check(
 
     Raises:
         UsageError: an unknown name, an impossible scope, or conflicting options.
-        ContractError: the model broke the modelling rules.
+        ContractError: the model broke the modeling rules.
     """
     return run_query(build_query(model, scope, options, variant), engine)
 
@@ -89,17 +89,22 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
     """Run a query as an exhaustive search or, given a ``simulation``, as random walks."""
     options = query.options
     if engine not in (None, "native", "interpreted"):
-        raise UsageError(f"unknown engine {engine}: choose native or interpreted")
+        raise UsageError(f"unknown engine '{engine}'", hint="choose from native, interpreted")
     if simulation and options.all_violations:
-        raise UsageError("random walks end at the first violation: leave out all_violations, or use check")
+        raise UsageError(
+            "a simulation stops at the first violation, so it does not support all_violations",
+            hint="omit all_violations, or use check",
+        )
     if engine == "native" and not native_available():
         raise UsageError(
-            "the native core was not built; reinstall with a C compiler, or use --engine interpreted"
+            "the native engine is not built",
+            hint="reinstall zabcheck with a C compiler, or use --engine interpreted",
         )
     if engine == "interpreted" or not native_available():
+        remedy = "omit --engine interpreted" if native_available() else "reinstall zabcheck with a C compiler"
         for name in ("symmetry", "checkpoint", "resume"):
             if getattr(options, name):
-                raise UsageError(f"--{name} needs the native engine")
+                raise UsageError(f"--{name} needs the native engine", hint=f"{remedy}, or omit --{name}")
     try:
         return _run_once(query, engine, simulation)
     except OtherQueryError:

@@ -41,6 +41,11 @@ class LivenessViolation:
 class ReplayError(CheckerError):
     """A path that the interpreter cannot reproduce. For a path from an engine, this indicates an engine defect."""
 
+    def __init__(self, message: str) -> None:
+        super().__init__(
+            message, hint="if the model is deterministic, this is a bug in zabcheck; please report it"
+        )
+
 
 def replay_path(evaluator: Evaluator, root: State, path: Sequence[PathStep]) -> list[State]:
     """Return the states along ``path``, starting with ``root``; raise `ReplayError` if a step is disabled."""
@@ -68,7 +73,7 @@ def build_counterexample(
     """
     states = replay_path(evaluator, root, path)
     if violation and (problem := explain_invalid_lasso(evaluator, violation, states, path)):
-        raise ReplayError(f"the run does not show that {prop.name} is violated: {problem}")
+        raise ReplayError(f"the replayed path does not violate {prop.name}: {problem}")
     arguments, clause, evidence = _explain_verdict(evaluator, prop, states, violation)
     if prop.kind is PropertyKind.ASSERTION:
         clause = capture_assertion_detail(prop.name, lambda: evaluator.take_step(states[-2], path[-1]))

@@ -122,7 +122,7 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
                         parents[target] = (source, instance)
                         next_frontier.append(target)
             frontier = next_frontier
-        raise AssertionError("a component that is said to be fair is not")
+        raise AssertionError("no fair cycle exists in a component that is marked as fair")
 
     def list_enabled(state: int) -> set[int]:
         return {instance for instance, _ in graph.list_edges(state)} & fairness.fair
@@ -174,11 +174,11 @@ def explain_invalid_lasso(
     liveness, since = violation.liveness, violation.since
     predicates = evaluator.selection.predicates
     if liveness.when is not None and not evaluator.evaluate(states[since], *predicates[liveness.when]):
-        return f"it is not demanded after step {since}"
+        return f"its condition is false after step {since}"
     if any(evaluator.evaluate(state, *predicates[liveness.goal]) for state in states[since:]):
-        return "it becomes true"
+        return "the property becomes true"
     if any(map(evaluator.is_at_bound, states[since:])):
-        return "the run reaches a bound"
+        return "the path reaches a bound"
     if liveness.prop.kind is PropertyKind.RECOVERY:
         return ""
     transitions = evaluator.model.transitions
@@ -198,5 +198,5 @@ def explain_invalid_lasso(
         if all(enabled):
             return f"{instance} is always enabled and never taken"
         if transition.fair == "strongly" and any(enabled):
-            return f"{instance} is enabled again and again and never taken"
+            return f"{instance} is enabled infinitely often and never taken"
     return ""

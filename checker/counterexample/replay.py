@@ -23,7 +23,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import ReplayResult
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -77,18 +77,19 @@ def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None
     for instance in evaluator.selection.transitions:
         domains[instance.name].append(evaluator.render_arguments(instance))
     for number, step in enumerate(trace.steps, 1):
-        name, domain = step.transition, domains.get(step.transition)
+        name, domain, suggestion = step.transition, domains.get(step.transition), ""
         if domain is None:
-            problem = f"has no transition {name}{suggest_name(name, domains)}"
+            problem, suggestion = f"has no transition '{name}'", format_suggestion(name, domains)
         elif step.arguments in domain:
             continue
         elif domain and domain[0].keys() != step.arguments.keys():
             problem = f"declares {name}({', '.join(domain[0])}), not {name}({', '.join(step.arguments)})"
         else:
-            problem = f"has no step {_format_call(step)} in this scope"
+            problem = f"has no step {_format_call(step)} within these bounds"
+        rerun = "if the model has changed, rerun the command that wrote this file"
         raise UsageError(
-            f"{source}: step {number}: model {evaluator.model.name} {problem} "
-            "(if the model changed, run the command that wrote this file again)"
+            f"{source}: step {number}: model '{evaluator.model.name}' {problem}",
+            hint=f"{suggestion} {rerun}".lstrip(),
         )
 
 
@@ -104,7 +105,7 @@ def build_violation_context(
 def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:
     """Replay the steps of ``stored``; return the path, its states, the first difference, and why it stopped early."""
     root_index = find_initial_index(evaluator, stored.initial)
-    difference = "the initial state is another one" if root_index is None else ""
+    difference = "the initial state differs" if root_index is None else ""
     path: list[PathStep] = []
     states = [evaluator.initial[root_index or 0]]
     for number, step in enumerate(stored.steps, 1):
@@ -113,7 +114,7 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
             return path, states, difference, f"step {number}, {_format_call(step)}, {match}"
         path_step, after = match
         if not difference and diff_states(evaluator, states[-1], after) != step.changes:
-            difference = f"step {number}, {_format_call(step)}, has another effect"
+            difference = f"step {number}, {_format_call(step)}, has a different effect"
         path.append(path_step)
         states.append(after)
     return path, states, difference, ""
@@ -150,7 +151,7 @@ def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathSte
         find_matching_steps(evaluator, state, candidates, lambda found: found.choices == step.choices)
     )
     if not enabled:
-        return "is not possible there" if candidates else "is none that the model has"
+        return "is not enabled" if candidates else "does not exist in the model"
     return max(enabled, key=lambda match: diff_states(evaluator, state, match[1]) == step.changes)
 
 
@@ -162,7 +163,7 @@ def _check_violation(
     if prop.kind in LIVENESS_KINDS:
         violation = _match_liveness_violation(evaluator, prop, stored)
         if violation is None or violation.since >= len(states):
-            return None, f"{prop.name} is not demanded there"
+            return None, f"the trace has no state from which {prop.name} is required"
     try:
         trace = build_counterexample(evaluator, prop, states[0], path, violation)
     except ReplayError:
@@ -175,7 +176,7 @@ def _check_violation(
         for instance in evaluator.selection.transitions
         for _ in evaluator.successors(states[-1], instance)
     ):
-        return None, "the run can go on from its end"
+        return None, "a step is enabled in the last state, so there is no deadlock"
     return trace, ""
 
 

@@ -46,7 +46,7 @@ bool core_fits(const Core *core, u64 bytes) {
 /* Exits the process. The visited set handles its own allocation failures; any other failure leaves no way to
  * continue. */
 void exit_out_of_memory(size_t bytes) {
-    fprintf(stderr, "zabcheck: out of memory (%zu bytes)\n", bytes);
+    fprintf(stderr, "zabcheck: error: out of memory (cannot allocate %zu bytes)\nhint: lower the bounds\n", bytes);
     exit(3);
 }
 
@@ -57,7 +57,7 @@ u32 core_narrowed_bits = 0;
  * reached. */
 void check_id_limit(u32 id, u32 limit, const char *description) {
     if (id < limit >> core_narrowed_bits) return;
-    fprintf(stderr, "zabcheck: the native core cannot hold more than %u %s: choose smaller bounds\n",
+    fprintf(stderr, "zabcheck: error: the native engine supports at most %u %s\nhint: lower the bounds\n",
             limit >> core_narrowed_bits, description);
     exit(2);
 }

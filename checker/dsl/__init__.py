@@ -1,4 +1,4 @@
-"""The modelling language: `Model`, its declarations, and the primitives that model functions call.
+"""The modeling language: `Model`, its declarations, and the primitives that model functions call.
 
 A *value* is immutable data that a state field can hold. A *record* is a mutable dataclass inside a state, and a
 *cell* is a field with named operations, such as a `Channel`. A *scope* is a frozen dataclass of bounds. An *instance*

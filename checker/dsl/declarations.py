@@ -73,6 +73,11 @@ class Declaration:
         return " ".join(text.split())
 
     @property
+    def label(self) -> str:
+        """The subject of error messages about the function."""
+        return self.name
+
+    @property
     def where(self) -> str:
         """``file:line`` of the function."""
         return locate_function(inspect.unwrap(self.function))
@@ -98,6 +103,11 @@ class Transition(Declaration):
     environment: bool = False
     is_constraint: bool = False  # a state constraint, encoded as a transition; see Model.constraint
 
+    @property
+    def label(self) -> str:
+        """The kind and the quoted name, for error messages."""
+        return f"{'constraint' if self.is_constraint else 'transition'} '{self.name}'"
+
     def get_actor(self, instance: Instance) -> Any:
         """Return the instance's first argument, or ``None`` for an environment step or one without arguments."""
         return None if self.environment or not instance.arguments else instance.arguments[0]
@@ -122,6 +132,11 @@ class Property(Declaration):
     exercised_by: str = ""  # the coverage goal; the property is vacuous if no state reaches that goal
     # For a goal: bounds that are known to reach it.
     reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
+
+    @property
+    def label(self) -> str:
+        """The kind and the quoted name, for error messages."""
+        return f"property '{self.name}'"
 
     @property
     def where(self) -> str:

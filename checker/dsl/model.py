@@ -192,7 +192,7 @@ class Model(Generic[C]):
             transition = Transition(name or function.__name__, function, over, fault, fair, environment)
             if fair not in (True, False, "strongly"):
                 raise ContractError(
-                    f"{transition.name} is declared with fair={fair!r}",
+                    f"{transition.label} has the invalid setting fair={fair!r}",
                     where=transition.where,
                     remedy='use True for weak fairness, "strongly" for strong fairness, or False for none',
                 )
@@ -289,12 +289,12 @@ class Model(Generic[C]):
                 (
                     PropertyKind.INVARIANT,
                     "_initially",
-                    f"Every initial state is one of {specification.name}.",
+                    f"Every initial state maps to an initial state of {specification.name}.",
                 ),
                 (
                     PropertyKind.STEP,
                     "",
-                    f"Every step is one of {specification.name}, or changes nothing there.",
+                    f"Every step maps to a step of {specification.name}, or to a stuttering step.",
                 ),
             ):
                 name = mapping.__name__ + suffix
@@ -379,29 +379,37 @@ class Model(Generic[C]):
         """Add a declaration to ``table``; raise `ContractError` if its name is taken."""
         if declaration.name in table:
             raise ContractError(
-                f"{declaration.name} is declared twice",
+                f"{declaration.label} is declared twice",
                 where=declaration.where,
-                remedy="give one of them another name",
+                remedy="rename or remove one of the declarations",
             )
         table[declaration.name] = declaration
 
     def initial_states(self, scope: C) -> Iterator[Any]:
         """Yield the initial states of ``scope`` lazily; raise `ContractError` without a state or a transition."""
+        where = f"model '{self.name}'"
         if self._initial is None:
             raise ContractError(
-                "there is no initial state",
-                where=f"model {self.name}",
-                remedy="decorate the function that makes it with @model.initial",
+                "no initial state is declared",
+                where=where,
+                remedy="decorate a function that returns the initial state with @model.initial",
             )
         result = self._initial(scope)
         states = iter(
             result if inspect.isgenerator(result) or isinstance(result, (list, tuple)) else [result]
         )
         first = next(states, self)  # self is a sentinel
-        if first is self or not self.transitions:
-            problem = "there is no initial state" if first is self else "there is no transition"
+        if first is self:
             raise ContractError(
-                problem, where=f"model {self.name}", remedy="a model needs at least one of each"
+                "the @model.initial function produced no state",
+                where=where,
+                remedy="return a state, or return or yield at least one",
+            )
+        if not self.transitions:
+            raise ContractError(
+                "no transition is declared",
+                where=where,
+                remedy="decorate at least one function with @model.transition()",
             )
         yield first
         yield from states
@@ -409,7 +417,7 @@ class Model(Generic[C]):
     def varied(self, scope: C, variants: Iterable[str]) -> C:
         """Return ``scope`` with the named variants applied in order."""
         for name in variants:
-            require_known(name, self.variants, "variant", f"model {self.name}")
+            require_known(name, self.variants, "variant", f"model '{self.name}'")
             scope = self.variants[name].apply(scope)
         return scope
 
@@ -439,13 +447,13 @@ class Model(Generic[C]):
         goal = self.properties.get(prop.exercised_by)
         if prop.exercised_by and (goal is None or goal.kind is not PropertyKind.GOAL):
             raise ContractError(
-                f"{name} is exercised by {prop.exercised_by}, which is not a goal",
+                f"{prop.label} has exercised_by='{prop.exercised_by}', which is not a goal",
                 where=prop.where,
-                remedy="name a predicate that is declared with @model.goal",
+                remedy="name a predicate that is declared with @model.goal()",
             )
         for option in goal.reached_with if goal else ():
             known = (f.name for f in list_options(self.scope))
-            require_known(option, known, "scope option", f"model {self.name}")
+            require_known(option, known, "scope option", f"model '{self.name}'")
         return goal
 
     def without_bugs(self, scope: C) -> C:

@@ -60,7 +60,7 @@ def _mark_fields(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[
     def declare(cls: type[T]) -> type[T]:
         declared = {f.name for f in dataclasses.fields(cls)}  # type: ignore[arg-type]
         if unknown := [name for name in names if name not in declared]:
-            raise TypeError(f"{cls.__name__} has no field {unknown[0]} that could be {mark}")
+            raise TypeError(f"@{mark} names '{unknown[0]}', which is not a field of {cls.__name__}")
         setattr(cls, f"__{mark}__", frozenset(names))
         return cls
 
@@ -119,7 +119,7 @@ def choose(options: Iterable[T]) -> T:
         candidates = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
     require(candidates)
     if _step_context is None:
-        raise RuntimeError("choose() was called outside a run of the checker")
+        raise RuntimeError("choose() is only allowed in a transition that the checker runs")
     return candidates[_step_context.choose(len(candidates))]
 
 

@@ -108,10 +108,10 @@ class Process:
             for remaining, answer in zip(range(len(answers), 0, -1), answers, strict=True):
                 if remaining == 1 and request != expected:
                     raise ContractError(
-                        f"{self.function.__name__} does not do the same when it is told the same: it yields "
-                        f"{request!r}, and yielded {expected!r} before",
+                        f"process '{self.function.__name__}' is not deterministic: after the same answers, it "
+                        f"yielded {expected!r} and then {request!r}",
                         where=_locate_yield(generator),
-                        remedy="leave out what differs from run to run, and variables outside of the function",
+                        remedy="do not use clocks, random numbers or mutable variables outside the generator",
                     )
                 error = self._errors.get(answer.error)
                 request = generator.throw(error) if error else generator.send(answer.value)
@@ -121,15 +121,15 @@ class Process:
             return Task(None, type(error).__name__)
         if problem := self._validate_request(request):
             raise ContractError(
-                f"{self.function.__name__} yields {request!r}: {problem}",
+                f"process '{self.function.__name__}' yielded the invalid request {request!r}",
                 where=_locate_yield(generator),
-                remedy="yield what it may ask for",
+                remedy=problem,
             )
         if len(answers) > MAX_ANSWERS:
             raise ContractError(
-                f"{self.function.__name__} waits in a new place even after {MAX_ANSWERS} answers",
+                f"process '{self.function.__name__}' still reaches new states after {MAX_ANSWERS} answers",
                 where=_locate_yield(generator),
-                remedy="let what it counts or collects have a bound",
+                remedy="bound its counters and collections, so that the state space is finite",
             )
         return Task(request, _SnapshotBuilder(_locate_yield(generator)).freeze(generator), answers)
 
@@ -201,9 +201,9 @@ class _SnapshotBuilder:
             parts = obj.__reduce_ex__(2)
         except TypeError:
             raise ContractError(
-                f"a process keeps a {name} while it waits",
+                f"a process holds an object of type {name} across a yield, and that type cannot be stored in a state",
                 where=self._where,
-                remedy="keep values that can be compared: numbers, strings, tuples, lists, sets, dicts",
+                remedy="across a yield, keep only plain data such as numbers, strings, tuples, lists, sets and dicts",
             ) from None
         return (name, *map(self.freeze, parts[1:] if isinstance(parts, tuple) else (parts,)))
 

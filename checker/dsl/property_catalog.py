@@ -45,7 +45,10 @@ class Glossary:
             return name
         if (new := self.changed.get(name)) in known:
             description = self.entries[name].sentence
-            raise UsageError(f"the property that was called {name} is {new} now; {name} says: {description}")
+            raise UsageError(
+                f"property '{name}' was renamed to '{new}' in this model",
+                hint=f"use '{new}'; '{name}' now names a different property: {description.removesuffix('.')}",
+            )
         new = self.former.get(name)
         return new if new is not None and new in known else name
 

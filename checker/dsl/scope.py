@@ -64,12 +64,14 @@ def validate_scope(scope: object) -> None:
         value, minimum, maximum = getattr(scope, f.name), f.metadata["minimum"], f.metadata["maximum"]
         if choices := f.metadata["choices"]:
             if value not in choices:
-                raise UsageError(f"{f.name} must be one of {', '.join(choices)}, not {value}")
+                raise UsageError(
+                    f"invalid value {value!r} for option '{f.name}'", hint=f"choose from {', '.join(choices)}"
+                )
             continue
         if not isinstance(value, int) or value < minimum:
-            raise UsageError(f"{f.name} must be a whole number, at least {minimum}, not {value}")
+            raise UsageError(f"option '{f.name}' must be an integer of at least {minimum}, not {value!r}")
         if maximum is not None and value > maximum:
-            raise UsageError(f"{f.name} must be at most {maximum}, not {value}")
+            raise UsageError(f"option '{f.name}' must be at most {maximum}, not {value}")
 
 
 def meets_need(value: int | str, needed: int | str) -> bool:

@@ -157,21 +157,23 @@ def explain_invalid_value(value: object, classes: dict[str, type] | None = None)
     if kind in ATOMIC_TYPES:
         return None
     if classes is not None and classes.setdefault(get_stable_class_name(kind), kind) is not kind:
-        return f"a {kind.__qualname__}, and another class of {kind.__module__} has that name too"
+        return f"an instance of {kind.__qualname__}, a name that two classes in {kind.__module__} share"
     if isinstance(value, LEAF_TYPES):
         return None
     if isinstance(value, (tuple, frozenset)):
         return next((reason for item in value if (reason := explain_invalid_value(item, classes))), None)
     if is_frozen_dataclass(value):
         if kind.__eq__ is object.__eq__:
-            return f"a {kind.__name__}, which compares by identity"
+            return f"an instance of {kind.__name__}, which compares by identity"
         for name in get_field_names(kind):
             if reason := explain_invalid_value(getattr(value, name), classes):
-                return f"{kind.__name__}.{name} is {reason}"
+                return f"an instance of {kind.__name__} whose field '{name}' holds {reason}"
         return None
-    if isinstance(value, (list, set, dict, bytearray)) or dataclasses.is_dataclass(kind):
+    if isinstance(value, (list, set, dict, bytearray)):
         return f"a mutable {kind.__name__}"
-    return f"a {kind.__name__}, which is not a value the checker knows"
+    if dataclasses.is_dataclass(kind):
+        return f"an instance of the mutable dataclass {kind.__name__}"
+    return f"a value of the unsupported type {kind.__name__}"
 
 
 def get_stable_class_name(cls: type) -> str:

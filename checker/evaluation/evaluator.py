@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
-from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind
+from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind, Transition
 from zabcheck.checker.dsl.primitives import (
     BoundReached,
     NotEnabled,
@@ -23,15 +23,14 @@ from zabcheck.checker.dsl.primitives import (
     set_step_context,
 )
 from zabcheck.checker.dsl.values import Exact, make_unique_renderer
-from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
+from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError, locate_caller
 from zabcheck.checker.evaluation import ignored_fields
 from zabcheck.checker.evaluation.state_schema import StateSchema
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from zabcheck.checker.dsl.declarations import Transition
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.selection import Selection
 
@@ -143,7 +142,11 @@ class ReadOnlyAccessor:
         self.project = accessor.project
 
     def write(self, *_: Any) -> NoReturn:
-        raise TypeError("a property may not change the state")
+        raise ContractError(
+            "a property or constraint modifies the state",
+            where=locate_caller(),
+            remedy="only transitions may modify the state; compute the result in local variables",
+        )
 
     apply = snapshot = write
 
@@ -170,26 +173,36 @@ class attribute_errors_to:  # noqa: N801 - used like a function
         declaration = self._declaration
         if isinstance(error, RecursionError):
             raise ContractError(
-                f"{declaration.name} recursed without end",
+                f"{declaration.label} exceeded Python's recursion limit",
                 where=declaration.where,
-                remedy="correct the function",
+                remedy="check the function for unbounded recursion",
             ) from error
         frames = [
             f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
         ]
         where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
-        suggestion, remedy = "", "guard with require(), or correct the function"
-        if isinstance(error, AttributeError) and error.name:
-            suggestion = suggest_name(
-                error.name, [name for name in dir(error.obj) if not name.startswith("_")]
-            )
         raise ContractError(
-            f"{declaration.name} raised {type(error).__name__}: {error}{suggestion}",
+            f"{declaration.label} raised {type(error).__name__}: {error}",
             where=where,
-            remedy="correct the name"
-            if suggestion
-            else f"{remedy}: it must give an answer in every reachable state",
+            remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
         ) from error
+
+
+def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: bool) -> str:
+    """Return the hint for an exception in model code. ``was_entered`` is false if the call itself failed."""
+    if isinstance(error, AttributeError) and error.name:
+        public_names = [name for name in dir(error.obj) if not name.startswith("_")]
+        if suggestion := format_suggestion(error.name, public_names):
+            return suggestion
+    if not isinstance(declaration, (Transition, Property)):
+        return "fix the function"
+    if isinstance(error, TypeError) and not was_entered:
+        is_step = isinstance(declaration, Property) and declaration.kind is PropertyKind.STEP
+        states = "the states before and after the step" if is_step else "the state"
+        return f"the function must take {states}, then one parameter for each value in a member of over="
+    if isinstance(declaration, Transition) and not declaration.is_constraint:
+        return "fix the transition, or disable it in this state with an earlier require()"
+    return "fix the predicate, which must return a result in every reachable state"
 
 
 def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> object:
@@ -201,9 +214,9 @@ def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> ob
             return False
     if result is None:
         raise ContractError(
-            f"{prop.name} returned nothing",
+            f"{prop.label} returned None",
             where=prop.where,
-            remedy="return what is to be true; a function without return says neither true nor false",
+            remedy="return True, False or because(...) on every path through the function",
         )
     return result
 
@@ -228,9 +241,9 @@ def run_transition(
         with attribute_errors_to(transition):
             if (result := instance.function(state, *instance.arguments)) is not None:
                 raise ContractError(
-                    f"{transition.name} returned {result!r}",
+                    f"{transition.label} returned {result!r}",
                     where=transition.where,
-                    remedy="a transition returns nothing; state guards with require(condition)",
+                    remedy="a transition modifies the state in place and returns None; use require() for guards",
                 )
 
 
@@ -241,7 +254,9 @@ def call_model_function(name: str, function: Callable[[], T], where: str) -> T:
             return function()
     except NotEnabled as error:
         raise ContractError(
-            f"{name} used require()", where=where, remedy="guards belong into transitions and properties"
+            f"{name} called require()",
+            where=where,
+            remedy="use require() only in transitions and properties",
         ) from error
 
 
@@ -274,12 +289,12 @@ class Evaluator:
         self.poll = poll
         # Names of the assertions that enabled steps have evaluated.
         self.checked_assertions: set[str] = set()
-        where = f"model {model.name}"
+        where, subject = f"model '{model.name}'", "the @model.initial function"
         roots = model.initial_states(scope)
-        root = call_model_function("the initial state", lambda: next(roots), where)
+        root = call_model_function(subject, lambda: next(roots), where)
         self.schema = StateSchema(root, scope, where, ignores=ignores)
         self._remaining_initial = iter(
-            lambda: call_model_function("the initial state", lambda: next(roots, None), where), None
+            lambda: call_model_function(subject, lambda: next(roots, None), where), None
         )
         self._initial = [self.schema.flatten(root)]
         self._accessor = DirectAccessor(self.schema)
@@ -377,7 +392,9 @@ class Evaluator:
         self._accessor.values = list(state)
         is_running = self.model.is_running
         return call_model_function(
-            "runs", lambda: is_running(self._read_only_proxy, actor), f"model {self.model.name}"
+            "the @model.runs function",
+            lambda: is_running(self._read_only_proxy, actor),
+            f"model '{self.model.name}'",
         )
 
     def find_false_step_instance(

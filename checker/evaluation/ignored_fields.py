@@ -30,9 +30,9 @@ class IgnoredValue:
         """Raise `ContractError` at the line that read the ignored field."""
         pending_reads.clear()
         raise ContractError(
-            f"{self._label} is ignored when states are compared, so nothing may depend on it",
+            f"field '{self._label}' is marked @ignored, so transitions and properties cannot read it",
             where=self._where,
-            remedy="assign it, or add to it with +=, -= or |=; or take it out of @ignored",
+            remedy="only assign the field or update it with +=, -= or |=, or remove it from @ignored",
         )
 
     def __add__(self, _other: object) -> Self:

@@ -107,9 +107,9 @@ def get_operation_name(function: Callable[..., Any]) -> str:
     name = f"{function.__module__}:{function.__qualname__}"
     if "<" in name:
         raise ContractError(
-            f"{function.__qualname__} is given to view() or apply()",
+            f"view() and apply() cannot take the lambda or local function '{function.__qualname__}'",
             where=locate_function(function),
-            remedy="use a module-level function, so that what was learned of it can be remembered",
+            remedy="pass a module-level function, because results are memoized under the function's name",
         )
     return name
 

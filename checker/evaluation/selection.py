@@ -103,12 +103,15 @@ def build_selection(
     """
     names = tuple(map(model.property_name, names))
     for name in names:
-        require_known(name, model.properties, "property", f"model {model.name}")
+        require_known(name, model.properties, "property", f"model '{model.name}'")
     wanted = [p for p in model.properties.values() if not names or p.name in names]
     unchecked = {p.name: reason for p in wanted if (reason := _describe_unmet_needs(p, scope) or excluded(p))}
     for prop in wanted:
         if prop.name in names and (reason := excluded(prop)):
-            raise UsageError(f"property {prop.name} cannot be decided: {reason}")
+            raise UsageError(
+                f"property '{prop.name}' cannot be checked ({reason})",
+                hint="check liveness properties with `zabcheck check`, without --symmetry or --no-liveness",
+            )
     checked = tuple(p for p in wanted if p.name not in unchecked)
 
     def instantiate_properties(*kinds: PropertyKind) -> tuple[tuple[Property, Instance], ...]:
@@ -116,7 +119,9 @@ def build_selection(
 
     def instantiate(declaration: Declaration) -> list[Instance]:
         return call_model_function(
-            f"the domain of {declaration.name}", lambda: declaration.instantiate(scope), declaration.where
+            f"the over= function of {declaration.label}",
+            lambda: declaration.instantiate(scope),
+            declaration.where,
         )
 
     predicates = list(instantiate_properties(PropertyKind.INVARIANT, PropertyKind.GOAL, PropertyKind.FINAL))

@@ -4,8 +4,6 @@ Every record, fixed-key map and cell of the state has a `SchemaNode`, which buil
 assigning an object to a node copies its values into the node's fields. As in ordinary Python, references to the
 replaced object keep the old values: its proxy is rebound to a snapshot. The snapshot is read lazily, so a step that
 drops the old object does not depend on its values.
-
-Error messages call a fixed-key map a *family*.
 """
 
 from __future__ import annotations
@@ -17,10 +15,14 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.values import get_field_names, is_same_value, render
 from zabcheck.checker.errors import ContractError, locate_caller
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from zabcheck.checker.dsl.primitives import Cell, StateAccessor
+
+FIXED_KEYS_REMEDY = (
+    "keep the keys of the initial state, or use DictOf or an initially empty dict for changing keys"
+)
 
 
 class SchemaNode:
@@ -87,9 +89,9 @@ class SchemaNode:
 
     def reject_value(self, value: Any, wanted: str) -> NoReturn:
         """Raise `ContractError` for a value of the wrong type; ``wanted`` describes the right one."""
-        given = "None" if value is None else f"a {value.__class__.__name__}"
+        given = "None" if value is None else f"a value of type {value.__class__.__name__}"
         raise ContractError(
-            f"{self.label} was given {given}", where=locate_caller(), remedy=f"assign {wanted}"
+            f"cannot assign {given} to '{self.label}'", where=locate_caller(), remedy=f"assign {wanted}"
         )
 
 
@@ -120,13 +122,13 @@ class RecordNode(SchemaNode):
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the same class and the same constants."""
         if value.__class__ is not self._cls:
-            self.reject_value(value, f"a {self._cls.__name__}")
+            self.reject_value(value, f"an instance of {self._cls.__name__}, as in the initial state")
         for name, constant in self._constants.items():
             if not is_same_value(given := getattr(value, name), constant):
                 raise ContractError(
-                    f"{self.label}.{name} never changes, and was given {render(given)} for {render(constant)}",
+                    f"cannot change the constant '{self.label}.{name}' from {render(constant)} to {render(given)}",
                     where=locate_caller(),
-                    remedy="assign a record with the same, or make it an ordinary field",
+                    remedy="assign a record with the same constant, or declare the field without constant()",
                 )
 
     def _make_setattr(self) -> Callable[[Any, str, Any], None]:
@@ -149,16 +151,18 @@ class RecordNode(SchemaNode):
             object.__setattr__(proxy, name, child)
         elif hasattr(getattr(self._cls, name, None), "__set__"):
             object.__setattr__(proxy, name, value)  # calls the property's setter
-        else:
-            is_constant = name in self._constants
+        elif name in self._constants:
             raise ContractError(
-                f"{self._cls.__name__}.{name} never changes"
-                if is_constant
-                else f"{self._cls.__name__} has no field {name}{suggest_name(name, get_field_names(self._cls))}",
+                f"cannot assign to the constant field '{self._cls.__name__}.{name}'",
                 where=locate_caller(),
-                remedy="make it an ordinary field"
-                if is_constant
-                else "correct the name, or declare the field",
+                remedy="use an ordinary field; the scope, constant() fields and unset optional() fields never change",
+            )
+        else:
+            raise ContractError(
+                f"{self._cls.__name__} has no field '{name}'",
+                where=locate_caller(),
+                remedy=format_suggestion(name, get_field_names(self._cls))
+                or "declare the field in the dataclass",
             )
 
 
@@ -200,7 +204,7 @@ class CellNode(SchemaNode):
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the same cell class."""
         if value.__class__ is not self._cls:
-            self.reject_value(value, f"a {self._cls.__name__}, or to its value")
+            self.reject_value(value, f"an instance of {self._cls.__name__}, or assign to the cell's .value")
 
 
 class FixedMapNode(SchemaNode):
@@ -209,7 +213,9 @@ class FixedMapNode(SchemaNode):
     get_member = staticmethod(getitem)
 
     def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
-        return Family.create(self, accessor, children) if children else FieldFamily(self.fields, accessor)
+        if children:
+            return NestedFixedKeyDict.create(self, accessor, children)
+        return FixedKeyDict(self.fields, accessor)
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` is a mapping with the same keys."""
@@ -222,9 +228,9 @@ class FixedMapNode(SchemaNode):
         ]:
             given = "with" if mismatched[0] in value else "without"
             raise ContractError(
-                f"{self.label} was given a dict {given} the key {render(mismatched[0])}",
+                f"cannot assign a dict {given} the key {render(mismatched[0])} to '{self.label}', whose keys are fixed",
                 where=locate_caller(),
-                remedy="the keys of a family are fixed by the initial state",
+                remedy=FIXED_KEYS_REMEDY,
             )
 
 
@@ -280,9 +286,9 @@ def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
     """Implement ``__setattr__`` for cell proxies: only ``value`` may be assigned."""
     if name != "value":
         raise ContractError(
-            f"{name} cannot be assigned",
+            f"cannot assign to the attribute '{name}' of a cell",
             where=locate_caller(),
-            remedy="a cell has nothing but its value and its operations",
+            remedy="a cell stores only its .value; keep other data in a field of the enclosing dataclass",
         )
     type(proxy).value.fset(proxy, value)
 
@@ -290,22 +296,22 @@ def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
 def _reject_deletion(_proxy: Any, name: str) -> NoReturn:
     """Implement ``__delattr__`` for proxies by raising `ContractError`."""
     raise ContractError(
-        f"{name} cannot be deleted",
+        f"cannot delete the field '{name}'",
         where=locate_caller(),
-        remedy="a state has the same fields at all times; assign None, say",
+        remedy="all states have the same fields; assign None instead",
     )
 
 
 def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:
     """Raise `ContractError` for an attempt to add or remove a key of a fixed-key map."""
     raise ContractError(
-        "the keys of a family are fixed by the initial state",
+        "cannot add or remove a key of a dict whose keys are fixed by the initial state",
         where=locate_caller(),
-        remedy="assign to the fields below it",
+        remedy=FIXED_KEYS_REMEDY,
     )
 
 
-class Family(dict[Any, Any]):
+class NestedFixedKeyDict(dict[Any, Any]):
     """The proxy of a fixed-key map whose values are records, cells or other maps.
 
     Calling the class, as `dataclasses.asdict` does, creates an ordinary dict. Error messages show the class's name.
@@ -319,12 +325,12 @@ class Family(dict[Any, Any]):
         return dict(*args)
 
     @staticmethod
-    def create(node: SchemaNode, accessor: StateAccessor, members: dict[Any, Any]) -> Family:
+    def create(node: SchemaNode, accessor: StateAccessor, members: dict[Any, Any]) -> NestedFixedKeyDict:
         """Create the proxy of ``node`` from the proxies of its members."""
-        family: Family = dict.__new__(Family)
-        dict.update(family, members)
-        family._node, family._accessor_ = node, accessor
-        return family
+        proxy: NestedFixedKeyDict = dict.__new__(NestedFixedKeyDict)
+        dict.update(proxy, members)
+        proxy._node, proxy._accessor_ = node, accessor
+        return proxy
 
     def __setitem__(self, key: Any, value: Any) -> None:
         if key not in self:
@@ -343,7 +349,7 @@ class Family(dict[Any, Any]):
     __delitem__ = pop = popitem = clear = _reject_key_change
 
 
-class FieldFamily(MutableMapping[Any, Any]):
+class FixedKeyDict(MutableMapping[Any, Any]):
     """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
 
     __slots__ = ("_accessor_", "_fields")
@@ -375,7 +381,7 @@ class FieldFamily(MutableMapping[Any, Any]):
     def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
         return dict(self) | dict(other)
 
-    def __ior__(self, other: Any) -> FieldFamily:  # type: ignore[misc]  # noqa: PYI034 - never subclassed
+    def __ior__(self, other: Any) -> FixedKeyDict:  # type: ignore[misc]  # noqa: PYI034 - never subclassed
         self.update(other)
         return self
 

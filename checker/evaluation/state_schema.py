@@ -34,6 +34,9 @@ if TYPE_CHECKING:
 
 # The label of the extra, last field of every state: the set of assertions and step properties that have failed.
 FAILED_ASSERTIONS = "failed assertions"
+VALUE_TYPES = (
+    "None, bool, int, str, bytes, an enum member, an Id, or a tuple, frozenset or frozen dataclass of these"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -99,9 +102,9 @@ class StateSchema:
         self._root = state
         if not _is_record(state):
             raise ContractError(
-                f"the initial state is a {type(state).__name__}",
+                f"the initial state has type {type(state).__name__}, which is not a mutable dataclass",
                 where=where,
-                remedy="make it an instance of an ordinary (not frozen) dataclass",
+                remedy="return an instance of a @dataclass without frozen=True from the @model.initial function",
             )
         for path, block, node in self._walk_fields(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
@@ -138,7 +141,7 @@ class StateSchema:
             for key, child in node.items():
                 if reason := explain_invalid_value(key, self._classes):
                     raise ContractError(
-                        f"a key of {StateField(path, ()).label} is {reason}",
+                        f"a key of '{StateField(path, ()).label}' is {reason}",
                         where=self._where,
                         remedy="use ints, strings, enum members or Ids as keys",
                     )
@@ -160,26 +163,28 @@ class StateSchema:
         """Raise `ContractError` if a constant field differs between initial states."""
         if not is_same_value(self._constants.setdefault(path, value), value):
             raise ContractError(
-                f"{StateField(path, ()).label} is constant, but initial states differ in it",
+                f"the constant field '{StateField(path, ()).label}' differs between initial states",
                 where=self._where,
-                remedy="make it an ordinary field",
+                remedy="use the same value in all initial states, or declare the field without constant()",
             )
 
     def flatten(self, state: Any, description: str = "an initial state") -> Exact:
         """Validate a state tree and return its field values. Error messages refer to the state as ``description``."""
         values: list[Any] = []
         expected = iter(self.fields[:-1])
-        remedy = "all states of a scope must have the same fields and keys"
+        remedy = "all states must have the same fields and dict keys, in the same order, as the first initial state"
         for path, _, node in self._walk_fields(state, (), ()):
             value = node.value if isinstance(node, Cell) else node
             if not is_same_value(next(expected, StateField((), ())).path, path):
-                location = StateField(path, ()).label if path else "its root"
+                location = f"'{StateField(path, ()).label}'" if path else "its root"
                 raise ContractError(
-                    f"{description} has another shape at {location}", where=self._where, remedy=remedy
+                    f"{description} has a different structure at {location}", where=self._where, remedy=remedy
                 )
             values.append(self.check_value(len(values), value, self._where))
-        if next(expected, None):
-            raise ContractError(f"{description} lacks fields", where=self._where, remedy=remedy)
+        if missing := next(expected, None):
+            raise ContractError(
+                f"{description} lacks the field '{missing.label}'", where=self._where, remedy=remedy
+            )
         for index in self.ignored:
             values[index] = self._ignored_values.setdefault(index, values[index])
         return Exact((*values, frozenset()))
@@ -190,9 +195,9 @@ class StateSchema:
             return self._intern_value(value)
         except ValueError as reason:
             raise ContractError(
-                f"{self.fields[index].label} was given {reason}",
+                f"field '{self.fields[index].label}' cannot hold {reason}",
                 where=where or locate_caller(),
-                remedy="use ints, strings, enums, tuples, frozensets or frozen dataclasses of these",
+                remedy=f"use {VALUE_TYPES}",
             ) from None
 
     def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:
@@ -205,9 +210,9 @@ class StateSchema:
             return self._intern_value(result)
         except ValueError as reason:
             raise ContractError(
-                f"the view {function.__qualname__} returned {reason}",
+                f"the view function '{function.__qualname__}' returned {reason}",
                 where=locate_function(function),
-                remedy="return an immutable value",
+                remedy=f"return {VALUE_TYPES}",
             ) from None
 
     def call_operation(
@@ -220,9 +225,9 @@ class StateSchema:
                     held := next(m for m in value if m == argument), argument
                 ):
                     raise ContractError(
-                        f"a set holds {held!r}, and Python takes {argument!r} for it",
+                        f"a set holds {held!r}, which Python considers equal to {argument!r} although the types differ",
                         where=where or locate_caller(),
-                        remedy="use enum.Enum rather than IntEnum or StrEnum, or make them differ in something else",
+                        remedy="use enum.Enum instead of IntEnum or StrEnum, or give the members different values",
                     )
         return function(value, *args)
 
@@ -267,9 +272,9 @@ class StateSchema:
         if isinstance(node, dict):
             if len({_is_inner_node(child) for child in node.values()}) > 1:
                 raise ContractError(
-                    f"{label} mixes plain values with records, cells or families",
+                    f"the dict '{label}' mixes immutable values with dataclasses, cells or dicts",
                     where=self._where,
-                    remedy="make all members of a family of one kind",
+                    remedy="use only immutable values in the dict, or only mutable dataclasses, cells and dicts",
                 )
             if _is_inner_node(next(iter(node.values()), None)):
                 return FixedMapNode(

@@ -44,11 +44,17 @@ def build_symmetry_group(evaluator: Evaluator, *, symmetry: bool) -> list[dict[I
     if not symmetry:
         return [{}]
     if not kinds:
-        raise UsageError(f"model {evaluator.model.name} declares no symmetry; leave out --symmetry")
+        raise UsageError(
+            f"model '{evaluator.model.name}' declares no symmetry",
+            hint="omit --symmetry, or declare the interchangeable ids with @model.identities",
+        )
     if prod(factorial(len(kind)) for kind in kinds) > factorial(MAX_PERMUTED_IDS):
         given = " and ".join(str(len(kind)) for kind in kinds)
-        kind = " of one kind, and fewer of several" if len(kinds) > 1 else ""
-        raise UsageError(f"--symmetry works up to {MAX_PERMUTED_IDS} ids{kind}, not {given}")
+        kind = " in one set, and fewer in several sets" if len(kinds) > 1 else ""
+        raise UsageError(
+            f"--symmetry supports at most {MAX_PERMUTED_IDS} ids{kind}, but the model has {given}",
+            hint="lower the bounds, or omit --symmetry",
+        )
     ids = list(chain(*kinds))
     return [dict(zip(ids, chain(*images), strict=True)) for images in product(*map(permutations, kinds))]
 
@@ -66,9 +72,7 @@ def require_symmetric_initial_states(evaluator: Evaluator) -> None:
             for index, value in enumerate(state):
                 image[field_map[index]] = permute(value, swap)
             if Exact(image) not in initial:
-                raise UsageError(
-                    "the initial states are not the same for all ids, so --symmetry would be wrong"
-                )
+                raise make_asymmetry_error("the set of initial states")
 
 
 def _to_multiset(arguments: tuple[Any, ...]) -> frozenset[Any]:
@@ -76,9 +80,12 @@ def _to_multiset(arguments: tuple[Any, ...]) -> frozenset[Any]:
     return frozenset(Counter(Exact((argument,)) for argument in arguments).items())
 
 
-def make_asymmetry_error(name: str) -> UsageError:
-    """Return the error for a function that does not treat all ids alike."""
-    return UsageError(f"{name} is not the same for all ids, so --symmetry would be wrong")
+def make_asymmetry_error(name: str, detail: str = "") -> UsageError:
+    """Return the error for a part of the model that does not treat all ids alike."""
+    return UsageError(
+        f"--symmetry would be unsound because {name} is not symmetric in the ids{detail and f' ({detail})'}",
+        hint="treat all ids alike and use choose() to pick one, or omit --symmetry",
+    )
 
 
 def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
@@ -138,7 +145,7 @@ class InternedPermutation:
                     ", ".join(map(render, given)) for given in (instance.arguments, arguments)
                 )
                 raise make_asymmetry_error(
-                    f"{instance.name}, which ranges over {present} and not over {missing},"
+                    f"the domain of '{instance.name}'", f"it includes {present} but not {missing}"
                 )
             self.instance_map.append(image)
 
@@ -176,5 +183,5 @@ class InternedPermutation:
             permute(interner.values[projection_slot][result_id], self._mapping),
             interner.values[slot][value_id],
         ):
-            raise make_asymmetry_error(function.__qualname__)
+            raise make_asymmetry_error(f"the view function '{function.__qualname__}'")
         return self._projection_preimages.setdefault((slot, ids[index]), (index, function, args))

@@ -113,7 +113,7 @@ def _resolve_choices(problem: Problem, graph: LivenessGraph, state: int, lasso: 
         successors = problem.evaluator.successors(before, instance)
         choices = next((choices for choices, successor in successors if successor == after), None)
         if choices is None:
-            raise ReplayError(f"{instance} does not lead where the graph says; please report this")
+            raise ReplayError(f"{instance} does not lead to the state recorded in the liveness graph")
         steps.append(PathStep(instance, choices))
         before = after
     return steps

@@ -27,7 +27,7 @@ class InterpretedGraph:
     def __init__(self, search: InterpretedSearch) -> None:
         self._search = search
         self._problem = search.problem
-        search.phase = "building the graph"
+        search.phase = "building the liveness graph"
         search.problem.poll_now()
         self._states = list(search.visited)
         self._levels = [depth for depth, size in enumerate(search.level_sizes, 1) for _ in range(size)]

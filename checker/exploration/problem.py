@@ -37,7 +37,7 @@ MAX_WORKERS = 1024
 
 
 # Symmetry reduction renames ids along a path, so per-instance fairness and per-id goals cannot be tracked.
-UNDECIDED_UNDER_SYMMETRY = "with --symmetry one cannot tell who is who along a run"
+UNDECIDED_UNDER_SYMMETRY = "--symmetry does not preserve identities along a path"
 
 
 @dataclass(frozen=True)
@@ -116,15 +116,15 @@ class PropertyHit:
 def _validate_options(options: Options) -> None:
     """Raise `UsageError` for an invalid worker count, store or limit."""
     if options.workers < 1:
-        raise UsageError(f"there must be at least 1 worker, not {options.workers}")
+        raise UsageError(f"the number of workers must be at least 1, not {options.workers}")
     if options.workers > MAX_WORKERS:
-        raise UsageError(f"there may be at most {MAX_WORKERS} workers, not {options.workers}")
+        raise UsageError(f"the number of workers must be at most {MAX_WORKERS}, not {options.workers}")
     if options.store not in ("fingerprint", "exact"):
-        raise UsageError(f"unknown store {options.store}: choose fingerprint or exact")
+        raise UsageError(f"unknown store '{options.store}'", hint="choose from fingerprint, exact")
     for name in ("depth", "states", "seconds", "memory"):
         limit = getattr(options.limits, name)
         if limit is not None and limit < 0:
-            raise UsageError(f"the limit on {name} must not be negative, but is {limit}")
+            raise UsageError(f"the limit '{name}' must be at least 0, not {limit}")
 
 
 class Problem:
@@ -182,9 +182,9 @@ class Problem:
         if prop.kind not in LIVENESS_KINDS:
             return ""
         if self.is_simulation:
-            return "random walks say nothing about all runs"
+            return "simulation cannot check liveness"
         if not self.options.liveness:
-            return "--no-liveness leaves it out"
+            return "disabled by --no-liveness"
         depends_on_ids = prop.kind is PropertyKind.EVENTUALLY or prop.over is not None
         return UNDECIDED_UNDER_SYMMETRY if self.options.symmetry and depends_on_ids else ""
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.process import Process
 from zabcheck.checker.dsl.scope import (
+    format_flag,
     format_flags,
     format_subject,
     format_title,
@@ -99,13 +100,13 @@ def build_query(
     )
     variants = tuple(dict.fromkeys((variant,) if isinstance(variant, str) else variant or ()))
     for name in variants:
-        require_known(name, model.variants, "variant", f"model {model.name}")
+        require_known(name, model.variants, "variant", f"model '{model.name}'")
     aliases = [alias for alias, name in model.glossary.former.items() if name in model.properties]
     for name in options.properties:
-        require_known(name, [*model.properties, *aliases], "property", f"model {model.name}")
+        require_known(name, [*model.properties, *aliases], "property", f"model '{model.name}'")
     if options.witness is not None:
         goals = [p.name for p in model.properties.values() if p.kind is PropertyKind.GOAL]
-        require_known(options.witness, goals, "goal", f"model {model.name}")
+        require_known(options.witness, goals, "goal", f"model '{model.name}'")
     given, remarks = resolve_choice_aliases(model.scope, collect_explicit_values(model, scope))
     unwidened = Query(model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False)
     variant_needs, property_needs = (
@@ -125,7 +126,7 @@ def _widen_scope(query: Query, values: Mapping[str, Any], all_needs: Iterable[_N
     """Return ``query`` with a scope that has the caller's ``values``, and meets the needs in its other options."""
     model, chosen, given, remarks = query.model, query.given, dict(values), list(query.remarks)
     scope = _build_scope(model, given)
-    for needs, explain, is_required, is_exact, is_silent in all_needs:
+    for needs, purpose, requirement, is_required, is_exact in all_needs:
         lacking = {
             name: needed
             for name, needed in needs.items()
@@ -136,15 +137,14 @@ def _widen_scope(query: Query, values: Mapping[str, Any], all_needs: Iterable[_N
         if adjustable:
             given |= adjustable
             scope = _build_scope(model, given)
-            verb, pronoun = ("is", "it") if len(adjustable) == 1 else ("are", "them")
-            remarks.append(f"{format_flags(adjustable)} {verb} set, because {explain(pronoun)}")
-        if not is_silent and (
+            remarks.append(f"using {format_flags(adjustable)} to {purpose}")
+        if requirement and (
             conflicting := {name: getattr(scope, name) for name in lacking if name not in adjustable}
         ):
             needed = format_flags({name: lacking[name] for name in conflicting})
-            conflict = f"{explain(needed)}, but {format_flags(conflicting)} was asked for"
+            conflict = f"{requirement} {needed}, but {format_flags(conflicting)} was given"
             if is_required:
-                raise UsageError(conflict)
+                raise UsageError(conflict, hint=f"omit {' and '.join(map(format_flag, conflicting))}")
             remarks.append(conflict)
     return dataclasses.replace(query, scope=scope, remarks=tuple(remarks))
 
@@ -154,10 +154,13 @@ def collect_explicit_values(model: Model[Any], scope: Any) -> dict[str, Any]:
     if scope is None or isinstance(scope, Mapping):
         known = [f.name for f in dataclasses.fields(model.scope) if f.init]
         for name in scope or ():
-            require_known(name, known, "scope option", f"model {model.name}")
+            require_known(name, known, "scope option", f"model '{model.name}'")
         return dict(scope or {})
     if not isinstance(scope, model.scope):
-        raise UsageError(f"the scope of model {model.name} is a {model.scope.__name__}, not {scope!r}")
+        raise UsageError(
+            f"invalid scope {scope!r} for model '{model.name}'",
+            hint=f"pass a dict of options or an instance of {model.scope.__name__}",
+        )
     fields = (f for f in dataclasses.fields(scope) if f.init)
     return {f.name: value for f in fields if (value := getattr(scope, f.name)) != f.default}
 
@@ -166,7 +169,10 @@ def _build_scope(model: Model[Any], given: Mapping[str, Any]) -> Any:
     """Return a validated scope with the ``given`` values and defaults for the rest."""
     for f in dataclasses.fields(model.scope):
         if f.init and f.default is f.default_factory is dataclasses.MISSING and f.name not in given:
-            raise UsageError(f"{model.scope.__name__}.{f.name} needs a default: declare it with option(...)")
+            raise UsageError(
+                f"the scope field '{model.scope.__name__}.{f.name}' has no default",
+                hint=f'declare the field as `{f.name}: int = option(DEFAULT, "help text")`',
+            )
     scope = model.scope(**given)
     validate_scope(scope)
     return scope
@@ -176,10 +182,12 @@ class _Need(NamedTuple):
     """Scope options that a query needs."""
 
     bounds: Mapping[str, int | str]
-    explain: Callable[[str], str]  # maps the options, in command-line form, to the reason for them
+    purpose: str  # completes "using --crashes 2 to ..."
+    requirement: str = (
+        ""  # precedes the options in the text of a conflict; if empty, conflicts are not reported
+    )
     is_required: bool = False  # a conflict with the caller's bounds is an error
     is_exact: bool = False  # unset options take exactly these values, even below their defaults
-    is_silent: bool = False  # a conflict needs no remark, because the result reports its effect
 
 
 def _list_variant_needs(model: Model[Any], variants: tuple[str, ...]) -> list[_Need]:
@@ -187,7 +195,8 @@ def _list_variant_needs(model: Model[Any], variants: tuple[str, ...]) -> list[_N
     return [
         _Need(
             variant.needs,
-            f"{variant.name} is {'meant to be checked' if variant.harmless else 'known to show'} with {{}}".format,
+            f"{'check' if variant.harmless else 'reproduce'} {variant.name}",
+            f"{variant.name} is {'meant to be checked' if variant.harmless else 'known to reproduce'} with",
             is_exact=True,
         )
         for variant in map(model.variants.__getitem__, variants)
@@ -200,7 +209,10 @@ def _list_property_needs(model: Model[Any], options: Options, variants: tuple[st
     catching = [name for variant in variants for name in model.variants[variant].caught_by]
     return [
         _Need(
-            model.properties[name].needs, f"property {name} needs {{}}".format, is_required=name in selected
+            model.properties[name].needs,
+            f"check {name}",
+            f"property '{name}' needs",
+            is_required=name in selected,
         )
         for name in (selected if options.properties else [*catching, *selected])
         if name in model.properties
@@ -211,6 +223,5 @@ def _list_coverage_needs(model: Model[Any], options: Options) -> Iterator[_Need]
     """Yield the scope options that reach the coverage goal of each selected property."""
     for name in options.properties:
         if goal := model.find_coverage_goal(name):
-            yield _Need(
-                {**goal.needs, **goal.reached_with}, f"exercising {name} needs {{}}".format, is_silent=True
-            )
+            # A conflict needs no remark, because the result reports the property as vacuous.
+            yield _Need({**goal.needs, **goal.reached_with}, f"exercise {name}")

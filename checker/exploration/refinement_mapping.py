@@ -70,7 +70,7 @@ class _MappedSpecification:
     def map_state(self, concrete: Any) -> State:
         """Return the specification state to which a concrete state maps."""
         mapped = self._mapping(concrete, self.evaluator.scope)
-        return self.evaluator.schema.flatten(mapped, f"the result of {self._mapping.__name__}")
+        return self.evaluator.schema.flatten(mapped, f"the result of '{self._mapping.__name__}'")
 
     def check_initial_state(self, concrete: Any, illegal_initial: set[State]) -> bool | because:
         """Return true unless the state maps to one of ``illegal_initial``, which the specification cannot start in."""
@@ -78,7 +78,7 @@ class _MappedSpecification:
             return True
         differing = diff_states(self.evaluator, self.evaluator.initial[0], state)
         return because(
-            f"{self._name} does not begin with {', '.join(f'{c.field} = {c.after}' for c in differing)}"
+            f"{self._name} has no initial state with {', '.join(f'{c.field} = {c.after}' for c in differing)}"
         )
 
     def check_step(self, before: Any, after: Any) -> bool | because:
@@ -89,7 +89,7 @@ class _MappedSpecification:
         description = ", ".join(
             f"{c.field} from {c.before} to {c.after}" for c in diff_states(self.evaluator, source, target)
         )
-        return because(f"here no step of {self._name} takes {description}")
+        return because(f"no enabled step of {self._name} changes {description}")
 
     def _successors(self, state: State) -> set[State]:
         evaluator = self.evaluator

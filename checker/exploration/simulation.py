@@ -42,7 +42,8 @@ class Simulation:
             0 <= self.seed <= UINT64_MASK and 1 <= self.walks <= UINT64_MASK and 1 <= self.length < 2**31
         ):
             raise UsageError(
-                "a simulation needs a seed from 0, at least one walk, and a length of at least 1"
+                f"invalid simulation parameters (seed {self.seed}, walks {self.walks}, length {self.length})",
+                hint="the seed must be in 0..2**64-1, the number of walks in 1..2**64-1, and the length in 1..2**31-1",
             )
 
 

@@ -44,7 +44,9 @@ def _select_fields(evaluator: Evaluator, patterns: Sequence[str]) -> list[int]:
     labels = [field.label for field in evaluator.schema.fields]
     for pattern in patterns:
         if not any(_matches(label, pattern) for label in labels):
-            raise UsageError(f"no field matches {pattern}; there are, for example, {', '.join(labels[:5])}")
+            raise UsageError(
+                f"no state field matches '{pattern}'", hint=f"the fields include {', '.join(labels[:5])}"
+            )
     everything = not patterns
     return [i for i, label in enumerate(labels) if everything or any(_matches(label, p) for p in patterns)]
 
@@ -95,7 +97,8 @@ class _GraphBuilder:
             frontier = next_frontier
             if len(visited) > MAX_GRAPH_STATES:
                 raise UsageError(
-                    f"there are more than {MAX_GRAPH_STATES:,} states, too many for a graph: choose smaller bounds"
+                    f"the model has more than {MAX_GRAPH_STATES:,} states, too many for a graph",
+                    hint="lower the bounds",
                 )
         return StateGraph(model.name, self._build_nodes(), tuple(edges))
 
@@ -111,8 +114,8 @@ class _GraphBuilder:
         if node_id == len(self._levels):
             if node_id == MAX_GRAPH_NODES:
                 raise UsageError(
-                    f"there are more than {MAX_GRAPH_NODES:,} nodes, too many to look at: choose smaller bounds, "
-                    "or let states that agree in some fields be one (--collapse FIELD)"
+                    f"the graph has more than {MAX_GRAPH_NODES:,} nodes, too many to draw",
+                    hint="lower the bounds, or merge states with --collapse FIELD",
                 )
             self._levels.append(level)
             self._state_counts.append(0)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
-EXEMPT_AT_BOUND = "not required of runs that exhaust a bound"
+EXEMPT_AT_BOUND = "liveness is not checked on paths that reach a bound"
 
 
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
@@ -138,7 +138,7 @@ def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
     properties, unchecked = problem.model.properties, problem.selection.unchecked
     return group_by_reason(
         {
-            name: f"not asked ({reason})"
+            name: f"not checked ({reason})"
             for name, reason in unchecked.items()
             if properties[name].kind is not PropertyKind.GOAL
         }
@@ -152,11 +152,11 @@ def _describe_low_coverage(
     if _is_partial(stats, problem):
         return ()
     if not problem.model.properties:
-        return ("the model has no property, so nothing was decided",)
+        return ("the model declares no properties, so nothing was checked",)
     steps = [t.name for t in problem.model.transitions.values() if not t.is_constraint]
     transitions, never = len(steps), sum(not stats.fired[name] for name in steps)
     if never == transitions:
-        return ("no transition ever fired, so only initial states were looked at",)
+        return ("no transition ever fired, so only the initial states were checked",)
     is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
     mostly_unfired = (
         (f"{never} of {transitions} transitions never fired",)
@@ -173,7 +173,7 @@ def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]
         yield (
             f"walks end where constraint {name} is false"
             if problem.is_simulation
-            else f"constraint {name} is false in {states} judged, but not gone on from"
+            else f"constraint {name} is false in {states} checked but not expanded"
         )
 
 
@@ -235,7 +235,7 @@ def _describe_starvation(hits: Iterable[PropertyHit]) -> tuple[str, ...]:
     if not steps:
         return ()
     names = abbreviate_names(steps)
-    return (f'never taken, though possible again and again: {names} (fair="strongly" rules such a run out)',)
+    return (f'enabled infinitely often but never taken: {names} (fair="strongly" excludes this cycle)',)
 
 
 def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:

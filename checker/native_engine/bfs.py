@@ -71,7 +71,7 @@ class NativeSearch:
         self._may_fall_back = may_fall_back and not (options.symmetry or options.checkpoint or options.resume)
         self._use_session(NativeSession(problem))
         self.stop_reason: StopReason | None = None
-        # Names the work outside the search proper in progress reports, such as "building the graph".
+        # Names the work outside the search proper in progress reports, such as "building the liveness graph".
         self.phase = ""
         self.peak_allocated = 0
         # A resumed level must be finished even if its first part already decided the query.
@@ -156,7 +156,7 @@ class NativeSearch:
                 self._resume(self._autosave_path)
                 states = sum(self.level_sizes)
                 self._progress_notes = (
-                    f"going on from {states:,} states of a search that was cut off (not with --no-cache)",
+                    f"resuming an interrupted search at {states:,} states (--no-cache starts over)",
                 )
                 return
         session, journal, states = self.session.load_cache()
@@ -281,7 +281,7 @@ class NativeSearch:
                     session.resolve_misses(core.next_miss)
                 elif reason != _core.STOP_TIME:
                     raise UsageError(
-                        "the memory limit is too small to rebuild the counterexample; raise --max-memory"
+                        "not enough memory to rebuild the counterexample", hint="raise --max-memory"
                     )
             level_starts.append(total)
             total += core.next_level()
@@ -289,7 +289,7 @@ class NativeSearch:
             return session.find_path_through(session.distributed.find_ancestors(self._fingerprint(ids)))
         position = core.find_state(ids)
         if position < 0:
-            raise ReplayError("the state that decides a property was not found again; please report this")
+            raise ReplayError("the search that rebuilds the trace did not reach its last state")
         return session.decode_path(*core.read_path(level_starts, position))
 
     def _has_autosave(self) -> bool:

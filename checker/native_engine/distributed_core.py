@@ -74,7 +74,10 @@ class Shard(_core.Core):
         if self._comm.rank:
             shard = Checkpoint(self._shard_path(path, stamp))
             if shard.read_progress()["key"] != stamp:
-                raise CheckpointError(f"{shard.path} belongs to another checkpoint than {path}")
+                raise CheckpointError(
+                    f"the shard {shard.path} does not belong to the checkpoint {path}",
+                    hint="restore the matching shard, or omit --resume to start over",
+                )
             shard.load_into(self, memory_limit)
 
     def _shard_path(self, path: Path, stamp: str) -> Path:

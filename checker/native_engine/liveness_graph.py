@@ -45,9 +45,9 @@ class NativeGraph:
         except MemoryError:
             raise self._too_large_stop from None
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
-        self._run_phase(self._graph.build, "building the graph")
+        self._run_phase(self._graph.build, "building the liveness graph")
         if self._graph.state_count() != states:
-            raise ReplayError("the states of a search were not found again; please report this")
+            raise ReplayError("the liveness graph and the search have different numbers of states")
 
     def _list_transition_roles(self) -> list[int]:
         """Return the core's fault or fairness code for each transition instance."""
@@ -88,7 +88,7 @@ class NativeGraph:
         self._graph.set_query(
             liveness.prop.kind is PropertyKind.RECOVERY, liveness.goal, liveness.when, exempt_bounds
         )
-        self._run_phase(self._graph.decide, f"deciding {liveness.prop.name}")
+        self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
         transitions = len(self._search.problem.selection.transitions)
         self.is_triggered = (
             liveness.when is None or transitions + liveness.when in self._session.builder.satisfied_trees

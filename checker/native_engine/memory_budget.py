@@ -22,7 +22,10 @@ class MemoryBudget:
         self._baseline = read_current_memory()
         if limit is not None and self.bytes_for_core(0) < MIN_CORE_BYTES:
             minimum_mib = (self._baseline + RESERVE_BYTES + MIN_CORE_BYTES >> 20) + 1
-            raise UsageError(f"the memory limit is too small to begin: at least {minimum_mib}M is needed")
+            raise UsageError(
+                "the memory limit is too small to start a search",
+                hint=f"set --max-memory to at least {minimum_mib}M",
+            )
 
     def bytes_for_core(self, evaluations: int) -> int:
         """Return the bytes left for the core after ``evaluations`` model evaluations have been memoized."""

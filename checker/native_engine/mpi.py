@@ -96,7 +96,9 @@ def run_distributed(command: Callable[[], int]) -> int:
     except (ImportError, RuntimeError) as error:
         if detect_rank():
             return 0
-        raise UsageError("under mpirun, zabcheck needs mpi4py: pip install 'mpi4py>=4.1'") from error
+        raise UsageError(
+            "a search under mpirun needs mpi4py and an MPI library", hint="run `pip install 'mpi4py>=4.1'`"
+        ) from error
     world = MpiWorld(MPI.COMM_WORLD)
     if world.comm.rank:
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 handles it, and needs all ranks to checkpoint

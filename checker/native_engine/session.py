@@ -50,7 +50,10 @@ class NativeSession:
         options = problem.options
         self.mappings = build_symmetry_group(problem.evaluator, symmetry=options.symmetry)
         if options.store == "exact" and options.symmetry:
-            raise UsageError("--symmetry stores fingerprints of orbits; leave out --store exact")
+            raise UsageError(
+                "--symmetry cannot be combined with --store exact",
+                hint="omit one of them; symmetry reduction stores fingerprints",
+            )
         schema = PartitionedSchema(problem.schema, layout.parts, self.mappings)
         records: dict[Any, int] = {}
         self._record_of = [records.setdefault(f.block, len(records)) for f in schema.fields]
@@ -73,7 +76,7 @@ class NativeSession:
                 schema.failed_index,
             )
         except OverflowError as error:
-            raise UsageError(f"{error}; choose smaller bounds, or --engine interpreted") from error
+            raise UsageError(str(error), hint="lower the bounds, or use --engine interpreted") from error
         self.core: _core.Core = core
         # The same object as `core` under MPI, otherwise None.
         self.distributed: DistributedCore | None = core if world else None
@@ -156,7 +159,7 @@ class NativeSession:
         previous = None
         while (miss := next_miss()) is not None:
             if miss == previous:
-                raise ReplayError("the native core did not accept what it was taught; please report this")
+                raise ReplayError("the native engine reported the same table miss twice")
             previous = miss
             self.problem.poll()
             self.builder.memoize(*miss)

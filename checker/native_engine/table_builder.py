@@ -349,9 +349,9 @@ class TableBuilder(ValueInterner):
         self._start_tracking(ids)
         if not evaluate_property(prop, instance, self._read_only_proxy, self._read_only_proxy):
             raise ContractError(
-                f"{prop.name} is false of a step that changes nothing it reads",
+                f"step {prop.label} is false for a stuttering step",
                 where=prop.where,
-                remedy="a step property must allow stuttering: answer true when nothing changed",
+                remedy="return True if none of the fields that the property reads has changed",
             )
         known = self._observed_reads.get(number, frozenset())
         read = set(map(self._field_of, self._tracker.path[::2]))
@@ -430,7 +430,7 @@ class TableBuilder(ValueInterner):
             expected != {image.permute_changes(changes) for changes in self._last_changes}
             for image, expected in image_changes
         ):
-            raise make_asymmetry_error(self._declaration_of(tree).name)
+            raise make_asymmetry_error(self._declaration_of(tree).label)
         name = self._declaration_of(tree).name
         self.evaluations[name] = self.evaluations.get(name, 0) + 1
         self.miss_count += 1
@@ -501,10 +501,10 @@ class TableBuilder(ValueInterner):
     def _make_nondeterminism_error(self, tree: int) -> ContractError:
         declared = self._declaration_of(tree)
         return ContractError(
-            f"{declared.name} gave two different outcomes in the same situation",
+            f"{declared.label} is not deterministic: it behaved differently after reading the same values",
             where=declared.where,
-            remedy="it must depend on the state and its parameters only: no globals, clocks, randomness or hidden "
-            "attributes; use choose() for nondeterminism",
+            remedy="depend only on the state and the parameters, not on mutable globals, clocks or random numbers; "
+            "use choose() for nondeterminism",
         )
 
     def explain_miss_rate(self, name: str) -> str:
@@ -529,8 +529,8 @@ class TableBuilder(ValueInterner):
         by_variety = sorted(values, key=lambda index: -len(values[index]))
         labels = [self.schema.fields[index].label for index in by_variety]
         if len(values[by_variety[0]]) > DOMINANT_FIELD_SHARE * len(prefixes):
-            cause = f"{labels[0]}, which has {len(values[by_variety[0]]):,} values so far"
+            cause = f"{labels[0]} ({len(values[by_variety[0]]):,} distinct values so far)"
         else:
             named = ", ".join(labels[:3]) + (f" and {len(labels) - 3} more" if len(labels) > 3 else "")
-            cause = f"{named} together, in {len(combinations):,} combinations so far"
-        return f"reads {cause}: little is learned of it"
+            cause = f"{named} ({len(combinations):,} distinct combinations so far)"
+        return f"reads {cause}, so memoization is ineffective"

@@ -104,13 +104,14 @@ class Explorer:
     def _follow_path(self, root: int, path: Sequence[str]) -> tuple[list[State], list[Successor], str]:
         """Return the states along a path, the steps between them, and why the path ended early (or ``""``)."""
         if not 0 <= root < len(self.stepper.initial):
-            raise UsageError(f"there is no initial state {root}; there are {len(self.stepper.initial)}")
+            last = len(self.stepper.initial) - 1
+            raise UsageError(f"initial state {root} does not exist", hint=f"use an index from 0 to {last}")
         states, successors = [self.stepper.initial[root]], []
         for number, name in enumerate(path, 1):
             try:
                 successors.append(self._take_step(states[-1], name))
             except (StepNotEnabled, UsageError) as reason:
-                return states, successors, f"step {number}, {name}, is not possible: {reason}"
+                return states, successors, f"step {number}, {name}, is not enabled: {reason}"
             states.append(successors[-1].state)
         return states, successors, ""
 
@@ -138,7 +139,7 @@ class Explorer:
         """
         prop = self.model.properties.get(name)
         if prop is None or prop not in self.stepper.evaluator.selection.checked:
-            raise UsageError(f"model {self.model.name} has no property {name} that is decided in this scope")
+            raise UsageError(f"model '{self.model.name}' checks no property '{name}' within these bounds")
 
         def check_cancelled(_: object) -> None:
             if stopped():
@@ -153,7 +154,7 @@ class Explorer:
         stats = run_search(problem)
         if name not in stats.hits:
             return PathSearchResult(
-                None, str(stats.stop_reason or "there is no such state from here on within this scope")
+                None, str(stats.stop_reason or "no such state is reachable from here within these bounds")
             )
         _, steps = stats.hits[name].build_path()
         return PathSearchResult(

@@ -49,7 +49,7 @@ def state_machine(
         from hypothesis import stateful  # noqa: PLC0415 - optional
         from hypothesis import strategies as st  # noqa: PLC0415
     except ImportError as error:
-        raise UsageError("state_machine() needs Hypothesis: pip install hypothesis") from error
+        raise UsageError("state_machine() needs Hypothesis", hint="run `pip install hypothesis`") from error
     query = build_query(model, scope, Options(properties=tuple(properties)), variant)
     stepper = Stepper(model, query.scope, query.options.properties, query.variants)
     instances = stepper.evaluator.selection.transitions

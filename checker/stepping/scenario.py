@@ -111,7 +111,7 @@ class _ScenarioRunner:
                     move.allows(instance) and self._try_step(instance) for instance in self._instances
                 ):
                     return
-            raise _ScenarioStopped(f"it does not come to rest in {MAX_LET_STEPS:,} steps")
+            raise _ScenarioStopped(f"steps are still enabled after {MAX_LET_STEPS:,} steps of one Let move")
 
     @property
     def _instances(self) -> tuple[Instance, ...]:
@@ -121,9 +121,10 @@ class _ScenarioRunner:
         for instance in self._instances:
             if (instance.name, instance.arguments) == (move.transition, move.arguments):
                 if not self._try_step(instance):
-                    raise _ScenarioStopped(f"{instance} is not possible after step {len(self.path)}")
+                    raise _ScenarioStopped(f"{instance} is not enabled after step {len(self.path)}")
                 return
-        raise _ScenarioStopped(f"there is no {move.transition}({', '.join(map(str, move.arguments))})")
+        arguments = ", ".join(map(str, move.arguments))
+        raise _ScenarioStopped(f"the model has no step {move.transition}({arguments})")
 
     def _try_step(self, instance: Instance) -> bool:
         """Take a step with its first enabled choices and check the new state; return whether it was enabled."""

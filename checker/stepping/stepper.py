@@ -120,15 +120,15 @@ class Stepper:
             return Successor(*match, name)
         constraints = self.evaluator.selection.constraints
         if constraint := find_false_constraint(constraints, self.evaluator.load_proxy(state)):
-            raise StepNotEnabled(f"constraint {constraint.name} is false there, so nothing follows")
+            raise StepNotEnabled(f"constraint {constraint.name} is false, so the state has no successors")
         guard = find_false_guard(self.evaluator, state, instances[0])
-        raise StepNotEnabled(str(guard) if guard else "the options among which it chose are not there")
+        raise StepNotEnabled(str(guard) if guard else "the step's choices are not available in this state")
 
     def resolve_step(self, name: str) -> list[Instance]:
         """Return the instances that a step name may denote; raise `UsageError` if there are none in this scope."""
         instances = self._instances.get(name.rpartition(" #")[0]) or self._instances.get(name)
         if not instances:
-            raise UsageError(f"model {self.model.name} has no step {name} in this scope")
+            raise UsageError(f"model '{self.model.name}' has no step '{name}' within these bounds")
         return instances
 
     def get_status(self, state: State, name: str) -> PropertyStatus:
@@ -137,8 +137,8 @@ class Stepper:
         for status in self.evaluate_properties(state):
             if status.prop.name == name:
                 return status
-        reason = self.evaluator.selection.unchecked.get(name, "the model does not have it")
-        raise UsageError(f"property {name} cannot be decided: {reason}")
+        reason = self.evaluator.selection.unchecked.get(name, "not in the model, or not selected")
+        raise UsageError(f"property '{name}' cannot be checked ({reason})")
 
     def _evaluate_properties(self, state: State) -> tuple[PropertyStatus, ...]:
         return tuple(self._evaluate_property(state, prop) for prop in self.evaluator.selection.checked)

@@ -3,7 +3,7 @@
 - Paper: E. Chang and R. Roberts, An improved algorithm for decentralized extrema-finding in circular configurations of
   processes, 1979.
 - Specification: ChangRoberts in the TLA+ examples.
-- Published: 137 states in 10 levels, for three nodes.
+- Published: 137 distinct states at depth 10, for three nodes.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 class Scope:
     """The size of the ring."""
 
-    nodes: int = option(3, "nodes on the ring", minimum=1)
+    nodes: int = option(3, "number of nodes on the ring", minimum=1)
 
 
 @dataclass
@@ -42,7 +42,7 @@ class State:
     nodes: dict[int, Node]
 
 
-model = Model("chang-roberts", "Chang and Roberts' election of a leader on a ring", Scope)
+model = Model("chang-roberts", "Chang and Roberts' leader election on a ring", Scope)
 
 
 def nodes(scope: Scope) -> range:

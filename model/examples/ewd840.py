@@ -1,9 +1,9 @@
-"""Termination detection on a ring whose nodes can reactivate each other, with a circulating coloured token.
+"""Termination detection on a ring whose nodes can reactivate each other, with a circulating colored token.
 
 - Paper: E. W. Dijkstra, W. H. J. Feijen and A. J. M. van Gasteren, Derivation of a termination detection algorithm for
   distributed computations (EWD 840), 1983.
 - Specification: EWD840 in the TLA+ examples.
-- Published: 302 states, for three nodes.
+- Published: 302 distinct states, for three nodes.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 class Scope:
     """The size of the ring."""
 
-    nodes: int = option(3, "nodes on the ring", minimum=2)
+    nodes: int = option(3, "number of nodes on the ring", minimum=2)
 
 
 @dataclass
@@ -42,7 +42,7 @@ class State:
     token_black: bool = True
 
 
-model = Model("ewd840", "Dijkstra's detection of termination on a ring", Scope)
+model = Model("ewd840", "Dijkstra's termination detection on a ring", Scope)
 
 
 def nodes(scope: Scope) -> range:
@@ -53,8 +53,8 @@ def nodes(scope: Scope) -> range:
 def initial(scope: Scope) -> Iterator[State]:
     """The initial state is arbitrary, except that the token is black, so that the first round is inconclusive."""
     for token in nodes(scope):
-        for colours in product(product((False, True), repeat=2), repeat=scope.nodes):
-            yield State({i: Node(*colour) for i, colour in enumerate(colours)}, token)
+        for flags in product(product((False, True), repeat=2), repeat=scope.nodes):
+            yield State({i: Node(*node_flags) for i, node_flags in enumerate(flags)}, token)
 
 
 @model.transition()

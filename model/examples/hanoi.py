@@ -17,7 +17,7 @@ PEGS = ("left", "middle", "right")
 class Scope:
     """The size of the tower."""
 
-    disks: int = option(3, "disks", minimum=1)
+    disks: int = option(3, "number of disks", minimum=1)
 
 
 @dataclass
@@ -27,7 +27,7 @@ class State:
     peg: dict[int, str]
 
 
-model = Model("hanoi", "The Tower of Hanoi, a first model", Scope)
+model = Model("hanoi", "The Tower of Hanoi puzzle", Scope)
 
 
 def disks(scope: Scope) -> range:
@@ -42,7 +42,7 @@ def moves(scope: Scope) -> list[tuple[int, str]]:
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """The whole tower stands on the left."""
+    """All disks are on the left peg."""
     return State(dict.fromkeys(disks(scope), "left"))
 
 
@@ -55,5 +55,5 @@ def move(s: State, disk: int, to: str) -> None:
 
 @model.goal()
 def solved(s: State) -> bool:
-    """The whole tower stands on the right."""
+    """All disks are on the right peg."""
     return all(peg == "right" for peg in s.peg.values())

@@ -2,7 +2,7 @@
 
 - Paper: L. Lamport, Time, clocks, and the ordering of events in a distributed system, 1978.
 - Specification: LamportMutex in the TLA+ examples.
-- Published: 724,274 states in 61 levels, for three processes and clocks up to 6.
+- Published: 724,274 distinct states at depth 61, for three processes and clocks up to 6.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ from zabcheck.checker import Channel, Model, SetOf, option, require
 class Scope:
     """The number of processes and the clock bound."""
 
-    processes: int = option(3, "processes", minimum=1)
-    clock: int = option(6, "the latest time that a clock shows", minimum=1)
+    processes: int = option(3, "number of processes", minimum=1)
+    clock: int = option(6, "maximum value of a logical clock", minimum=1)
 
 
 @dataclass(frozen=True)
@@ -73,11 +73,9 @@ def links(scope: Scope) -> list[tuple[int, int]]:
 @model.initial
 def initial(scope: Scope) -> State:
     """No process has made a request."""
-    everybody = processes(scope)
-    requests = dict.fromkeys(everybody, 0)
-    return State(
-        scope, {me: Process(requests, {i: Channel() for i in everybody if i != me}) for me in everybody}
-    )
+    ids = processes(scope)
+    requests = dict.fromkeys(ids, 0)
+    return State(scope, {me: Process(requests, {i: Channel() for i in ids if i != me}) for me in ids})
 
 
 def broadcast(s: State, me: int, message: Request | Release) -> None:
@@ -110,7 +108,7 @@ def hear_request(s: State, me: int, other: int) -> None:
 
 @model.transition(over=links)
 def hear_acknowledgement(s: State, me: int, other: int) -> None:
-    """A process receives an acknowledgement of its request."""
+    """A process receives an acknowledgment of its request."""
     s.processes[me].inbox[other].take(Acknowledgement)
     s.processes[me].acknowledged.add(other)
 
@@ -145,5 +143,5 @@ def hear_release(s: State, me: int, other: int) -> None:
 
 @model.invariant(over=lambda scope: combinations(processes(scope), 2))
 def exclusive(s: State, one: int, other: int) -> bool:
-    """No two processes are in the critical section."""
+    """No two processes are in the critical section at the same time."""
     return not (s.processes[one].inside and s.processes[other].inside)

@@ -2,7 +2,7 @@
 
 - Paper: L. Lamport, The part-time parliament, 1998; Paxos made simple, 2001.
 - Specification: Paxos in the TLA+ examples (PaxosHowToWinATuringAward).
-- Published: 3,921 states in 17 levels, for three acceptors, two values and two ballots.
+- Published: 3,921 distinct states at depth 17, for three acceptors, two values and two ballots.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 class Scope:
     """The bounds, and the flag of the ``forgetful`` variant."""
 
-    acceptors: int = option(3, "acceptors", minimum=1)
-    values: int = option(2, "values that may be proposed", minimum=1)
-    ballots: int = option(2, "ballots", minimum=1)
+    acceptors: int = option(3, "number of acceptors", minimum=1)
+    values: int = option(2, "number of values that can be proposed", minimum=1)
+    ballots: int = option(2, "number of ballots", minimum=1)
     forgetful: bool = False
 
 
@@ -76,7 +76,7 @@ class State:
     sent: SetOf[Prepare | Promise | Accept | Accepted] = field(default_factory=SetOf)
 
 
-model = Model("paxos", "Lamport's Paxos: agreement on a single value", Scope)
+model = Model("paxos", "Lamport's single-decree Paxos", Scope)
 
 
 @model.identities
@@ -159,8 +159,8 @@ def is_chosen(s: State, value: Id) -> bool:
 
 @model.invariant(over=lambda scope: combinations(values(scope), 2))
 def agreement(s: State, one: Id, other: Id) -> bool | because:
-    """No two values are chosen."""
-    return not (is_chosen(s, one) and is_chosen(s, other)) or because(f"{one} and {other} are chosen")
+    """At most one value is chosen."""
+    return not (is_chosen(s, one) and is_chosen(s, other)) or because(f"both {one} and {other} are chosen")
 
 
 @model.goal(over=values)
@@ -169,7 +169,7 @@ def chosen(s: State, value: Id) -> bool:
     return is_chosen(s, value)
 
 
-@model.variant("forgetful", "a leader proposes what it likes, in spite of votes", caught_by=("agreement",))
+@model.variant("forgetful", "a leader ignores the votes reported in phase 1b", caught_by=("agreement",))
 def forgetful(scope: Scope) -> Scope:
     """Let a leader ignore the votes that the promises report."""
     return dataclasses.replace(scope, forgetful=True)

@@ -2,7 +2,7 @@
 
 - Paper: J. Gray and L. Lamport, Consensus on transaction commit, 2006.
 - Specification: PaxosCommit in the TLA+ examples (transaction_commit).
-- Published: 1,321,761 states in 28 levels, for two resource managers, three acceptors and two ballots.
+- Published: 1,321,761 distinct states at depth 28, for two resource managers, three acceptors and two ballots.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 class Scope:
     """The numbers of resource managers, acceptors and ballots."""
 
-    rms: int = option(2, "resource managers", minimum=1)
-    acceptors: int = option(3, "acceptors", minimum=1)
-    ballots: int = option(2, "ballots", minimum=1)
+    rms: int = option(2, "number of resource managers", minimum=1)
+    acceptors: int = option(3, "number of acceptors", minimum=1)
+    ballots: int = option(2, "number of ballots", minimum=1)
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ class State:
     sent: SetOf[Prepare | Promise | Accept | Accepted | str] = field(default_factory=SetOf)
 
 
-model = Model("paxos-commit", "Gray and Lamport's commit that survives its coordinator", Scope)
+model = Model("paxos-commit", "Gray and Lamport's Paxos Commit, which tolerates coordinator failure", Scope)
 
 ANSWERS = ("prepared", "aborted")
 
@@ -125,7 +125,7 @@ def initial(scope: Scope) -> State:
 
 @model.transition(over=lambda scope: product(managers(scope), ANSWERS))
 def answer(s: State, rm: Id, own: str) -> None:
-    """A manager is prepared to commit, or aborts, and proposes that in its own ballot."""
+    """A resource manager prepares or aborts, and proposes that answer in ballot 0."""
     require(s.managers[rm] == "working")
     s.managers[rm] = own
     s.sent.add(Accept(rm, 0, own))
@@ -133,13 +133,13 @@ def answer(s: State, rm: Id, own: str) -> None:
 
 @model.transition(over=later_ballots)
 def prepare(s: State, rm: Id, ballot: int) -> None:
-    """A leader times out on a manager and starts a later ballot for it."""
+    """A leader times out waiting for a resource manager and starts a later ballot in its Paxos instance."""
     s.sent.add(Prepare(rm, ballot))
 
 
 @model.transition(over=lambda scope: product(acceptors(scope), later_ballots(scope)))
 def promise(s: State, me: Id, later: tuple[Id, int]) -> None:
-    """An acceptor joins the later ballot."""
+    """An acceptor joins a later ballot and reports its last vote."""
     rm, ballot = later
     mine = s.votes[rm][me]
     require(Prepare(rm, ballot) in s.sent)
@@ -198,21 +198,21 @@ def decide_abort(s: State, rm: Id) -> None:
 
 @model.transition(over=managers)
 def hear_commit(s: State, rm: Id) -> None:
-    """A manager commits."""
+    """A resource manager receives the decision and commits."""
     require("commit" in s.sent)
     s.managers[rm] = "committed"
 
 
 @model.transition(over=managers)
 def hear_abort(s: State, rm: Id) -> None:
-    """A manager aborts."""
+    """A resource manager receives the decision and aborts."""
     require("abort" in s.sent)
     s.managers[rm] = "aborted"
 
 
 @model.invariant(over=lambda scope: permutations(managers(scope), 2))
 def consistent(s: State, one: Id, other: Id) -> bool | because:
-    """No manager has committed while another has aborted."""
+    """No resource manager has committed while another has aborted."""
     if s.managers[one] == "committed" and s.managers[other] == "aborted":
         return because(f"{one} has committed, {other} has aborted")
     return True

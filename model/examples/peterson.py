@@ -2,7 +2,7 @@
 
 - Paper: G. L. Peterson, Myths about the mutual exclusion problem, 1981.
 - Specification: Peterson in the TLA+ examples (locks_auxiliary_vars).
-- Published: 42 states in 11 levels.
+- Published: 42 distinct states at depth 11.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class State:
     turn: int = 1
 
 
-model = Model("peterson", "Peterson's mutual exclusion of two processes", Scope)
+model = Model("peterson", "Peterson's mutual exclusion algorithm for two processes", Scope)
 
 
 def processes(_scope: Scope) -> tuple[int, int]:
@@ -99,7 +99,7 @@ def leave(s: State, me: int) -> None:
 
 @model.invariant()
 def exclusive(s: State) -> bool:
-    """The two are never in their critical sections together."""
+    """The two processes are never in the critical section at the same time."""
     return not all(process.next in ("work", "leave") for process in s.processes.values())
 
 
@@ -110,11 +110,13 @@ def is_interested(s: State, me: int) -> bool:
 
 @model.eventually(over=processes, when=is_interested)
 def enters(s: State, me: int) -> bool:
-    """A process that has set its flag eventually enters."""
+    """A process that has set its flag eventually enters the critical section."""
     return s.processes[me].next in ("work", "leave")
 
 
-@model.variant("impolite", "each process takes the turn for itself", caught_by=("exclusive",))
+@model.variant(
+    "impolite", "each process keeps the turn instead of giving it to its peer", caught_by=("exclusive",)
+)
 def impolite(scope: Scope) -> Scope:
     """Make `give_way` keep the turn."""
     return dataclasses.replace(scope, impolite=True)

@@ -1,8 +1,8 @@
-"""Dining philosophers without requests: a philosopher cleans each used fork and hands it to the neighbour.
+"""Dining philosophers without requests: a philosopher cleans each used fork and hands it to the neighbor.
 
 - Paper: K. M. Chandy and J. Misra, The drinking philosophers problem, 1984, whose first half is about dining.
 - Specification: DiningPhilosophers in the TLA+ examples.
-- Published: 67 states in 29 levels, for five philosophers.
+- Published: 67 distinct states at depth 29, for five philosophers.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from zabcheck.checker import Model, option, require
 class Scope:
     """The size of the table."""
 
-    philosophers: int = option(5, "philosophers", minimum=2)
+    philosophers: int = option(5, "number of philosophers", minimum=2)
 
 
 @dataclass
@@ -43,7 +43,7 @@ class State:
     philosophers: dict[int, Philosopher]
 
 
-model = Model("philosophers", "Chandy and Misra's dining philosophers: nobody starves", Scope)
+model = Model("philosophers", "Chandy and Misra's starvation-free dining philosophers", Scope)
 
 
 def seats(scope: Scope) -> range:
@@ -68,9 +68,9 @@ def look(s: State, me: int) -> None:
     mine = s.philosophers[me]
     left, right = s.forks[me], s.forks[(me + 1) % count]
     require(mine.does == "look")
-    for fork, neighbour in ((left, (me - 1) % count), (right, (me + 1) % count)):
+    for fork, neighbor in ((left, (me - 1) % count), (right, (me + 1) % count)):
         if fork.holder == me and not fork.clean:
-            fork.holder = neighbour
+            fork.holder = neighbor
             fork.clean = True
             break
     if not mine.hungry:
@@ -81,7 +81,7 @@ def look(s: State, me: int) -> None:
 
 @model.transition(over=seats)
 def eat(s: State, me: int) -> None:
-    """Eating makes both forks dirty."""
+    """A philosopher eats, which makes both forks dirty."""
     require(s.philosophers[me].does == "eat")
     s.philosophers[me].hungry = False
     s.philosophers[me].does = "look"
@@ -99,7 +99,7 @@ def think(s: State, me: int) -> None:
 
 @model.invariant(over=seats)
 def own_forks(s: State, me: int) -> bool:
-    """No two neighbours eat at the same time."""
+    """No two neighbors eat at the same time."""
     right = s.philosophers[(me + 1) % len(s.philosophers)]
     return not (s.philosophers[me].does == right.does == "eat")
 

@@ -5,7 +5,7 @@ For brevity, votes and entries pass between servers atomically instead of in mes
 - Paper: D. Ongaro and J. Ousterhout, In search of an understandable consensus algorithm, 2014.
 - Specification: MongoStaticRaft, in W. Schultz, I. Dardik and S. Tripakis, Design and verification of a logless dynamic
   reconfiguration protocol in MongoDB replication, 2021.
-- Counted with TLC: 10,411 states in 15 levels, for three servers, three terms and two entries.
+- Counted with TLC: 10,411 distinct states at depth 15, for three servers, three terms and two entries.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from zabcheck.checker import Id, Model, SetOf, option, require
 class Scope:
     """The bounds, and the flag of the ``gullible`` variant."""
 
-    servers: int = option(3, "servers", minimum=1)
-    terms: int = option(3, "terms", minimum=1)
-    entries: int = option(2, "entries in a log", minimum=0)
+    servers: int = option(3, "number of servers", minimum=1)
+    terms: int = option(3, "maximum term", minimum=1)
+    entries: int = option(2, "maximum number of entries in a log", minimum=0)
     gullible: bool = False
 
 
@@ -45,7 +45,7 @@ class State:
     committed: SetOf[tuple[int, int]] = field(default_factory=SetOf)
 
 
-model = Model("raft", "Ongaro and Ousterhout's Raft: a leader for each term, and its log", Scope)
+model = Model("raft", "Ongaro and Ousterhout's Raft leader election and log replication", Scope)
 
 
 @model.identities
@@ -102,7 +102,7 @@ def write(s: State, me: Id) -> None:
 
 @model.transition(over=pairs)
 def copy(s: State, me: Id, other: Id) -> None:
-    """A follower copies the next entry of a longer log, if its own last entry is there too."""
+    """A follower copies the next entry from a longer log that contains the follower's last entry."""
     mine, theirs = s.servers[me], s.servers[other]
     require(not mine.leads)
     length = len(mine.log)
@@ -170,7 +170,7 @@ def safe(s: State, one: tuple[int, int], other: tuple[int, int]) -> bool:
     return one[0] != other[0] or one not in s.committed or other not in s.committed
 
 
-@model.variant("gullible", "servers vote for anybody, whatever the log", caught_by=("complete", "safe"))
+@model.variant("gullible", "servers vote without comparing logs", caught_by=("complete", "safe"))
 def gullible(scope: Scope) -> Scope:
     """Let servers vote without comparing logs."""
     return dataclasses.replace(scope, gullible=True)

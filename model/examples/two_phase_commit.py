@@ -13,7 +13,7 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 class Scope:
     """The number of resource managers, and the flag of the ``hasty`` variant."""
 
-    rms: int = option(3, "resource managers", minimum=1)
+    rms: int = option(3, "number of resource managers", minimum=1)
     hasty: bool = False
 
 
@@ -61,7 +61,7 @@ def initial(scope: Scope) -> State:
 
 @model.transition(over=managers)
 def prepare(s: State, rm: Id) -> None:
-    """A working manager promises to commit."""
+    """A resource manager prepares and notifies the transaction manager."""
     require(s.managers[rm].state is Rm.WORKING)
     s.managers[rm].state = Rm.PREPARED
     s.messages.add(("prepared", rm))
@@ -69,14 +69,14 @@ def prepare(s: State, rm: Id) -> None:
 
 @model.transition(over=managers)
 def choose_to_abort(s: State, rm: Id) -> None:
-    """A working manager gives up on its own."""
+    """A resource manager aborts before it has prepared."""
     require(s.managers[rm].state is Rm.WORKING)
     s.managers[rm].state = Rm.ABORTED
 
 
 @model.transition(over=managers)
 def hear_prepared(s: State, rm: Id) -> None:
-    """The transaction manager learns of a promise."""
+    """The transaction manager receives a prepared message."""
     require(s.decision == "init")
     require(("prepared", rm) in s.messages)
     s.prepared.add(rm)
@@ -84,10 +84,10 @@ def hear_prepared(s: State, rm: Id) -> None:
 
 @model.transition()
 def decide_commit(s: State) -> None:
-    """The transaction manager commits when all have promised."""
+    """The transaction manager commits once all resource managers have prepared."""
     require(s.decision == "init")
-    promised = len(s.prepared.value)
-    require(promised == len(s.managers) or (s.scope.hasty and promised))
+    prepared = len(s.prepared.value)
+    require(prepared == len(s.managers) or (s.scope.hasty and prepared))
     s.decision = "commit"
     s.messages.add("commit")
 
@@ -102,14 +102,14 @@ def decide_abort(s: State) -> None:
 
 @model.transition(over=managers)
 def hear_commit(s: State, rm: Id) -> None:
-    """A manager receives the decision and commits."""
+    """A resource manager receives the decision and commits."""
     require("commit" in s.messages)
     s.managers[rm].state = Rm.COMMITTED
 
 
 @model.transition(over=managers)
 def hear_abort(s: State, rm: Id) -> None:
-    """A manager receives the decision and aborts."""
+    """A resource manager receives the decision and aborts."""
     require("abort" in s.messages)
     s.managers[rm].state = Rm.ABORTED
 
@@ -121,7 +121,7 @@ def pairs(scope: Scope) -> list[tuple[Id, Id]]:
 
 @model.invariant(over=pairs)
 def consistent(s: State, a: Id, b: Id) -> bool | because:
-    """No manager has committed while another has aborted."""
+    """No resource manager has committed while another has aborted."""
     if s.managers[a].state is Rm.COMMITTED and s.managers[b].state is Rm.ABORTED:
         return because(f"{a} has committed, {b} has aborted")
     return True
@@ -129,11 +129,13 @@ def consistent(s: State, a: Id, b: Id) -> bool | because:
 
 @model.goal()
 def all_committed(s: State) -> bool:
-    """Every manager has committed."""
+    """Every resource manager has committed."""
     return all(manager.state is Rm.COMMITTED for manager in s.managers.values())
 
 
-@model.variant("hasty", "the transaction manager commits after the first promise", caught_by=("consistent",))
+@model.variant(
+    "hasty", "the transaction manager commits after one prepared message", caught_by=("consistent",)
+)
 def hasty(scope: Scope) -> Scope:
     """Weaken the guard of decide_commit."""
     return dataclasses.replace(scope, hasty=True)

@@ -344,7 +344,10 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.checker.views": (
         "zabcheck.checker.evaluation.state_proxies",
-        "CellPlace=CellNode FamilyPlace=FixedMapNode Place=SchemaNode RecordPlace=RecordNode",
+        (
+            "CellPlace=CellNode Family=NestedFixedKeyDict FamilyPlace=FixedMapNode FieldFamily=FixedKeyDict "
+            "Place=SchemaNode RecordPlace=RecordNode"
+        ),
     ),
     "zabcheck.checker.vocabulary": (
         "zabcheck.checker.dsl.primitives",

@@ -81,7 +81,7 @@ def check_checkpoints() -> None:
             assert facts(native(model, scope, store=store, resume=file)) == facts(
                 assert_ranks_agree(model, scope)
             )
-            with SINGLE_PROCESS, pytest.raises(CheckpointError, match="has to be resumed with mpirun -n"):
+            with SINGLE_PROCESS, pytest.raises(CheckpointError, match="resume it with `mpirun -n"):
                 native(model, scope, store=store, resume=file)
             shard_files[0].unlink()
             with pytest.raises(CheckpointError, match="cannot read"):

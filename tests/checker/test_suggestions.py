@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 
 @pytest.mark.parametrize(
@@ -19,6 +19,6 @@ from zabcheck.checker.suggestions import suggest_name
 def test_suggests_similar_names_but_not_other_issue_numbers(
     typed: str, known: list[str], guess: str | None, golden
 ) -> None:
-    suggestion = suggest_name(typed, known)
+    suggestion = format_suggestion(typed, known)
     assert guess in suggestion if guess else not suggestion
     golden(suggestion)

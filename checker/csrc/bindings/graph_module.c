@@ -38,7 +38,7 @@ static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
         core->memory_limit = memory_limit;
         if (!graph_open(&self->graph, core, roles, states)) PyErr_NoMemory();
     } else {
-        PyErr_SetString(PyExc_ValueError, "a graph is made once, after a search, with a role for each transition");
+        PyErr_SetString(PyExc_ValueError, "build a graph once, after a search, with one role per transition");
     }
     free(roles);
     return PyErr_Occurred() ? -1 : 0;
@@ -56,7 +56,7 @@ static PyObject *run_phase(GraphObject *self, PyObject *args, bool build) {
     outcome = build ? graph_build(&self->graph, owner->initial_rows, owner->initial_count, seconds)
                     : graph_decide(&self->graph, seconds);
     Py_END_ALLOW_THREADS
-    if (outcome == STOP_FULL) return PyErr_Format(PyExc_ValueError, "there are more states than the search has found");
+    if (outcome == STOP_FULL) return PyErr_Format(PyExc_ValueError, "the graph has more states than the search found");
     return PyLong_FromLong(outcome);
 }
 
@@ -126,7 +126,7 @@ static PyObject *Graph_mark_bounds(GraphObject *self, PyObject *sequence) {
         Py_END_ALLOW_THREADS
     }
     free(trie);
-    if (!valid) return PyErr_Format(PyExc_ValueError, "bounds are marked after the first decision, with a valid trie");
+    if (!valid) return PyErr_Format(PyExc_ValueError, "mark_bounds() needs a finished decide() and a valid trie");
     Py_RETURN_NONE;
 }
 

@@ -63,7 +63,7 @@ void free_object(PyObject *self) {
 /* Returns false with an OverflowError set if `count` exceeds a limit of the engine. */
 static bool check_capacity(size_t count, size_t limit, const char *description) {
     if (count <= limit) return true;
-    PyErr_Format(PyExc_OverflowError, "the native core takes at most %zu %s, not %zu", limit, description, count);
+    PyErr_Format(PyExc_OverflowError, "the native engine supports at most %zu %s, not %zu", limit, description, count);
     return false;
 }
 
@@ -142,7 +142,7 @@ static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
     core->memory_limit = UINT64_MAX;
     for (u32 f = 0; f < core->field_count; f++)
         if (blocks[f] >= core->block_count) core->block_count = blocks[f] + 1;
-    if (!check_capacity(core->block_count, MAX_FIELDS, "records and members of families")) {
+    if (!check_capacity(core->block_count, MAX_FIELDS, "records and dict entries")) {
         core->block_count = core->field_count = core->predicate_count = core->worker_count = 0;
         free(blocks), free(kind);
         return -1;
@@ -366,7 +366,7 @@ static PyObject *Core_run(CoreObject *self, PyObject *args) {
     Py_BEGIN_ALLOW_THREADS
     outcome = expand_level(&self->core, seconds);
     Py_END_ALLOW_THREADS
-    if (self->core.log_write_failed) return PyErr_Format(PyExc_OSError, "cannot write to the temporary folder");
+    if (self->core.log_write_failed) return PyErr_Format(PyExc_OSError, "cannot write to the temporary directory");
     return PyLong_FromLong(outcome);
 }
 

@@ -16,7 +16,7 @@
 /* Ensures that a growable array can take one more element, and returns its possibly new address. */
 static void *array_reserve_one(Core *core, void *array, u32 count, u32 *capacity, size_t item_bytes) {
     if (count < *capacity) return array;
-    check_id_limit(count, MAX_ROWS, "entries in a table");
+    check_id_limit(count, MAX_ROWS, "entries in a lookup table");
     u32 grown = *capacity ? *capacity * 2 : 64;
     array = core_realloc_zeroed(core, array, *capacity * item_bytes, grown * item_bytes);
     *capacity = grown;
@@ -90,7 +90,7 @@ u32 core_add_op(Core *core, u32 block, const u32 *writes, u32 count) {
 
 /* Adds a leaf with at most one op per block and returns its index. */
 u32 core_add_leaf(Core *core, const u32 *ops, u32 count) {
-    check_id_limit(core->leaf_count, REF_INDEX, "different effects of steps");
+    check_id_limit(core->leaf_count, REF_INDEX, "decision tree leaves");
     core->leaves = array_reserve_one(core, core->leaves, core->leaf_count, &core->leaf_capacity, sizeof(Leaf));
     LeafOp *first = arena_alloc(core, (count + OP_UNROLL) * sizeof(LeafOp));
     for (u32 i = 0; i < count; i++) first[i] = (LeafOp){core->ops[ops[i]].block, ops[i]};
@@ -99,7 +99,7 @@ u32 core_add_leaf(Core *core, const u32 *ops, u32 count) {
 }
 
 static u32 add_node(Core *core, u32 slot) {
-    check_id_limit(core->node_count, REF_INDEX, "different readings of the state");
+    check_id_limit(core->node_count, REF_INDEX, "decision tree nodes");
     core->nodes = array_reserve_one(core, core->nodes, core->node_count, &core->node_capacity, sizeof(Node));
     core->nodes[core->node_count] = (Node){arena_alloc(core, 3 * sizeof(Edge)), 1, slot};
     return core->node_count++;
@@ -118,7 +118,7 @@ static void node_add_edge(Core *core, u32 index, u32 id, TreeRef target) {
     u32 count = node->edges[node->mask + 1].key + 1;
     while (count * (u64)4 > (node->mask + (u64)1) * 3 ||
            (node->edges[(id + 1) & node->mask].key && node->mask < (u64)MAX_BUCKETS_PER_EDGE * count)) {
-        check_id_limit(count, MAX_ROWS / MAX_BUCKETS_PER_EDGE, "values of one field that are told apart");
+        check_id_limit(count, MAX_ROWS / MAX_BUCKETS_PER_EDGE, "branches of a decision tree node");
         Edge *old = node->edges;
         size_t size = (size_t)node->mask + 1;
         node->mask = (u32)(size * 2 - 1);

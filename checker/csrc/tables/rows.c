@@ -29,7 +29,7 @@ static void *grow_row_array(Core *core, void *array, const Block *block, size_t 
 
 /* Doubles the row capacity of a block. This is the only event that widens row ids in the frontier or in exact keys. */
 static void grow_rows(Core *core, Block *block) {
-    check_id_limit(block->row_count, MAX_ROWS, "different contents of a record");
+    check_id_limit(block->row_count, MAX_ROWS, "distinct values of a record");
     block->row_capacity = block->row_count ? block->row_count * 2 : 1;
     core->row_bytes += row_width(block->row_capacity) - row_width(block->row_count);
     block->hashes = grow_row_array(core, block->hashes, block, core->permutation_count * sizeof(Vec128));

@@ -62,7 +62,7 @@ static u32 compute_affected_mask(Core *core, u64 key, u32 new_row) {
             for (size_t w = 0; w < words; w++) mask[w] |= field->watcher_masks[k * words + w];
         }
     }
-    check_id_limit(core->mask_count, MAX_ROWS / (core->mask_words / 2), "kinds of changes");
+    check_id_limit(core->mask_count, MAX_ROWS / (core->mask_words / 2), "distinct change masks");
     return mask_intern(core, mask) * (core->mask_words / 2);
 }
 

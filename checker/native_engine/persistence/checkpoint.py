@@ -58,7 +58,9 @@ def require_replaceable(path: Path) -> None:
     except OSError as error:
         raise CheckpointError(f"cannot write the checkpoint {path}: {error.strerror}") from error
     if start not in (b"", SIGNATURE):
-        raise CheckpointError(f"{path} exists and is not a checkpoint; choose another name for --checkpoint")
+        raise CheckpointError(
+            f"{path} exists and is not a checkpoint", hint="choose another path for --checkpoint"
+        )
 
 
 def rename_to_backup(path: Path) -> Path:
@@ -94,17 +96,20 @@ class Checkpoint:
             raise CheckpointError(f"cannot read the checkpoint {path}: {error.strerror}") from error
         except ValueError as error:
             raise CheckpointError(
-                f"the checkpoint {path} is damaged; omit --resume to start again"
+                f"the checkpoint {path} is corrupt", hint="omit --resume to start over"
             ) from error
 
     def _parse_version(self, line: bytes) -> int:
         match = re.fullmatch(SIGNATURE + rb"(\d+)\n", line)
         if not match:
-            raise CheckpointError(f"{self.path} is not a checkpoint; name a file written by --checkpoint")
+            raise CheckpointError(
+                f"{self.path} is not a checkpoint", hint="pass a file written by --checkpoint"
+            )
         version = int(match[1])
         if version > FORMAT_VERSION:
             raise CheckpointError(
-                f"the checkpoint {self.path} has the newer format {version}; upgrade zabcheck"
+                f"the checkpoint {self.path} has format {version}, which is newer than this zabcheck supports",
+                hint="upgrade zabcheck",
             )
         if version < HEADERLESS_FORMAT:
             raise StaleCheckpointError(
@@ -133,7 +138,7 @@ class Checkpoint:
                 file.readinto(core.visited_memory())
         except MemoryError as error:
             raise CheckpointError(
-                f"the checkpoint {self.path} cannot be resumed: too little memory for its states; raise --max-memory"
+                f"not enough memory to resume the checkpoint {self.path}", hint="raise --max-memory"
             ) from error
         except ValueError as error:
-            raise TableMismatchError("the stored states do not fit the model") from error
+            raise TableMismatchError("the stored states do not match the model") from error

@@ -75,11 +75,11 @@ def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
     header, model, query = checkpoint.header, problem.model, _describe_query(problem)
     for name, stored in header.get("query", {}).items():
         if query.get(name, stored) != stored:
-            raise _make_query_error(checkpoint.path, f"{name} was {stored}, and is now {query[name]}")
+            raise _make_query_error(checkpoint.path, f"{name} was {stored} and is now {query[name]}")
     version = header.get("model_version", HEADERLESS_MODEL_VERSION)
     if version != model.version:
         raise StaleCheckpointError(
-            f"model {model.name} has changed from version {version} to {model.version}"
+            f"model '{model.name}' has changed from version {version} to {model.version}"
         )
     if header and header["properties"] != _describe_properties(problem):
         raise StaleCheckpointError("the model's properties have changed")
@@ -91,7 +91,7 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     """Build a session from a checkpoint, verifying its tables against the model unless the code is identical."""
     path, journal = checkpoint.path, progress["journal"]
     if progress["store"] != problem.options.store:
-        raise _make_query_error(path, f"store was {progress['store']}")
+        raise _make_query_error(path, f"--store was {progress['store']} and is now {problem.options.store}")
     if not progress["hits"].keys() <= _describe_properties(problem).keys():
         raise TableMismatchError("the properties differ")
     problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
@@ -101,7 +101,11 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise TableMismatchError("the state has different fields") from error
     distributed, builder = session.distributed, session.builder
     if progress["ranks"] != (distributed.ranks if distributed else 1):
-        raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {progress['ranks']}")
+        ranks = progress["ranks"]
+        raise CheckpointError(
+            f"the checkpoint {path} was written with a different number of MPI ranks",
+            hint=f"resume it with `mpirun -n {ranks}`" if ranks > 1 else "resume it without mpirun",
+        )
     if session.table_key and session.table_key == checkpoint.header.get("table_key"):
         session.initialize_tables(journal)
     else:
@@ -168,6 +172,6 @@ def _hash_values(session: NativeSession, journal: Journal) -> int:
 
 def _make_query_error(path: Path, difference: str) -> OtherQueryError:
     return OtherQueryError(
-        f"the checkpoint {path} belongs to another query ({difference}); "
-        "resume it with the options it was made with"
+        f"the checkpoint {path} belongs to another query ({difference})",
+        hint="repeat the original options, or omit --resume to start over",
     )

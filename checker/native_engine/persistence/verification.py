@@ -111,7 +111,7 @@ class TableVerifier:
                 [record for record in self._journal if record[0] in ("layout", "members", "value")]
             )
         except (LookupError, AttributeError, TypeError) as error:
-            raise TableMismatchError("the stored values do not fit the state") from error
+            raise TableMismatchError("the stored values do not match the state's fields") from error
         # Liveness is decided after the search, so no stored state depends on these predicates.
         predicates = enumerate(selection.predicates, len(selection.transitions))
         liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS_KINDS}
@@ -120,7 +120,7 @@ class TableVerifier:
             try:
                 agrees = tree in liveness or self._verify_entry(tree, path, outcome)
             except CheckerError as error:
-                raise StaleCheckpointError(f"the stored results of {name} cannot be confirmed") from error
+                raise StaleCheckpointError(f"the stored results of {name} cannot be verified") from error
             if not agrees:
                 raise TableMismatchError(f"{name} behaves differently")
 
@@ -131,7 +131,7 @@ class TableVerifier:
         while regions:
             self._budget -= 1
             if self._budget < 0:
-                raise StaleCheckpointError("the evaluation budget is exhausted")
+                raise StaleCheckpointError("verifying the changed model would take too many evaluations")
             region, state = regions.pop(), [0] * len(self._all_values)
             for field, candidates in region.items():
                 state[field] = next(iter(candidates))

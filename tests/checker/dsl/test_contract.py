@@ -146,7 +146,7 @@ def float_equal_to_a_whole_number(model: Model[Scope]) -> None:
 
 
 @breaks()
-def mutable_member_of_a_family(model: Model[Scope]) -> None:
+def mutable_member_of_a_dict(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.votes[1] = []  # type: ignore[assignment]  # here
@@ -241,7 +241,7 @@ def attribute_of_a_cell(model: Model[Scope]) -> None:
 
 
 @breaks()
-def attribute_of_a_family(model: Model[Scope]) -> None:
+def attribute_of_a_dict(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.votes.secret = 1  # type: ignore[attr-defined]  # here
@@ -255,14 +255,14 @@ def another_record_in_its_place(model: Model[Scope]) -> None:
 
 
 @breaks()
-def new_key_of_a_family_of_fields(model: Model[Scope]) -> None:
+def new_key_of_a_dict_of_fields(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.votes[3] = 1  # here
 
 
 @breaks()
-def new_key_of_a_family_of_records(model: Model[Scope]) -> None:
+def new_key_of_a_dict_of_records(model: Model[Scope]) -> None:
     @model.transition()
     def step(s: State) -> None:
         s.parts[3] = Part()  # here
@@ -386,7 +386,7 @@ def invariant_that_writes(model: Model[Scope]) -> None:
 
 
 @breaks()
-def invariant_that_writes_to_a_family(model: Model[Scope]) -> None:
+def invariant_that_writes_to_a_dict(model: Model[Scope]) -> None:
     add_counter(model)
 
     @model.invariant()
@@ -508,7 +508,7 @@ def test_rejects_invalid_initial_states(golden: Any, fault: str, engine: str) ->
     model.initial(lambda scope: states)
     error = expect_contract_error(model, engine)
     golden(error)
-    assert error.where == "model broken"
+    assert error.where == "model 'broken'"
 
 
 @pytest.mark.parametrize("engine", ENGINES)

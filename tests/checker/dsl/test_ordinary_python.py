@@ -117,7 +117,7 @@ def swap(s: State) -> None:
 
 
 @step
-def swap_in_a_family(s: State) -> None:
+def swap_in_a_dict(s: State) -> None:
     s.nodes[P], s.nodes[Q] = s.nodes[Q], s.nodes[P]
     s.nodes[P].x += 1
 
@@ -160,9 +160,9 @@ def as_dicts(s: State) -> None:
     plain = asdict(s.a)
     plain["x"] = 5
     plain["part"]["x"] = 6
-    family = asdict(s)["nodes"]
-    family[P]["x"] = 7
-    s.out = plain["x"], plain["part"]["x"], family[P]["x"], family[Q]["y"], s.a.x, type(family).__name__
+    nodes = asdict(s)["nodes"]
+    nodes[P]["x"] = 7
+    s.out = plain["x"], plain["part"]["x"], nodes[P]["x"], nodes[Q]["y"], s.a.x, type(nodes).__name__
 
 
 @step
@@ -215,7 +215,7 @@ def all_but_one(s: State) -> None:
 
 
 @step
-def exchanged_in_a_new_family(s: State) -> None:
+def exchanged_in_a_new_dict(s: State) -> None:
     s.nodes = {P: s.nodes[Q], Q: s.nodes[P]}
     s.nodes |= {P: s.nodes[Q]}
 
@@ -411,7 +411,7 @@ def key_too_many(s: State) -> None:
 
 
 @rejected
-def list_for_a_family(s: State) -> None:
+def list_for_a_dict(s: State) -> None:
     s.flags = [True, False]  # type: ignore[assignment]
 
 

@@ -111,7 +111,7 @@ def test_property_with_unmet_needs_is_not_checked(engine: str) -> None:
         "not checked",
         "needs --size 2",
     )
-    with pytest.raises(ContractError, match="ghostly raised AttributeError"):
+    with pytest.raises(ContractError, match="property 'ghostly' raised AttributeError"):
         check(model, protocols.Scope(2), Options(cache=False), engine=engine)
 
 

@@ -47,7 +47,7 @@ class Scope:
 
 
 @dataclass
-class Families:
+class NestedDicts:
     scope: Scope
     plain: dict[Any, int]
     nested: dict[Any, dict[Any, int]]
@@ -62,16 +62,16 @@ def test_keys_that_look_alike_are_different_fields(store: str) -> None:
     model = Model("lookalikes", "counters with odd names", Scope)
 
     @model.initial
-    def initial(scope: Scope) -> Families:
-        return Families(scope, dict.fromkeys(KEYS, 0), {"a": {"b": 0}, "a.b": {"c": 0}})
+    def initial(scope: Scope) -> NestedDicts:
+        return NestedDicts(scope, dict.fromkeys(KEYS, 0), {"a": {"b": 0}, "a.b": {"c": 0}})
 
     @model.transition(over=lambda scope: [(key,) for key in KEYS])
-    def count(s: Families, key: Any) -> None:
+    def count(s: NestedDicts, key: Any) -> None:
         require(sum(s.plain.values()) < s.scope.maximum)
         s.plain[key] += 1
 
     @model.transition(over=lambda scope: [("a", "b"), ("a.b", "c")])
-    def count_below(s: Families, key: Any, below: Any) -> None:
+    def count_below(s: NestedDicts, key: Any, below: Any) -> None:
         require(s.nested[key][below] < s.scope.maximum)
         s.nested[key][below] += 1
 

@@ -61,7 +61,7 @@ def test_unreached_goal_is_not_a_violation() -> None:
 
 def test_disabled_step_reports_the_false_guard() -> None:
     stepper = Stepper(model, Scope())
-    with pytest.raises(StepNotEnabled, match=r"promised == len\(s.managers\)"):
+    with pytest.raises(StepNotEnabled, match=r"prepared == len\(s.managers\)"):
         follow(stepper, *VIOLATING_PATH)
 
 
