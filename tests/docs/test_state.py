@@ -14,6 +14,7 @@ from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInt
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/modeling.md").read_text(encoding="utf-8")
+_, OPERATIONS = PAGE.split("\n## State operations\n")
 
 WRITE_ONLY = (
     "s.a.x = 1",
@@ -25,7 +26,7 @@ WRITE_ONLY = (
     "s.flags = {key: False for key in s.flags}",
     "s.log[1] = 'a'; s.log.clear()",
     "s.net.send('m'); s.net.clear()",
-    "s.said.add('m'); s.said.discard('m'); s.said.update({'n'}); s.said |= {'a'}; s.said -= {'a'}; s.said.clear()",
+    "s.sent.add('m'); s.sent.discard('m'); s.sent.update({'n'}); s.sent |= {'a'}; s.sent -= {'a'}; s.sent.clear()",
 )
 SINGLE_READS = {
     "s.flags[1]": "flags[1]",
@@ -40,12 +41,12 @@ SINGLE_READS = {
     "bool(s.net)": "bool",
     "len(s.net)": "len",
     "'m' in s.net": "_contains",
-    "'m' in s.said": "_contains",
-    "s.said.isdisjoint({'a'})": "_contains",
-    "s.said.of(str)": "_filter_members",
-    "bool(s.said)": "bool",
-    "len(s.said)": "len",
-    "tuple(s.said)": "said",
+    "'m' in s.sent": "_contains",
+    "s.sent.isdisjoint({'a'})": "_contains",
+    "s.sent.of(str)": "_filter_members",
+    "bool(s.sent)": "bool",
+    "len(s.sent)": "len",
+    "tuple(s.sent)": "sent",
     "tuple(s.net)": "net",
 }
 
@@ -54,7 +55,7 @@ SINGLE_READS = {
 def page() -> Any:
     module = ModuleType("page")
     sys.modules["page"] = module
-    for block in re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL):
+    for block in re.findall(r"```python\n(.*?)```", OPERATIONS, re.DOTALL):
         exec(compile(block, "docs/reference/modeling.md", "exec"), vars(module))  # noqa: S102 - this is the test
     yield module
     del sys.modules["page"]
@@ -87,8 +88,8 @@ def test_a_query_reads_one_field_or_projection(page: Any, code: str) -> None:
 def test_the_example_transitions_have_the_documented_effect(page: Any) -> None:
     s = page.State()
     s.nodes[1].x = 3
-    page.crash(s)
+    page.restart(s)
     assert (s.nodes[1].x, s.nodes[2].x, s.b.x) == (0, 4, 5)
-    page.talk(s)
+    page.broadcast(s)
     assert s.net == ("hello", "a", "b")
-    assert not s.said
+    assert not s.sent

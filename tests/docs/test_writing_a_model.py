@@ -1,4 +1,4 @@
-"""The code in docs/guides/writing-a-model.md runs, and its error messages match the checker's."""
+"""The code in the modeling guide and reference runs, and the guide's error messages match the checker's."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).parents[2]
 CHAPTER = (ROOT / "docs/guides/writing-a-model.md").read_text(encoding="utf-8")
-PYTHON = re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL)
+# The rest of the reference defines another state; test_state.py runs it.
+REFERENCE, _ = (
+    (ROOT / "docs/reference/modeling.md").read_text(encoding="utf-8").split("\n## State operations\n")
+)
+PYTHON = re.findall(r"```python\n(.*?)```", CHAPTER + REFERENCE, re.DOTALL)
 *_, MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
 
 HEADER = """\
@@ -50,11 +54,11 @@ FAULTS = [
 
 @pytest.fixture
 def chapter() -> Iterator[Any]:
-    """A module with all of the chapter's code blocks."""
+    """A module with the code blocks of the guide and the reference."""
     module = ModuleType("chapter")
     sys.modules["chapter"] = module
     for block in PYTHON:
-        exec(compile(block, "docs/guides/writing-a-model.md", "exec"), vars(module))  # noqa: S102 - this is the test
+        exec(compile(block, "<docs>", "exec"), vars(module))  # noqa: S102 - this is the test
     yield module
     del sys.modules["chapter"]
 
@@ -72,10 +76,10 @@ def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
     assert {name: p.verdict for name, p in result.properties.items()} == {
         "consistent": "holds",
         "all_committed": "reached",
-        "final_decision": "holds",
+        "commit_is_final": "holds",
         "can_decide": "holds",
-        "hears": "holds",
-        "Promised": "holds",
+        "decides": "holds",
+        "WasPrepared": "holds",
         "Deadlock": "holds",
         "is_atomic": "holds",
         "is_atomic_initially": "holds",
@@ -83,10 +87,17 @@ def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
     assert all(coverage.fired for coverage in result.transitions.values())
 
 
+def test_the_snippets_of_the_guide_hold_when_appended_to_the_model(tmp_path: Path) -> None:
+    source = "\n\n".join(re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL))
+    (tmp_path / "extended.py").write_text(source, encoding="utf-8")
+    assert main(["check", str(tmp_path / "extended.py")]) == 0
+
+
 def test_the_refinement_example_reports_the_forbidden_step(chapter: Any) -> None:
     run = check(chapter.model, None, Options(("is_atomic",), cache=False), variant="hasty").counterexample
     assert run is not None
-    assert run.clause == "here no step of atomic takes known from commit to abort"
+    assert run.clause == "no enabled step of atomic changes outcome from commit to abort"
+    assert run.clause in " ".join(REFERENCE.split())
 
 
 def test_the_custom_cell_example_works(chapter: Any) -> None:

@@ -64,10 +64,6 @@ def test_a_variant_violates_each_declared_property(name: str, variant: str) -> N
 
 
 def test_the_manual_lists_each_example_with_its_state_count() -> None:
-    assert (
-        list(PUBLISHED) == list(EXAMPLES) == re.findall(r"^\$ zabcheck check ([\w-]+)$", PAGE, re.MULTILINE)
-    )
-    for name, states in PUBLISHED.items():
-        assert (
-            f"{states:,} states" in PAGE.partition(f"\n$ zabcheck check {name}\n")[0].rpartition("\n## ")[2]
-        )
+    rows = re.findall(r"^\| \[`([\w-]+)`\].* ([\d,]+) \|$", PAGE, re.MULTILINE)
+    assert rows == [(name, f"{states:,}") for name, states in PUBLISHED.items()]
+    assert list(PUBLISHED) == list(EXAMPLES)
