@@ -105,7 +105,7 @@ class Explorer:
         """Return the states along a path, the steps between them, and why the path ended early (or ``""``)."""
         if not 0 <= root < len(self.stepper.initial):
             last = len(self.stepper.initial) - 1
-            raise UsageError(f"initial state {root} does not exist", hint=f"use an index from 0 to {last}")
+            raise UsageError(f"initial state {root} does not exist", hint=f"the highest index is {last}")
         states, successors = [self.stepper.initial[root]], []
         for number, name in enumerate(path, 1):
             try:
