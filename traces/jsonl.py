@@ -46,7 +46,9 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         number += 1
         if not line.endswith(b"\n"):
             if len(line) == MAX_LINE_BYTES:
-                raise UnreadableError(name, f"line {number}", "the line is too long for an event")
+                raise UnreadableError(
+                    name, f"line {number}", f"the line is longer than {MAX_LINE_BYTES:,} bytes"
+                )
             return
         if line.isspace():
             continue
@@ -56,7 +58,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
             raise UnreadableError(name, f"line {number}", str(error)) from None
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             raise UnreadableError(
-                name, f"line {number}", f"not an event of schema {SCHEMA}: {error}"
+                name, f"line {number}", f"invalid event (schema {SCHEMA}): {error}"
             ) from None
         yield event
 

@@ -214,7 +214,7 @@ class Validator:
             self.context.evidence_gaps.setdefault((_get_source(event.track), event.server), gap)
         if isinstance(event, Damaged):
             self._damage_remarks.append(
-                f"{event.what}; before that is all up to {event.last}" if event.last else event.what
+                f"{event.what}; the last readable zxid is {event.last}" if event.last else event.what
             )
         else:
             self.notes.append(f"{event.at}: {event.what}" if event.at else event.what)
@@ -294,7 +294,10 @@ class Validator:
         if reason := self._find_inconclusive_reason(properties, unfinished):
             return "inconclusive", reason
         holding = sum(result.verdict == "holds" for result in properties)
-        return "conforms", f"{holding} of {len(properties)} properties could be decided, and hold"
+        summary = "1 property holds" if holding == 1 else f"{holding} properties hold"
+        if unchecked := len(properties) - holding:
+            summary += f"; {unchecked} cannot be checked from this input"
+        return "conforms", summary
 
     def _find_inconclusive_reason(
         self, properties: tuple[PropertyOutcome, ...], unfinished: str | None

@@ -106,7 +106,8 @@ def _describe_config_history(history: ConfigHistory | None) -> Iterator[str]:
             for config in history.configurations[-MAX_LISTED_CONFIGS:]
         )
         count = len(history.configurations)
-        yield f"judged by {count} configurations: {'…, ' * (count > MAX_LISTED_CONFIGS)}{', '.join(descriptions)}"
+        ellipsis = "…, " * (count > MAX_LISTED_CONFIGS)
+        yield f"validated against {count} configurations: {ellipsis}{', '.join(descriptions)}"
 
 
 def validate_partial(recording: OpenRecording, events: Iterable[Base], unfinished: str) -> Outcome:
@@ -134,6 +135,6 @@ def _iter_within_limits(
 def check_limits(limits: Limits, start_time: float) -> None:
     """Raise `StopSearch` if the time since ``start_time`` (monotonic clock) or the memory use exceeds its limit."""
     if limits.seconds is not None and time.monotonic() - start_time > limits.seconds:
-        raise StopSearch(f"{limits.seconds:g} seconds were over")
+        raise StopSearch(f"the time limit of {limits.seconds:g} s was reached")
     if limits.memory is not None and read_current_memory() > limits.memory:
-        raise StopSearch(f"the limit of {limits.memory:,} bytes of memory was reached")
+        raise StopSearch(f"the memory limit of {limits.memory:,} bytes was reached")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from itertools import starmap
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -17,7 +18,13 @@ from zabcheck.reports.text.events import (
     serialize_event,
 )
 from zabcheck.reports.text.humanize import format_count, format_duration, format_rate, join_with_and
-from zabcheck.reports.text.incident import describe_incident
+from zabcheck.reports.text.incident import (
+    describe_data_harm,
+    describe_incident,
+    format_headline,
+    list_incident_fields,
+    list_violated_properties,
+)
 from zabcheck.reports.text.lifecycle import format_lifecycle
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import (
@@ -27,10 +34,12 @@ from zabcheck.reports.tty.console import (
     print_with_prefix,
     print_wrapped,
 )
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from rich.console import Console
 
     from zabcheck.traces.event import Recording
@@ -45,40 +54,48 @@ _MAX_EVENTS_PER_FINDING = 12
 
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     """Build the short report on the inputs ``names``: whether there is a leader, whether data was lost, and why."""
-    # A lifecycle already shows the findings, so sentences that restate one are omitted.
-    headline, *details = describe_incident(outcome, with_finding=not outcome.followed) or (outcome.reason,)
+    # A lifecycle already shows the findings, so lines that restate one are omitted.
+    details = list(starmap(Field, list_incident_fields(outcome, with_finding=not outcome.followed)))
     omitted_remarks = outcome.finding_remarks if outcome.followed else ()
-    reason = outcome.reason
-    if violated := dict.fromkeys(
-        finding.property for finding in outcome.findings if not finding.doubt_reason
-    ):
-        reason = f"violated: {join_with_and(list(violated))}"
+    if first := outcome.first:
+        if not outcome.followed:
+            details += (Field("Actual", first.observed), Field("Expected", first.allowed))
+        details.append(Field("Likely bug", describe_known_bug(first)))
     return Summary(
         outcome.verdict,
-        sanitize_line(f"{' '.join(names)}: {headline.rstrip('.')}"),
-        details=(*details, *describe_matching_bug(outcome)),
-        print_body=partial(_show_first_finding, outcome=outcome, names=names) if outcome.first else None,
+        sanitize_line(f"{' '.join(names)}: {format_headline(outcome)}"),
+        details=tuple(field for field in details if field.text),
+        print_body=partial(_show_lifecycle, outcome=outcome) if outcome.followed else None,
         caveats=(
-            *((reason,) if reason != headline else ()),
-            *(remark for remark in outcome.remarks if remark not in omitted_remarks),
+            *_explain_verdict(outcome),
+            *_locate_first_finding(outcome, names),
+            *(Field("Note", remark) for remark in outcome.remarks if remark not in omitted_remarks),
         ),
-        statistics=f"{format_count(outcome.events, 'event')}, {format_duration(outcome.seconds)}",
+        statistics=Field(
+            "Validated", f"{format_count(outcome.events, 'event')}, {format_duration(outcome.seconds)}"
+        ),
     )
 
 
-def _show_first_finding(console: Console, outcome: Outcome, names: tuple[str, ...]) -> None:
-    """Print the lifecycle of the affected transaction, or else the first finding, and the source locations."""
-    first = outcome.first
-    if first is None:
-        return
-    if outcome.followed and outcome.followed.moments:
-        for line in format_lifecycle(outcome.followed, console.width):
-            print_wrapped(console, Text(line), indent=0)
-    else:
-        print_wrapped(console, Text(first.observed), hanging=2)
-        print_wrapped(console, Text(f"expected: {first.allowed}"), hanging=2)
-    if places := format_finding_locations(first, names):
-        print_wrapped(console, Text(f"seen in {'; '.join(places)}"), hanging=2)
+def _explain_verdict(outcome: Outcome) -> Iterator[Field]:
+    """Yield the line that gives the reason for the verdict, unless the headline does."""
+    if violated := list_violated_properties(outcome):
+        if describe_data_harm(outcome):
+            yield Field("Violated", join_with_and(violated))
+    elif outcome.reason != format_headline(outcome):
+        yield Field("Undecided" if outcome.verdict == "inconclusive" else "Protocol", outcome.reason)
+
+
+def _locate_first_finding(outcome: Outcome, names: tuple[str, ...]) -> list[Field]:
+    """Return the line with the source locations of the first finding, or an empty list."""
+    locations = format_finding_locations(outcome.first, names) if outcome.first else []
+    return [Field("Evidence", "; ".join(locations))] if locations else []
+
+
+def _show_lifecycle(console: Console, outcome: Outcome) -> None:
+    """Print the lifecycle of the affected transaction or lock, if there is one."""
+    for line in format_lifecycle(outcome.followed, console.width) if outcome.followed else ():
+        print_wrapped(console, Text(line), indent=0)
 
 
 def format_finding_locations(finding: Finding, names: tuple[str, ...]) -> list[str]:
@@ -101,10 +118,17 @@ def format_finding_locations(finding: Finding, names: tuple[str, ...]) -> list[s
 def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) -> None:
     """Print the verbose report on the inputs ``names``: verdict, properties, findings, anomalies and coverage."""
     print_verdict(console, summarize_outcome(outcome, names))
-    for sentence in (outcome.reason, *describe_incident(outcome)[1:], *outcome.remarks):
-        print_wrapped(console, Text(sentence), hanging=2)
+    print_fields(
+        console,
+        (
+            *starmap(Field, list_incident_fields(outcome)),
+            *_explain_verdict(outcome),
+            *(Field("Note", remark) for remark in outcome.remarks),
+        ),
+    )
+    _show_lifecycle(console, outcome)
     if outcome.followed:
-        _show_first_finding(console, outcome, names)
+        print_fields(console, _locate_first_finding(outcome, names))
     print_inline_list(
         console,
         format_count(outcome.events, "event"),
@@ -112,15 +136,14 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
         format_duration(outcome.seconds),
         format_rate(outcome.events, outcome.seconds, "events"),
     )
-    for note in outcome.notes[:_MAX_LISTED]:
-        print_wrapped(console, Text(f"note: {note}", style="dim"), hanging=2)
+    print_fields(console, [Field("Note", note) for note in outcome.notes[:_MAX_LISTED]])
     _show_omitted_count(console, len(outcome.notes) - _MAX_LISTED, "notes")
     _show_properties(console, outcome)
     for finding in outcome.findings[:_MAX_LISTED]:
         _show_finding(console, finding)
     _show_omitted_count(console, len(outcome.findings) - _MAX_LISTED, "findings")
     if outcome.anomalies:
-        print_heading(console, "Anomalies", "no violations, but worth a look")
+        print_heading(console, "Anomalies", "unusual events that violate no property")
         for anomaly in outcome.anomalies[:_MAX_LISTED]:
             print_wrapped(console, Text(f"{anomaly.kind}: {anomaly.text}"), hanging=2)
         _show_omitted_count(console, len(outcome.anomalies) - _MAX_LISTED, "anomalies")
@@ -129,31 +152,31 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
 
 def _show_properties(console: Console, outcome: Outcome) -> None:
     """Print each property with its verdict and its number of checks, or else the evidence that it needs."""
-    print_heading(console, "Properties", "and at how many places each was decided")
+    print_heading(console, "Properties", "with the number of checks, or the missing evidence")
     width = max(len(result.property.name) for result in outcome.properties)
     for result in outcome.properties:
         line = Text(f"{result.property.name:<{width}}  ")
         line.append(f"{result.verdict:<13}", style=VERDICT_STYLES[result.verdict])
         suffix = Text(f" needs {result.property.needs}", style="dim")
         if result.checked:
-            aliases = (
-                f"  also called {', '.join(result.property.old_names)}" if result.property.old_names else ""
-            )
+            aliases = f"  alias {', '.join(result.property.old_names)}" if result.property.old_names else ""
             suffix = Text(f" {result.checked:>11,}").append(aliases, style="dim")
         print_with_prefix(console, line, suffix)
 
 
 def _show_finding(console: Console, finding: Finding) -> None:
     """Print a finding with its consistent prefix and its last events."""
-    kind = "Not decided" if finding.doubt else "Violation"
+    kind = "Possible violation" if finding.doubt else "Violation"
     print_heading(console, f"{kind} of {finding.property}")
-    for label, text in list_finding_facts(finding):
-        print_wrapped(console, Text(f"{label:<11}", style="bold").append(text), hanging=11)
-    print_wrapped(
-        console, Text(f"{'consistent':<11}{describe_consistent_prefix(finding)}", style="dim"), hanging=11
+    print_fields(
+        console,
+        (
+            *starmap(Field, list_finding_facts(finding)),
+            Field("Consistent", describe_consistent_prefix(finding)),
+        ),
     )
-    caption = "the smallest set of events that shows it:" if finding.minimal else "what shows it:"
-    print_wrapped(console, Text(caption, style="dim"), indent=4)
+    caption = "Minimal set of events:" if finding.minimal else "Events:"
+    print_wrapped(console, Text(caption, style="dim"))
     for event in finding.events[-_MAX_EVENTS_PER_FINDING:]:
         line = Text(f"{event.at or event.track}  ", style="cyan")
         line.append(describe_event(event), style="default")
@@ -163,22 +186,20 @@ def _show_finding(console: Console, finding: Finding) -> None:
 def show_coverage(console: Console, coverage: ModelCoverage) -> None:
     """Print the number of covered model transitions, and list the uncovered transitions and phases."""
     seen, never = coverage.seen, coverage.never
-    print_heading(
-        console, "Coverage", f"{len(seen)} of {len(seen) + len(never)} transitions of the model are visible"
+    print_heading(console, "Coverage", f"{len(seen)} of {len(seen) + len(never)} model transitions observed")
+    missing = (
+        ("transitions", never),
+        ("phases", [f"{role} in {phase}" for role, phase in coverage.never_in]),
     )
-    if never:
-        print_wrapped(
-            console, Text(f"not visible in this evidence: {', '.join(never)}", style="dim"), hanging=2
-        )
-    if coverage.never_in:
-        pairs = ", ".join(f"{role} in {phase}" for role, phase in coverage.never_in)
-        print_wrapped(console, Text(f"nor a server {pairs}", style="dim"), hanging=2)
+    print_fields(
+        console, [Field("Not covered", f"{noun} {', '.join(items)}") for noun, items in missing if items]
+    )
 
 
 def _show_omitted_count(console: Console, count: int, noun: str) -> None:
     """Print how many items a truncated list omits, if any."""
     if count > 0:
-        print_wrapped(console, Text(f"… and {count} more {noun}, which --json FILE lists", style="dim"))
+        print_wrapped(console, Text(f"… and {count} more {noun}; `--json FILE` lists all", style="dim"))
 
 
 def build_validation_document(
@@ -258,4 +279,4 @@ def _build_anomaly_document(anomaly: Anomaly) -> dict[str, Any]:
 def describe_matching_bug(outcome: Outcome) -> list[str]:
     """Return the sentence that names the known bug behind the first finding, or an empty list."""
     first = outcome.first
-    return [f"it looks like the known bug {describe_known_bug(first)}"] if first and first.known_bug else []
+    return [f"Likely bug: {describe_known_bug(first)}."] if first and first.known_bug else []

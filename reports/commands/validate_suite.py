@@ -96,7 +96,7 @@ def _build_case(
         return Case(name, status, f"needs {result.property.needs}")
     own_groups = [group for group in groups if any(finding.property == name for finding in group)]
     if not own_groups:
-        return Case(name, "skipped", f"not decided: {outcome.reason}")
+        return Case(name, "skipped", f"inconclusive: {outcome.reason}")
     for group in own_groups:
         if group[0].property == name:
             first = group[0]
@@ -125,7 +125,7 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
         wrap_sentences(describe_incident(outcome)) if is_main else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
         wrap_sentences(facts),
-        wrap_sentences(["violated by it as well:", *dict.fromkeys(related)]) if related else (),
-        ["what shows it:", *dict.fromkeys(event.at for event in first.events if event.at)],
+        wrap_sentences(["Related findings:", *dict.fromkeys(related)]) if related else (),
+        ["Evidence:", *dict.fromkeys(event.at for event in first.events if event.at)],
         command=command,
     )

@@ -76,11 +76,11 @@ def format_track_title(event: Base) -> str:
 def list_finding_facts(finding: Finding, *, with_observation: bool = True) -> list[tuple[str, str]]:
     """Return the (label, text) pairs that describe a finding, omitting empty ones."""
     facts = (
-        ("observed", finding.observed if with_observation else ""),
-        ("allowed", finding.allowed),
-        ("required", finding.guard),
-        ("unless", finding.doubt),
-        ("looks like", describe_known_bug(finding)),
+        ("Actual", finding.observed if with_observation else ""),
+        ("Expected", finding.allowed),
+        ("Required", finding.guard),
+        ("Undecided", finding.doubt),
+        ("Likely bug", describe_known_bug(finding)),
     )
     return [(label, text) for label, text in facts if text]
 
@@ -89,9 +89,9 @@ def describe_consistent_prefix(finding: Finding) -> str:
     """Describe the last event of each track up to which the recording is consistent with the property."""
     titles = {event.track: format_track_title(event) for event in finding.events}
     before = [
-        f"{seq} of {titles[track]}" for track, seq in find_consistent_prefix(finding).items() if seq >= 0
+        f"{seq} ({titles[track]})" for track, seq in find_consistent_prefix(finding).items() if seq >= 0
     ]
-    return f"up to event {', '.join(before)}" if before else "with nothing before it"
+    return f"up to event {', '.join(before)}" if before else "no earlier events"
 
 
 def serialize_event(event: Base) -> dict[str, object]:

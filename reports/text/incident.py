@@ -1,15 +1,18 @@
-"""The operator's summary of an incident: leadership, data loss, causes, and the recommended next step."""
+"""The operator's summary of an incident: a headline, then causes, recommended action, leadership and data loss."""
 
 from __future__ import annotations
 
+from itertools import permutations
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.results.incident import Advice, AdviceKind, ConflictKind
+from zabcheck.traces.results.outcome import LOST
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
+    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
 
@@ -18,171 +21,245 @@ MAX_ERROR_GROUPS = 4
 
 ADVICE_TEMPLATES = {
     AdviceKind.RESCUE_LOST_WRITES: (
-        "stop the clients and back up all data directories: the lost writes are still on {to}."
+        "stop the clients and back up all data directories; the lost writes are still on {to}"
     ),
     AdviceKind.PRESERVE_ALL_VOLUMES: (
-        "stop the clients, back up all data directories, and keep every remaining volume and backup."
+        "stop the clients, back up all data directories, and keep every remaining volume and backup"
     ),
-    AdviceKind.BACK_UP_BEFORE_REPAIR: "back up all data directories before you change any of them.",
+    AdviceKind.BACK_UP_BEFORE_REPAIR: "back up all data directories before you change any of them",
     AdviceKind.COPY_DATA_DIRECTORIES: (
-        "copy all data directories now: one of them, or a backup, may have it."
+        "copy all data directories now; one of them, or a backup, may still contain the transaction"
     ),
     AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH: (
-        "back up server {server} and keep its data: its epoch is ahead of the leader's, "
-        "so it may hold the only copy of some writes."
+        "back up server {server} and keep its data; its epoch is ahead of the leader's, "
+        "so the server may hold the only copy of some writes"
     ),
-    AdviceKind.ASSIGN_UNIQUE_IDS: (
-        "give each server its own number in the file myid, that of its line server.N."
-    ),
-    AdviceKind.FIX_NAME_RESOLUTION: "make {host} resolve where server {server} runs.",
+    AdviceKind.ASSIGN_UNIQUE_IDS: "give each server a unique myid that matches its server.N line",
+    AdviceKind.FIX_NAME_RESOLUTION: "make sure that server {server} can resolve {host}",
     AdviceKind.FIX_LISTEN_ADDRESS: (
-        "see that the address in the line server.{server} is one of the machine where it runs, and free."
+        "check that the address in server.{server} belongs to that server's host and that its ports are free"
     ),
     AdviceKind.ADD_TO_PEER_LIST: (
-        "write the N of its line server.N into the file myid of server {server}, or add that line to every zoo.cfg."
+        "correct the myid file of server {server}, or add a server.{server} line to every zoo.cfg"
     ),
     AdviceKind.FREE_DISK_SPACE: (
-        "make room on the disk of server {server}, and start it. Do not delete snapshots or transaction logs by hand."
+        "free disk space on server {server} and restart the server; "
+        "do not delete snapshots or transaction logs by hand"
     ),
-    AdviceKind.ADD_MEMORY: "give server {server} more memory, such as a larger heap (-Xmx).",
-    AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}.",
-    AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server}, and start it.",
-    AdviceKind.REPLACE_WILDCARD_ADDRESS: (
-        "write an address of {to} that others reach into its line server.N, in every zoo.cfg."
-    ),
-    AdviceKind.START_PEER: "start {to}, or see why nothing listens at {address}.",
+    AdviceKind.ADD_MEMORY: "give server {server} more memory, such as a larger heap (-Xmx)",
+    AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}",
+    AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server} and restart the server",
+    AdviceKind.REPLACE_WILDCARD_ADDRESS: "replace 0.0.0.0 with a reachable address for {to} in every zoo.cfg",
+    AdviceKind.START_PEER: "start {to}, or check why nothing is listening on {address}",
     AdviceKind.CHECK_NETWORK: (
-        "see why server {server} cannot connect to {address}: a firewall, a network policy, a wrong address."
+        "check the route from server {server} to {address} for a firewall, a network policy or a wrong address"
     ),
     AdviceKind.RAISE_INIT_LIMIT: (
-        "raise initLimit on all servers, if server {server} is slow to get the data."
+        "raise initLimit on all servers if server {server} needs more time to synchronize"
     ),
+}
+# By `ReportedError.about`. Connection errors ("reach") name their peers instead.
+PREDICATE_BY_ERROR_KIND = {
+    "start": "fails to start",
+    "stop": "stopped on a fatal error",
+    "join": "cannot join the leader",
+    "listen": "cannot listen on its election port",
+    "id": "rejected a connection",
 }
 
 
-def describe_incident(outcome: Outcome, *, with_finding: bool = True) -> tuple[str, ...]:
-    """Return the summary as sentences, the first on leadership and data loss. Empty if there is no incident.
+def describe_incident(outcome: Outcome, *, with_violations: bool = True) -> tuple[str, ...]:
+    """Return the headline and the labelled lines as sentences, or nothing if the recording has no server logs."""
+    if outcome.incident is None:
+        return ()
+    headline = format_headline(outcome, with_violations=with_violations)
+    lines = (headline[0].upper() + headline[1:], *map(": ".join, list_incident_fields(outcome)))
+    return tuple(f"{line.removesuffix('.')}." for line in lines)
 
-    Unless ``with_finding`` is false, the summary restates the finding that shows the loss of a committed transaction.
+
+def format_headline(outcome: Outcome, *, with_violations: bool = True) -> str:
+    """Return the worst harm and any loss of availability. Without either, name the leader.
+
+    Violated properties count as harm only if ``with_violations`` is true.
+    """
+    incident, harm = outcome.incident, describe_data_harm(outcome)
+    if not harm and with_violations and (violated := list_violated_properties(outcome)):
+        harm = f"{join_with_and(violated)} {_choose_copula(violated)} violated"
+    if problems := "; ".join(filter(None, (harm, _describe_unavailability(incident)))):
+        return problems
+    if incident is None:
+        return outcome.reason
+    if incident.leader is None:
+        return "the logs end before a leader is established"
+    return f"server {incident.leader} is the leader"
+
+
+def describe_data_harm(outcome: Outcome) -> str:
+    """Describe a lost or resurrected write, or return an empty string if there is none."""
+    if outcome.followed and outcome.followed.moments[-1].status == LOST:
+        return f"committed {outcome.followed.subject} was lost"
+    if outcome.has_lost or (outcome.incident and _find_lost_commit(outcome)):
+        return "committed data was lost"
+    return "a discarded write has reappeared" if outcome.has_returned else ""
+
+
+def list_violated_properties(outcome: Outcome) -> list[str]:
+    """Return the names of the properties that have a conclusive finding, in the order of the findings."""
+    return list(dict.fromkeys(finding.property for finding in outcome.findings if not finding.doubt_reason))
+
+
+def list_incident_fields(outcome: Outcome, *, with_finding: bool = True) -> list[tuple[str, str]]:
+    """Return the (label, text) pairs on causes, action, leadership and data, or nothing if there is no incident.
+
+    Unless ``with_finding`` is false, the lines restate the finding that shows the loss of a committed transaction.
     """
     incident = outcome.incident
-    return (
-        () if incident is None else tuple(_generate_sentences(incident, outcome, with_finding=with_finding))
-    )
-
-
-def _generate_sentences(incident: Incident, outcome: Outcome, *, with_finding: bool) -> Iterator[str]:
-    """Yield the sentences of the summary: status, replaced and damaged disks, errors, quorum size, and advice."""
-    missing = (
-        f for f in outcome.findings if f.property == "P1s" and not f.doubt and not outcome.has_returned
-    )
-    lost = next(missing, None)
-    loss = "a write that was discarded is back" if outcome.has_returned else "nothing is known to be lost"
-    if lost or outcome.has_lost:
-        loss = "committed data is lost"
-    if incident.is_outage and len(incident.voters) == 1:
-        yield f"The server is down{_format_time_clause(' since', incident.since)}; {loss}."
-    elif incident.is_outage:
-        yield f"No leader{_format_time_clause(' since', incident.since)}; {loss}."
-    elif incident.leader is not None:
-        yield f"Server {incident.leader} leads; {loss}."
-    else:
-        yield f"No leader yet when the logs end; {loss}."
-    if incident.leader is not None:
-        followers_clause = (
-            f"{format_servers(incident.followers)} {_conjugate(incident.followers, 'follow')} it"
-            if incident.followers
-            else ""
-        )
-        yield f"{followers_clause or 'It leads'}{_format_time_clause(', since', incident.since)}."
-        for sid, when in incident.parted:
-            yield f"Server {sid} followed it{_format_time_clause(' until', when)}, and did not come back."
-    if lost and with_finding:
-        yield f"{lost.observed}."
-    yield from _describe_replaced_disks(incident)
-    damaged = {damage.server: damage for damage in incident.damages}
-    groups = incident.group_root_errors()
-    for damage in damaged.values():
-        before = f", after {damage.last}" if damage.last else ""
-        verb = "does not start" if damage.server in incident.out else "has a damaged file"
-        yield f"Server {damage.server} {verb}: {damage.what}{before}."
-    if incident.sound:
-        sid, end = incident.sound
-        is_complete = all(damage.last is None or damage.last <= end for damage in incident.damages)
-        yield f"Server {sid} has {'all that can be read there' if is_complete else 'less'}, up to {end}."
-    yield from (
-        _describe_error_group(group, incident.since.rpartition(" ")[0]) for group in groups[:MAX_ERROR_GROUPS]
-    )
-    if len(groups) > MAX_ERROR_GROUPS:
-        yield f"There are {len(groups) - MAX_ERROR_GROUPS} more reasons, which --json FILE lists."
-    yield from _describe_one_way_partitions(incident)
+    if incident is None:
+        return []
+    fields = [*_describe_replaced_disks(incident), *_describe_errors(incident)]
     if incident.changed and (
-        incident.needs_help or any(f.doubt == incident.changed for f in outcome.findings)
+        incident.needs_help or any(finding.doubt == incident.changed for finding in outcome.findings)
     ):
         configs_differ = incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS
-        # The sentence may start with a path, which must keep its case.
-        word, space, rest = incident.changed.partition(" ")
-        step = ": unless somebody reconfigured it, give all servers the same list" if configs_differ else ""
-        yield f"{word.capitalize() if word.isalpha() else word}{space}{rest}{step}."
-    if incident.is_outage and not incident.needed:
-        servers = format_servers(incident.left)
-        yield f"{servers} may be up: no quorum, which is a majority in each of most groups."
-    if incident.is_outage and incident.needed > 1:
-        yield f"A leader needs {incident.needed} of the servers {join_with_and(incident.voters)}."
-    if incident.advice:
-        yield f"Next: {format_advice(incident.advice)}"
-    elif lost or outcome.has_lost:
-        yield f"Next: {format_advice(Advice(AdviceKind.COPY_DATA_DIRECTORIES))}"
+        remedy = "; unless the ensemble was reconfigured, give all servers the same list" * configs_differ
+        fields.append(("Warning", f"{incident.changed}{remedy}"))
+    lost = _find_lost_commit(outcome)
+    if incident.advice or lost or outcome.has_lost:
+        fields.append(("Action", format_advice(incident.advice or Advice(AdviceKind.COPY_DATA_DIRECTORIES))))
+    data = [lost.observed] if lost and with_finding else []
+    data += _describe_lost_range(incident) if describe_data_harm(outcome) else ["no loss detected"]
+    return [
+        *fields,
+        ("Ensemble", "; ".join(_describe_leadership(incident))),
+        *(("Data", text) for text in (*data, *_describe_intact_log(incident))),
+    ]
 
 
 def format_advice(advice: Advice) -> str:
-    """Return the advice as an imperative sentence that starts in lower case."""
+    """Return the advice as an imperative in lower case, without a final period."""
     addresses = join_with_and(advice.addresses)
     return ADVICE_TEMPLATES[advice.kind].format(
         server=advice.server,
-        to=format_servers(advice.peers).lower() if advice.peers else addresses,
+        to=format_servers(advice.peers) if advice.peers else addresses,
         address=addresses,
         host=join_with_and(address.rpartition(":")[0] or address for address in advice.addresses),
     )
 
 
+def format_servers(sids: Sequence[int]) -> str:
+    """Return ``server 1`` or ``servers 1, 2 and 3``."""
+    return f"server{'s' * (len(sids) > 1)} {join_with_and(sids)}"
+
+
+def _choose_copula(subjects: Sequence[object]) -> str:
+    return "are" if len(subjects) > 1 else "is"
+
+
 def _format_time_clause(word: str, time: str) -> str:
     """Return ``" since 12:00:00"`` or similar, or an empty string if the time is unknown."""
-    return f"{word} {time}" if time else ""
+    return f" {word} {time}" if time else ""
 
 
-def _describe_one_way_partitions(incident: Incident) -> Iterator[str]:
-    """Yield a sentence for each pair of servers whose connections fail in one direction only."""
+def _find_lost_commit(outcome: Outcome) -> Finding | None:
+    """Return the first violation of P1s, unless the findings concern a write that reappeared."""
+    if outcome.has_returned:
+        return None
+    return next((f for f in outcome.findings if f.property == "P1s" and not f.doubt_reason), None)
+
+
+def _describe_unavailability(incident: Incident | None) -> str:
+    """Describe an outage, or the servers that cannot start or join. Empty if all servers are available."""
+    if incident is None or not incident.needs_help:
+        return ""
+    if not incident.is_outage:
+        return f"{format_servers(incident.out)} {_choose_copula(incident.out)} unavailable"
+    if len(incident.voters) == 1:
+        return f"the server has been down since {incident.since}" if incident.since else "the server is down"
+    return f"no leader{_format_time_clause('since', incident.since)}"
+
+
+def _describe_leadership(incident: Incident) -> Iterator[str]:
+    """Yield clauses on the leader and its followers, or on the quorum that is missing."""
+    if incident.leader is not None:
+        yield f"leader {incident.leader}{_format_time_clause('since', incident.since)}"
+        if incident.followers:
+            yield f"follower{'s' * (len(incident.followers) > 1)} {join_with_and(incident.followers)}"
+        for sid, time in incident.parted:
+            yield f"server {sid} disconnected{_format_time_clause('at', time)} and did not rejoin"
+    elif not incident.is_outage:
+        yield "no leader yet"
+    elif len(incident.voters) == 1:
+        yield "a single server"
+    elif incident.needed:
+        yield f"no quorum (requires {incident.needed} of {format_servers(incident.voters)})"
+    else:
+        yield "no quorum (requires a weighted majority in a majority of the groups)"
+        if incident.left:
+            yield f"only {format_servers(incident.left)} may still be running"
+
+
+def _describe_errors(incident: Incident) -> Iterator[tuple[str, str]]:
+    """Yield a line for each damaged disk, group of equal errors, and one-way partition."""
+    for damage in {damage.server: damage for damage in incident.damages}.values():
+        position = f" (last readable zxid {damage.last})" if damage.last else ""
+        if damage.server in incident.out:
+            yield ("Cause", f"server {damage.server} cannot load {damage.what}{position}")
+        else:
+            yield ("Warning", f"server {damage.server} has a damaged file, {damage.what}{position}")
+    groups = incident.group_root_errors()
+    for group in groups[:MAX_ERROR_GROUPS]:
+        yield ("Cause", _describe_error_group(group, incident.since.rpartition(" ")[0]))
+    if len(groups) > MAX_ERROR_GROUPS:
+        yield ("Note", f"{len(groups) - MAX_ERROR_GROUPS} more not shown; `--json FILE` lists all causes")
     blocked = {
         (error.server, error.to)
         for error in incident.complaints
         if error.about == "reach" and "refused" not in error.server_message
     }
     for server, to in sorted((a, b) for a, b in blocked if b in incident.out and (b, a) not in blocked):
-        yield f"Server {to} does reach server {server}: the way from {server} to {to} is blocked."
-
-
-def _describe_replaced_disks(incident: Incident) -> Iterator[str]:
-    """Yield sentences on servers that restarted with empty or older disks, and on the resulting data loss."""
-    for disk, explanation in (
-        ("empty", "deleted, or started without the volume"),
-        ("older", "a backup, or another volume"),
-    ):
-        replaced = [r for r in incident.replaced if bool(r.has) == (disk == "older")]
-        if replaced:
-            sids = tuple(sorted(r.server for r in replaced))
-            disks = f"{disk} disks" if len(sids) > 1 else f"an {disk} disk"
-            when = _format_time_clause(" at", min(r.when for r in replaced))
-            yield f"{format_servers(sids)} came back with {disks}{when}: {explanation}."
-    if incident.loss:
         yield (
-            f"What came after {incident.loss.after} is gone{_format_time_clause(' since', incident.loss.when)}, "
-            f"at least up to {incident.loss.until}, the last that the logs show."
+            "Note",
+            f"the partition may be one-way; server {to} does not report a blocked connection to server {server}",
         )
 
 
+def _describe_replaced_disks(incident: Incident) -> Iterator[tuple[str, str]]:
+    """Yield a line on the servers that restarted with empty data, and one on those with older data."""
+    for state, explanation in (
+        ("empty", "deleted, or the volume was not mounted"),
+        ("older", "a restored backup, or another volume"),
+    ):
+        if replaced := [disk for disk in incident.replaced if bool(disk.has) == (state == "older")]:
+            sids = sorted(disk.server for disk in replaced)
+            directories = f"{state} data directories" if len(sids) > 1 else f"an {state} data directory"
+            time = _format_time_clause("at", min(disk.when for disk in replaced))
+            yield (
+                "Cause" if incident.loss else "Warning",
+                f"{format_servers(sids)} restarted with {directories}{time} ({explanation})",
+            )
+
+
+def _describe_lost_range(incident: Incident) -> Iterator[str]:
+    """Yield the range of the transactions that were lost with replaced disks, if any."""
+    if loss := incident.loss:
+        transactions = f"the transactions after {loss.after}" if loss.after else "all transactions"
+        yield (
+            f"{transactions} up to at least {loss.until} (the last zxid in the logs) "
+            f"were lost{_format_time_clause('at', loss.when)}"
+        )
+
+
+def _describe_intact_log(incident: Incident) -> Iterator[str]:
+    """If a disk is damaged, yield a comparison with the most recent intact disk."""
+    if incident.sound:
+        sid, end = incident.sound
+        is_complete = all(damage.last is None or damage.last <= end for damage in incident.damages)
+        coverage = "includes all" if is_complete else "lacks some"
+        yield f"the intact history of server {sid} ends at {end} and {coverage} of the records before the damage"
+
+
 def _describe_error_group(group: list[ReportedError], day: str) -> str:
-    """Return one sentence for a group of equal errors, with their count and times. The date ``day`` is omitted."""
+    """Describe a group of equal errors, with their count and times. The date ``day`` is omitted."""
     example, times = group[0], sum(error.times for error in group)
     first, last = (
         time.removeprefix(day).lstrip()
@@ -191,36 +268,30 @@ def _describe_error_group(group: list[ReportedError], day: str) -> str:
     when = [f"{times} times"] if times > 1 else []
     if first:
         when.append(
-            f"at {first}" if times == 1 else first + _format_time_clause(" to", last if first != last else "")
+            f"at {first}" if times == 1 else first + _format_time_clause("to", last if first != last else "")
         )
-    predicate = {
-        "start": "does not start",
-        "stop": "ended by itself",
-        "join": "cannot join",
-        "reach": _describe_unreachable_peers(group),
-        "listen": "cannot listen for elections",
-        "id": "is not alone",
-    }[example.about]
+    failure = (
+        _describe_unreachable_peers(group)
+        if example.about == "reach"
+        else f"server {example.server} {PREDICATE_BY_ERROR_KIND[example.about]}"
+    )
     occurrences = f" ({', '.join(when)})" if when else ""
-    return f"Server {example.server} {predicate}: {example.reason}{occurrences}."
+    return f"{failure}: {example.reason}{occurrences}"
 
 
 def _describe_unreachable_peers(group: list[ReportedError]) -> str:
-    """Return ``cannot reach 2 and 3, 2 cannot reach 3``. The caller names the first server, as the subject."""
+    """Return ``server 1 cannot connect to servers 2 and 3, nor server 2 to server 3``."""
+    servers = sorted({error.server for error in group})
+    if {(error.server, error.to) for error in group} == set(permutations(servers, 2)):
+        return f"{format_servers(servers)} cannot connect to each other"
     clauses: list[str] = []
-    for server in sorted({error.server for error in group}):
+    for server in servers:
         errors = [error for error in group if error.server == server]
         sids = sorted({error.to for error in errors if error.to is not None})
-        targets = join_with_and(sids or sorted({str(error.address) for error in errors}))
-        clauses.append(f"{server} cannot reach {targets}" if clauses else f"cannot reach {targets}")
+        peers = (
+            format_servers(sids) if sids else join_with_and(sorted({str(error.address) for error in errors}))
+        )
+        clauses.append(
+            f"nor server {server} to {peers}" if clauses else f"server {server} cannot connect to {peers}"
+        )
     return ", ".join(clauses)
-
-
-def format_servers(sids: tuple[int, ...]) -> str:
-    """Return ``Server 1`` or ``Servers 1, 2 and 3``, capitalized to start a sentence."""
-    return f"Server{'s' * (len(sids) > 1)} {join_with_and(sids)}"
-
-
-def _conjugate(sids: tuple[int, ...], verb: str) -> str:
-    """Conjugate a regular verb for one server or several."""
-    return verb if len(sids) > 1 else f"{verb}s"

@@ -99,7 +99,10 @@ def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent
     initial_states = tuple(s if s.active or s.place else Standing() for s in events[0].standings)
     empty = replace(events[0], standings=(Standing(),) * len(initial_states), status="")
     first = describer.describe_change(empty, replace(events[0], standings=initial_states))
-    sentences = [f"at first, {first}" if first else "", *starmap(describer.describe_change, pairwise(events))]
+    sentences = [
+        f"initially, {first}" if first else "",
+        *starmap(describer.describe_change, pairwise(events)),
+    ]
     return [(event, sentence) for event, sentence in zip(events, sentences, strict=True) if sentence]
 
 
@@ -251,9 +254,20 @@ def _group_by_action(actions: Iterable[tuple[_Actor, str]]) -> list[_Clause]:
     for actor, action in actions:
         actors_by_action.setdefault(action, []).append(actor)
     return [
-        _Clause(first, f"{action}, {_join_actors(others)} too" if others else action)
+        _Clause(
+            first,
+            f"{action} (as {_choose_auxiliary(action, len(others))} {_join_actors(others)})"
+            if others
+            else action,
+        )
         for action, (first, *others) in actors_by_action.items()
     ]
+
+
+def _choose_auxiliary(predicate: str, subject_count: int) -> str:
+    """Return the verb that stands for ``predicate`` in a clause such as ``as does server 2``."""
+    singular, plural = ("is", "are") if predicate.startswith("is ") else ("does", "do")
+    return singular if subject_count == 1 else plural
 
 
 def _join_clauses(clauses: Sequence[_Clause], status: str) -> _Clause:

@@ -15,19 +15,19 @@ def describe_status_change(event: Base) -> str:
     """Return a sentence for a start, a role change or a lost learner, or an empty string for any other event."""
     match event:
         case Started(server=server, release=release):
-            return f"Server {server} starts{f', release {release}' if release else ''}."
+            return f"Server {server} started{f' (release {release})' if release else ''}."
         case Refused(server=server, reason=reason):
-            return f"Server {server} does not start: {reason}."
+            return f"Server {server} failed to start: {reason}."
         case Activated(server=server, epoch=epoch):
-            return f"Server {server} leads, epoch {int(epoch)}."
+            return f"Server {server} is the leader of epoch {int(epoch)}."
         case UptodateReceived(server=server):
-            return f"Server {server} follows."
+            return f"Server {server} is synchronized with the leader."
         case Left(server=server, role="leading", reason=reason):
-            return f"Server {server} leads no longer{f': {reason}' if reason else ''}."
+            return f"Server {server} stopped leading{f': {reason}' if reason else ''}."
         case Left(server=server, reason=reason):
-            return f"Server {server} has lost its leader{f': {reason}' if reason else ''}."
+            return f"Server {server} disconnected from the leader{f': {reason}' if reason else ''}."
         case LearnerLost(server=server, learner=int(learner)):
-            return f"Server {server} has lost server {learner}."
+            return f"Server {server} lost its connection to server {learner}."
     return ""
 
 

@@ -407,6 +407,7 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.cli.demo": (
         "zabcheck.cli.demo",
         (
+            "ARCHIVES=zabcheck.traces.ingest.bundled:ARCHIVES "
             "BUGS=BUG_DEMOS CODE=NEXT_CHECK ENSEMBLE=NEXT_VALIDATE RECORDINGS=RECORDING_DEMOS "
             "RELEASE=NEXT_RELEASES STEPS=NEXT_EXPLORE Shown=CommandDemo parser=build_parser"
         ),

@@ -38,7 +38,7 @@ def test_recording_demo_unpacks_and_validates(
         outcome = zabcheck("demo", name, "--html", "page.html")
         assert (outcome.status, outcome.err) == (0, "")
         assert f"$ zabcheck validate {name}\n" in outcome.out
-        assert "zabcheck validate FOLDER" in outcome.out
+        assert "zabcheck validate DIRECTORY" in outcome.out
     assert (tmp_path / "page.html").exists()
     assert zabcheck("validate", name).status == RECORDING_DEMOS[name].expected_status
 

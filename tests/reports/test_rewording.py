@@ -11,7 +11,7 @@ from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.commands.validate import summarize_outcome
 from zabcheck.reports.text.findings import render
 from zabcheck.reports.text.incident import describe_incident
-from zabcheck.reports.tty.summary import describe_incomplete
+from zabcheck.reports.tty.summary import Field, describe_incomplete
 from zabcheck.traces.results.incident import AdviceKind, ErrorCause
 from zabcheck.traces.rules.server_status import REASON_BY_CAUSE
 
@@ -57,12 +57,12 @@ def test_summary_restates_findings_only_without_a_lifecycle(monkeypatch):
     assert any(loss in sentence for sentence in describe_incident(outcome))
 
     summary = summarize_outcome(outcome, ("recording",))
-    assert "reworded" not in summary.caveats
-    assert not any(loss in sentence for sentence in summary.details)
+    assert Field("Note", "reworded") not in summary.caveats
+    assert not any(loss in field.text for field in summary.details)
 
     summary = summarize_outcome(replace(outcome, followed=None), ("recording",))
-    assert "reworded" in summary.caveats
-    assert any(loss in sentence for sentence in summary.details)
+    assert Field("Note", "reworded") in summary.caveats
+    assert any(loss in field.text for field in summary.details)
 
 
 def test_interrupt_is_recognized_by_its_cause(monkeypatch, golden):

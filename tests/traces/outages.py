@@ -1,4 +1,7 @@
-"""Short ZooKeeper 3.8.0 logs of ensembles in various outages, with one directory per server."""
+"""Synthetic ZooKeeper 3.8.0 logs of ensembles in various outages, with one directory per server.
+
+`CASES` is also the source of the bundled incident examples; see `tests.traces.ingest.test_bundled`.
+"""
 
 from __future__ import annotations
 

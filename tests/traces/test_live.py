@@ -68,7 +68,7 @@ def test_growing_rotated_logs_give_same_outcome_as_finished_logs(
     outcome, expected = validator.finish(), validate_recording(open_recording([str(tmp_path)]))
     assert (outcome.events, outcome.kinds) == (expected.events, expected.kinds)
     assert (outcome.verdict, outcome.properties) == (expected.verdict, expected.properties)
-    assert sum("leads, epoch" in sentence for sentence in updates) == expected.kinds["Activated"]
+    assert sum("is the leader of epoch" in sentence for sentence in updates) == expected.kinds["Activated"]
 
 
 def test_tailer_restarts_after_truncation(logs: dict[int, list[bytes]], tmp_path: Path) -> None:
@@ -98,7 +98,7 @@ def test_following_stdin_exits_with_final_status(
     capsys.readouterr()
     monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(path.read_bytes())))
     assert main(["validate", "--follow", "-"]) == status
-    assert "leads" in capsys.readouterr().out
+    assert "Server 2 is the leader." in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("name", CASES)

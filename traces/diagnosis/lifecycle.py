@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 MEMORY, DISK, SNAPSHOT = "in memory", "on disk", "in a snapshot"
 COMMITTED = "committed"
-LOOKING = "looks for a leader"
+LOOKING, FOLLOWING = "is LOOKING", "follows the leader"
 # The same action by several servers within this time is reported as one step.
 MERGE_WINDOW_SECONDS = 10.0
 
@@ -67,29 +67,29 @@ class LifecycleAction(Enum):
     """The kind of a lifecycle step, with its phrase for one actor and for several. ``{}`` is the step's argument."""
 
     STOP = "stops", "stop"
-    RESTART = "starts again", "start again"
-    LOAD = "reads its disk", "read its disk"
+    RESTART = "restarts", "restart"
+    LOAD = "reloads its database", "reload their databases"
     LOAD_FROM_SNAPSHOT = (
-        "reads its disk again, and a snapshot still has it",
-        "read its disk again, and a snapshot still has it",
+        "reloads a snapshot that still contains the transaction",
+        "reload snapshots that still contain the transaction",
     )
-    LEAVE_LEADER = "leaves its leader", "leave its leader"
+    LEAVE_LEADER = "disconnects from the leader", "disconnect from the leader"
     ESTABLISH_EPOCH = "leads epoch {}", "lead epoch {}"
-    RECEIVE_TRUNC = "is told to cut its log", "are told to cut its log"
-    RECEIVE_SNAP = "gets a snapshot from its leader", "get a snapshot from its leader"
-    RECEIVE_BY_SYNC = "gets it from {}", "get it from {}"
-    RECEIVE_PROPOSAL = "gets it from its leader", "get it from its leader"
-    PROPOSE = "proposes it", "propose it"
-    PERSIST = "has it on disk", "have it on disk"
-    COMMIT = "has the acknowledgements of a quorum", "have the acknowledgements of a quorum"
+    RECEIVE_TRUNC = "receives TRUNC", "receive TRUNC"
+    RECEIVE_SNAP = "loads the leader's snapshot", "load the leader's snapshot"
+    RECEIVE_BY_SYNC = "synchronizes with {}", "synchronize with {}"
+    RECEIVE_PROPOSAL = "receives the proposal", "receive the proposal"
+    PROPOSE = "proposes the transaction", "propose the transaction"
+    PERSIST = "writes the transaction to disk", "write the transaction to disk"
+    COMMIT = "counts a quorum of ACKs", "count a quorum of ACKs"
     # Steps of clients are never merged, so they need no plural.
     CLAIM = "{}", ""
     WITHDRAW_CLAIM = "no longer {}", ""
-    LOSE_SESSION = "hears that its session is over", ""
-    WRITE = "is told that it is written", ""
-    READ = "reads it", ""
-    MISS_RESPONSE = "gets no answer", ""
-    FAIL_TO_READ = "does not find it", ""
+    LOSE_SESSION = "learns that its session has expired", ""
+    WRITE = "receives a success response", ""
+    READ = "reads the written value", ""
+    MISS_RESPONSE = "receives no response", ""
+    FAIL_TO_READ = "does not find the znode", ""
     # A finding that no other step shows. It has no actors, and its argument is a whole sentence.
     VIOLATE = "", "{}"
 
@@ -115,7 +115,7 @@ class LifecycleStep:
 
     @property
     def description(self) -> str:
-        """The step as a sentence, such as ``servers 1 and 2 start again``."""
+        """The step as a sentence, such as ``servers 1 and 2 restart``."""
         if len(self.actors) == 1:
             return f"{self.actors[0]} {self.action.singular.format(self.argument)}".strip()
         phrase = self.action.plural.format(self.argument)
@@ -269,7 +269,7 @@ class LifecycleTracker:
                 self._update_actor(other, role=LOOKING, active=False, idle=True)
         for sid in event.supporters:
             self._update_actor(
-                LifecycleActor.from_sid(sid), role="follows", active=False, idle=False, down=False
+                LifecycleActor.from_sid(sid), role=FOLLOWING, active=False, idle=False, down=False
             )
         self._leader, self._leader_epochs = actor, {actor: epoch}
         self._update_actor(actor, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
@@ -284,7 +284,7 @@ class LifecycleTracker:
     def on_uptodate(self, event: UptodateReceived) -> None:
         """Mark the server as following."""
         self._update_actor(
-            LifecycleActor.from_sid(event.server), role="follows", active=False, idle=False, down=False
+            LifecycleActor.from_sid(event.server), role=FOLLOWING, active=False, idle=False, down=False
         )
 
     # Copies of the transaction
@@ -406,9 +406,10 @@ class LifecycleTracker:
         wrote = self._is_tracked_zxid(event.zxid)
         if event.ok and (wrote or self._is_tracked_zxid(event.mzxid)):
             if actor not in self._actor_states:
-                self._update_actor(actor, role="was told that it is written" if wrote else "has read it")
+                action = LifecycleAction.WRITE if wrote else LifecycleAction.READ
+                self._update_actor(actor, role=action.singular)
                 self._status = self._status or COMMITTED
-                self._record_step(event, actor, LifecycleAction.WRITE if wrote else LifecycleAction.READ)
+                self._record_step(event, actor, action)
         elif event.path != self._path or self._path is None:
             return
         elif event.ok is None and event.op in {"create", "set"} and not self._status:

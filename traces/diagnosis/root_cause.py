@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 from dataclasses import replace
 from operator import itemgetter
 from typing import TYPE_CHECKING, TypeGuard
@@ -240,8 +239,7 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
         states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")
         faulty = LifecycleStep(
             LifecycleAction.VIOLATE,
-            # Reports have always shown a leading "servers" in the singular here.
-            re.sub("^servers ", "server ", cause.observed),
+            cause.observed,
             [],
             True,
             [cause.events[-1], *cause.events[:-1]],

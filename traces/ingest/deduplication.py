@@ -67,8 +67,8 @@ class SourceSelection:
     def report_skipped(self, names: Iterable[str], track: str, server: int | None = None) -> None:
         """Report that these files were skipped for ``track``: as a gap for a server log, otherwise as a note."""
         reason = (
-            f"{', '.join(names)}: what it has of {track} is not used, "
-            f"since {self.track_sources[track]} tells of that"
+            f"track {track} was read from {self.track_sources[track]}, "
+            f"so the same track in {', '.join(names)} was ignored"
         )
         if server is not None and track.endswith("/log"):
             seq = sum(gap.server == server for gap in self.gaps)

@@ -19,6 +19,7 @@ from zabcheck.formats.disk.transaction_log import HEADER_BYTES, MAGIC
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.formats.zxids import parse_zxid_from_name
+from zabcheck.traces.ingest.bundled import SYNTHETIC_MARKER
 from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id, find_duplicate_ids
 from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, split_server_logs
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
@@ -39,7 +40,7 @@ SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
 DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 # Logging configuration is not evidence and is skipped silently.
 LOGGING_CONFIG_PATTERN = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
-UNKNOWN_OWNER_HINT = "put it into a folder with the server's myid, or named s1, s2, …"
+UNKNOWN_OWNER_HINT = "put the file in a directory that contains the server's myid, or in one named s1, s2, …"
 EPOCH_FILES = frozenset({ACCEPTED_EPOCH, CURRENT_EPOCH, UPDATING_EPOCH})
 # Console output of zabcheck's own server. It is skipped because that server's event file has the same data.
 CONSOLE_PREFIX = b"zabcheck: "
@@ -74,6 +75,10 @@ class DiscoveredFiles:
     duplicate_ids: dict[int, list[str]] = field(default_factory=dict)
     # The folder that contains each server's ``myid`` or log.
     server_folders: dict[int, str] = field(default_factory=dict)
+    # The errors behind some of the ``read_errors``, kept for their hints.
+    errors: list[UnreadableError] = field(default_factory=list)
+    # Whether the input has the marker file of a bundled synthetic example.
+    is_synthetic: bool = False
 
     @property
     def is_empty(self) -> bool:
@@ -101,10 +106,12 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
         try:
             if source.basename == MYID:
                 folder_owners[_get_dirname(source.name)] = epoch_files.read_long(source)
+            elif source.basename == SYNTHETIC_MARKER:
+                files.is_synthetic = True
             else:
                 _classify_file(files, source, disks, logs)
         except UnreadableError as error:
-            read_errors.append(str(error))
+            _record_error(files, read_errors, error)
     myid_folders: dict[int, set[str]] = defaultdict(set)
     for folder, sid in sorted(folder_owners.items()):
         home = folder.removesuffix("/data").removesuffix("/version-2")
@@ -114,10 +121,20 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     for source in disks:
         owner = _find_owner(source.name, folder_owners)
         if owner is None:
-            read_errors.append(f"{source.name}: whose disk is this? {UNKNOWN_OWNER_HINT}")
+            _record_error(files, read_errors, _make_unknown_owner_error(source, "data file"))
         elif owner not in files.duplicate_ids or _is_inside(source.name, files.server_folders[owner]):
             files.disks[owner].setdefault(_get_dirname(source.name), []).append(source)
     return files
+
+
+def _record_error(files: DiscoveredFiles, read_errors: list[str], error: UnreadableError) -> None:
+    files.errors.append(error)
+    read_errors.append(str(error))
+
+
+def _make_unknown_owner_error(source: Source, noun: str) -> UnreadableError:
+    reason = f"cannot determine which server this {noun} belongs to"
+    return UnreadableError(source.name, None, reason, hint=UNKNOWN_OWNER_HINT)
 
 
 def _assign_logs(
@@ -134,7 +151,7 @@ def _assign_logs(
         if sid is None and STANDALONE_MAIN_CLASS in read_prefix(log, SNIFF_BYTES):
             sid = 0
         if sid is None:
-            read_errors.append(f"{log.name}: whose log is this? {UNKNOWN_OWNER_HINT}")
+            _record_error(files, read_errors, _make_unknown_owner_error(log, "log"))
             continue
         by_server[sid].append(log)
         if log.origin is None:
@@ -200,8 +217,8 @@ def _classify_file(
     ):
         return
     elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and KNOWN_MESSAGE_PATTERN.search(head):
-        reason = "a JSON array on one line; write a line for each object, such as with jq -c '.[]'"
-        raise UnreadableError(source.name, None, reason)
+        hint = "write one JSON object per line, for example with `jq -c '.[]'`"
+        raise UnreadableError(source.name, None, "the log is a JSON array on one line", hint=hint)
     elif not _classify_json_file(files, source, head):
         if _has_log_lines(source, head):
             logs += split_server_logs(source)

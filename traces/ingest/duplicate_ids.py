@@ -73,12 +73,12 @@ def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
     """Raise `UsageError` if two folders have the same name (``a/s1``, ``b/s1``), which suggests two recordings."""
     if len({folder.rpartition("/")[2] for folder in folders}) < len(folders):
         raise UsageError(
-            f"{folders[0]} and {folders[1]} are both of server {sid}: this is more than one recording; "
-            f"name the folder of one, or of several with --each"
+            f"'{folders[0]}' and '{folders[1]}' both belong to server {sid}, so the input contains several recordings",
+            hint="pass the directory of one recording, or one directory per recording with --each",
         )
 
 
 def describe_duplicate_id(sid: int, locations: list[str]) -> str:
     """Return the message that tells the user which servers share an id and how to fix that."""
     names = join_with_and(locations)
-    return f"{names} are all server {sid}, which only one may be: give each a myid of its own"
+    return f"{names} use the same server id {sid}; give each server a unique myid"

@@ -30,6 +30,7 @@ from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
 from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Configured, Lock, Notified, Record, Recording, Unreached
+from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import DiscoveredFiles, discover_files, read_prefix
 from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id
@@ -217,27 +218,26 @@ def open_recording(
     configuration: str | None = None,
     locks: Iterable[str] = (),
     redaction: Redactor | None = None,
+    *,
+    allow_bundled: bool = False,
 ) -> OpenRecording:
     """Discover the files at ``paths`` and determine the ensemble's membership and release.
 
     ``release`` and ``configuration`` (the path of a zoo.cfg) override the detected values. With ``redaction``, all
-    events and messages have identifying data replaced.
+    events and messages have identifying data replaced. With ``allow_bundled``, a single path that does not exist may
+    name a bundled example.
 
     Raises:
         UsageError: the paths contain no evidence, or the voters cannot be determined.
     """
     names = list(dict.fromkeys(paths))
     read_errors: list[str] = []
-    files = discover_files(expand_inputs(names, read_errors), read_errors)
+    is_bundled = allow_bundled and refers_to_bundled(names)
+    files = discover_files(
+        read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors), read_errors
+    )
     if files.is_empty:
-        if read_errors:
-            raise UsageError(read_errors[0])
-        others = [other for other in files.unrecognized if other not in names]
-        seen = f"; found {', '.join(others[:3])}" if others else ""
-        raise UsageError(
-            f"{' '.join(names)}: nothing that can be validated, such as logs, data directories or packet captures of "
-            f"ZooKeeper{seen}"
-        )
+        raise _make_empty_input_error(names, files, read_errors)
     configs = (
         _read_config_files(files.configurations, read_errors)
         if configuration is None
@@ -246,10 +246,10 @@ def open_recording(
     config_events, ensembles = _build_config_events(configs), _select_latest_ensembles(configs)
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
     conflict_kind, conflict = _find_membership_conflict(ensembles, files)
-    notes = []
+    notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
     if files.unrecognized:
         relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
-        notes.append(f"not recognised, and not used: {', '.join(relative)}")
+        notes.append(f"ignored as unrecognized: {', '.join(relative)}")
     header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)
     membership = _infer_members(files, header, ensemble, release, notes)
     if history := build_config_history(
@@ -280,6 +280,19 @@ def open_recording(
     return redact_recording(recording, redaction)
 
 
+def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_errors: list[str]) -> UsageError:
+    """Return the error for an input without evidence: the first read error, or else a list of the files found."""
+    if read_errors:
+        return next((e for e in files.errors if str(e) == read_errors[0]), UsageError(read_errors[0]))
+    inputs = join_with_and(f"'{name}'" for name in names)
+    others = [other for other in files.unrecognized if other not in names]
+    found = f" (unrecognized: {', '.join(others[:3])}{', …' * (len(others) > 3)})" if others else ""
+    return UsageError(
+        f"no ZooKeeper logs, data directories or packet captures found in {inputs}{found}",
+        hint="pass complete server logs; a short excerpt may contain no message that zabcheck recognizes",
+    )
+
+
 def _find_membership_conflict(
     ensembles: Sequence[EnsembleConfig], files: DiscoveredFiles
 ) -> tuple[ConflictKind, str] | tuple[None, None]:
@@ -288,7 +301,7 @@ def _find_membership_conflict(
         configs = join_with_and(
             f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
         )
-        return ConflictKind.DIFFERENT_CONFIGS, f"{configs} name different ensembles"
+        return ConflictKind.DIFFERENT_CONFIGS, f"{configs} list different ensembles"
     if files.duplicate_ids:
         sid, locations = next(iter(files.duplicate_ids.items()))
         return ConflictKind.DUPLICATE_ID, describe_duplicate_id(sid, locations)
@@ -364,7 +377,7 @@ def _infer_members(
         except UsageError:
             if release is not None:
                 raise
-            release_name, remark = None, f"release {release_name} is not known; treated as {DEFAULT_RELEASE}"
+            release_name, remark = None, f"release {release_name} is unknown; assuming {DEFAULT_RELEASE}"
         notes += [remark] if remark else []
     if ensemble is not None:
         voters = frozenset(s.sid for s in ensemble.voters)
@@ -384,8 +397,11 @@ def _infer_members(
         # Client histories alone suffice: the client properties do not depend on the membership.
         return build_recorded_ensemble(frozenset(), release=release_name)
     if not voters:
-        raise UsageError("the voters are not known: there is no zoo.cfg; give one with --config FILE")
-    notes.append(f"no zoo.cfg: servers {', '.join(map(str, sorted(voters)))} are taken for the voters")
+        raise UsageError(
+            "cannot determine the voters, because the recording has no zoo.cfg",
+            hint="pass one with --config FILE",
+        )
+    notes.append(f"no zoo.cfg was found; assuming the voters {', '.join(map(str, sorted(voters)))}")
     return build_recorded_ensemble(voters, frozenset(), None, release_name)
 
 
@@ -467,7 +483,8 @@ def _group_disk_images(
     with_logs = [f for f in names if any("/log." in s.name for s in final[f])]
     if len(with_logs) > 1:
         raise UsageError(
-            f"server {sid} has several transaction logs: {', '.join(with_logs)}; give the folder of one recording"
+            f"server {sid} has transaction logs in several directories ({', '.join(with_logs)})",
+            hint="pass the directory of one recording",
         )
     yield "", list(chain.from_iterable(final.values()))
     for folder, sources in sorted(folders.items()):

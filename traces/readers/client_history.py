@@ -79,7 +79,7 @@ def read_client_history(
             continue
         position = f"line {number}"
         if len(line) > MAX_LINE_BYTES:
-            raise UnreadableError(name, position, f"a line has more than {MAX_LINE_BYTES} bytes")
+            raise UnreadableError(name, position, f"the line is longer than {MAX_LINE_BYTES:,} bytes")
         try:
             fields = _DECODER.decode(line.removeprefix(BOM_UTF8))
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
@@ -96,7 +96,7 @@ def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | Ses
     """Convert a history entry to an event. Raises `ValueError` if a required field is missing."""
     if entry.op == "state":
         if entry.state is None:
-            raise ValueError("a change of state without a state")
+            raise ValueError("op 'state' requires the field 'state'")
         return track.create_event(
             SessionState,
             at,
@@ -122,9 +122,9 @@ def _build_claim(track: Track, entry: _HistoryEntry, at: str) -> Claim:
     """Convert a ``say`` or ``unsay`` entry to a `Claim`."""
     seen, session = _parse_hex(entry.seen), _parse_hex(entry.session)
     if entry.belief is None or entry.of is None or seen is None or session is None:
-        raise ValueError("a belief needs the fields belief, of, session and hdr_zxid")
+        raise ValueError(f"op '{entry.op}' requires the fields 'belief', 'of', 'session' and 'hdr_zxid'")
     if entry.promise not in PROPERTIES:
-        raise ValueError(f"{entry.promise} is no property")
+        raise ValueError(f"unknown property '{entry.promise}' in the field 'promise'")
     return track.create_event(
         Claim,
         at,
@@ -148,5 +148,5 @@ def _parse_hex(value: str | int | None) -> Hex | None:
         return None
     number = value if isinstance(value, int) else int(value, 0)
     if not -(2**63) <= number < 2**64:
-        raise ValueError(f"{value} has more than 64 bits")
+        raise ValueError(f"{value} does not fit in 64 bits")
     return Hex(number % 2**64)

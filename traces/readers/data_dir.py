@@ -77,7 +77,8 @@ def read_data_dir(
             raise UnreadableError(
                 source.name,
                 None,
-                f"there is also {by_name[source.basename].name}; these are the files of two servers",
+                f"the same server already has {by_name[source.basename].name}",
+                hint="put each server's files in a separate directory",
             )
         by_name[source.basename] = source
     if MYID in by_name and track.server is None:
@@ -107,7 +108,7 @@ def read_data_dir(
     }
     for basename, source in sorted(by_name.items()):
         if basename not in known:
-            yield track.create_event(Unrecognised, source.name, what="a file that does not belong there")
+            yield track.create_event(Unrecognised, source.name, what="unexpected file in a data directory")
     for source in snapshots:
         yield from read_snapshot(source, track)
     last = None
@@ -122,7 +123,7 @@ def read_data_dir(
             yield track.create_event(Damaged, "", what=str(error), last=last)
         else:
             if records.torn_offset == 0:
-                message = f"{source.name}: the file is empty; not every release starts with it"
+                message = f"{source.name}: the file is empty; some releases fail to start with an empty log"
                 yield track.create_event(Damaged, "", what=message, last=last)
 
 
@@ -150,13 +151,15 @@ def _convert_log_records(
     """Yield a `LogFile` event, an event per record, and an event for a torn record or trailing garbage."""
     source = records.source
     if (zxid := parse_zxid_from_name(source.basename, "log")) is None:
-        raise UnreadableError(source.name, None, "a transaction log is called log.<zxid>")
+        raise UnreadableError(source.name, None, "the name of a transaction log must be log.<zxid>")
     yield track.create_event(LogFile, source.name, zxid=Hex(zxid))
     location = f"{source.name} at byte "
     name, server, unpack = track.name, track.server, TXN_HEADER.unpack_from
     for offset, checksum, payload in records:
         if len(payload) < TXN_HEADER.size:
-            raise UnreadableError(source.name, offset, f"a record of {len(payload)} bytes has no header")
+            raise UnreadableError(
+                source.name, offset, f"a record of {len(payload)} bytes is too short for a header"
+            )
         session, cxid, zxid, time, kind = unpack(payload)
         # Inlined `Track.create_event`: this loop runs once per transaction.
         seq = track.length
@@ -191,14 +194,14 @@ def _convert_log_records(
         yield track.create_event(
             Unrecognised,
             f"{location}{records.garbage_offset}",
-            what="bytes behind the end of the log, which a server does not look at",
+            what="trailing bytes after the end of the log, which ZooKeeper ignores",
         )
 
 
 def read_snapshot(source: Source, track: Track) -> Iterator[Snapshot | Unrecognised | Configured]:
     """Yield the events of a ``snapshot.<zxid>`` file: the snapshot, its configuration, and any damage."""
     if (zxid := parse_zxid_from_name(source.basename, "snapshot")) is None:
-        raise UnreadableError(source.name, None, "a snapshot is called snapshot.<zxid>")
+        raise UnreadableError(source.name, None, "the name of a snapshot must be snapshot.<zxid>")
     nodes = SnapshotReader(
         snappy.decompress_source(source) if source.basename.lower().endswith(".snappy") else source
     )
@@ -226,5 +229,5 @@ def read_snapshot(source: Source, track: Track) -> Iterator[Snapshot | Unrecogni
         yield track.create_event(
             Unrecognised,
             f"{source.name} at byte {nodes.trailer.unknown_data_offset}",
-            what="bytes behind the snapshot",
+            what="trailing bytes after the end of the snapshot",
         )

@@ -37,7 +37,7 @@ def read_itf_trace(text: bytes, name: str) -> Iterator[Step]:
     try:
         trace = msgspec.json.decode(text, type=_ItfTrace)
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-        raise UnreadableError(name, None, f"this is no ITF trace: {error}") from error
+        raise UnreadableError(name, None, f"invalid ITF trace: {error}") from error
     track = Track("model")
     for number, state in enumerate(trace.states):
         try:
@@ -107,7 +107,7 @@ def _parse_bigint(text: Any) -> int:
     """Parse the decimal string in a ``#bigint``. The length limit stays below Python's own for `int`."""
     if isinstance(text, str) and len(text) <= 4000:
         return int(text)
-    raise ValueError("#bigint must hold a decimal number as text")
+    raise ValueError("#bigint must contain a decimal number as a string")
 
 
 def format_itf_value(value: Any, depth: int = 0) -> str:
@@ -117,7 +117,7 @@ def format_itf_value(value: Any, depth: int = 0) -> str:
 
     def format_items(values: Any) -> list[str]:
         if not isinstance(values, list):
-            raise ValueError("#tup, #set and #map must hold a list")  # noqa: TRY004 - invalid input, not a programming error
+            raise ValueError("#tup, #set and #map must contain a list")  # noqa: TRY004 - invalid input, not a programming error
         return [format_itf_value(v, depth + 1) for v in values]
 
     if isinstance(value, dict):
@@ -130,7 +130,7 @@ def format_itf_value(value: Any, depth: int = 0) -> str:
         if "#map" in value:
             pairs = [format_items(pair) for pair in value["#map"]]
             if any(len(pair) != 2 for pair in pairs):
-                raise ValueError("#map must hold pairs")
+                raise ValueError("#map must contain pairs")
             return f"{{{', '.join(sorted(f'{key}: {item}' for key, item in pairs))}}}"
         if "#unserializable" in value:
             return str(value["#unserializable"])

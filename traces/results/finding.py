@@ -107,7 +107,7 @@ class Finding:
 def describe_known_bug(finding: Finding) -> str:
     """Return the finding's known bug with the affected and fixed releases, or an empty string."""
     bug = find_bug(finding.known_bug) if finding.known_bug else None
-    return f"{finding.known_bug}, {bug.history}" if bug else finding.known_bug or ""
+    return f"{finding.known_bug} ({bug.history})" if bug else finding.known_bug or ""
 
 
 def find_consistent_prefix(finding: Finding) -> dict[str, int]:

@@ -132,32 +132,32 @@ class DiskConsistencyRule(Rule):
     properties = (
         declare_property(
             SAME_ZXID,
-            "transaction logs of two servers, or one and a packet capture",
-            "On disks, all logs have the same bytes under it, those that were proposed.",
+            "transaction logs of two servers, or of one server and a packet capture",
+            "On disk, all records with one zxid have the same bytes as the proposal.",
             depends_on_membership=False,
         ),
         declare_property(
             LOG_CONTIGUITY,
             "a transaction log",
-            "Where a record is missing, a snapshot covers it.",
+            "A snapshot covers every missing record.",
             depends_on_membership=False,
         ),
         declare_property(
             TOTAL_ORDER,
             "transaction logs of two servers",
-            "Of two histories that go on into later epochs, neither has a transaction that the other lacks.",
+            "Two histories that continue into later epochs contain the same transactions of an earlier epoch.",
             depends_on_membership=False,
         ),
         declare_property(
             DISCARDED_STAYS_DISCARDED,
-            "transaction logs of two servers, over two epochs",
-            "It is in no history that has records of an epoch which began without it.",
+            "transaction logs of two servers that span two epochs",
+            "No history contains both the proposal and records of an epoch that started without the proposal.",
             depends_on_membership=False,
         ),
         declare_property(
             EPOCH_FILES,
             "epoch files",
-            "An epoch may be missing in a file if another file says that it was about to be written.",
+            "An epoch file may lag if another file shows that its update was interrupted.",
             depends_on_membership=False,
         ),
     )

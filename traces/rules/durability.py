@@ -56,13 +56,14 @@ class DurabilityRule(Rule):
     properties = (
         declare_property(
             COMMIT_DURABILITY,
-            "transaction logs, and logs of servers or a client history",
-            "Every later history has it; if it began an epoch, or a client knows of it, a quorum of disks has it too.",
+            "transaction logs, with server logs or a client history",
+            "Every later history contains the transaction. If an epoch started with the transaction or a client "
+            "observed it, a quorum also has it on disk.",
         ),
         declare_property(
             INTEGRITY,
-            "transaction logs, and the logs of all servers from before the epoch until they vote in it, or later",
-            "Each record is of an epoch that a leader activated: before that, nobody broadcasts.",
+            "transaction logs, and logs of all servers that span the start of the epoch",
+            "Every record belongs to an epoch that a leader has established.",
         ),
     )
 

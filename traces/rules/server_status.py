@@ -70,9 +70,9 @@ TIMEOUT_MESSAGE = "timed out"
 ROLLOVER_MESSAGE = "rolled over"
 REASON_BY_CAUSE = {
     ErrorCause.UNKNOWN_HOST: "unknown host",
-    ErrorCause.SYNC_TIMEOUT: "it was not synchronized within initLimit",
+    ErrorCause.SYNC_TIMEOUT: "synchronization did not finish within initLimit",
     ErrorCause.DUPLICATE_ID: "another server has the same id",
-    ErrorCause.UNSPECIFIED: "no reason given",
+    ErrorCause.UNSPECIFIED: "no reason was logged",
 }
 
 

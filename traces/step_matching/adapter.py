@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.step_matching.validate import StepOutcome
 
-REFINEMENT_PROPERTY = declare_property("Refinement", "steps of the model")
+REFINEMENT_PROPERTY = declare_property("Refinement", "recorded model steps")
 # Context displayed around the steps of a finding.
 STEPS_BEFORE, STEPS_AFTER = 20, 5
 
@@ -45,7 +45,8 @@ def validate_step_recording(model: Model[Any], events: list[Base], limits: Limit
     run_verdict = {"rejected": "violated", "inconclusive": "inconclusive"}.get(result.verdict, "holds")
     return Outcome(
         verdict=verdicts.get(result.verdict, "violates"),  # type: ignore[arg-type]
-        reason=result.reason or f"a run of the model explains it; {result.states} states were visited",
+        reason=result.reason
+        or f"a trace of the model matches the recording ({result.states:,} states searched)",
         inconclusive_reason=InconclusiveReason(InconclusiveCause.STEP_MATCHING, detail=result.reason)
         if result.verdict == "inconclusive"
         else None,

@@ -34,7 +34,7 @@ class CandidateMismatch:
         if self.guard:
             yield f"{self.step} is not enabled: {self.guard}"
         for label, observed, actual in self.differences:
-            yield f"{self.step} leads to {label} = {actual}, but {observed} was observed"
+            yield f"{self.step} sets {label} = {actual}, but {observed} was recorded"
 
 
 @dataclass(frozen=True)
@@ -61,23 +61,23 @@ class BlockedStep:
     def name(self) -> str:
         """The step as ``transition(arguments)``."""
         if self.event is None:
-            return "a step that was not observed"
+            return "an unobserved step"
         arguments = ", ".join(f"{name}={value}" for name, value in self.event.arguments.items())
         return f"{self.event.transition}({arguments})"
 
     def format_lines(self) -> Iterator[str]:
         """Yield a description of the blocked step, its mismatches and its alternatives."""
         at = f" [{self.event.at}]" if self.event and self.event.at else ""
-        yield f"{self.track}, event {self.number}{at}: {self.name} is not possible here" + (
+        yield f"{self.track}, event {self.number}{at}: {self.name} does not match in this state" + (
             ""
             if self.enabled_elsewhere
-            else ", nor in any other state that is consistent with what came before"
+            else " or in any other state that is consistent with the earlier events"
         )
         if not self.candidates:
-            yield "    the scope has no such step"
+            yield "    the model has no such step within these bounds"
         for candidate in self.candidates:
             yield from (f"    {line}" for line in candidate.format_lines())
-        yield "    possible instead: " + (", ".join(self.alternatives) or "nothing")
+        yield "    enabled steps: " + (", ".join(self.alternatives) or "none")
 
 
 @dataclass(frozen=True)
@@ -97,14 +97,14 @@ class TraceRejection:
     def headline(self) -> str:
         """A one-line summary that names the first blocked step."""
         first = self.blocked[0]
-        return f"no run of the model goes on to event {first.number} of {first.track}, {first.name}"
+        return f"no trace of the model matches event {first.number} of track {first.track}, {first.name}"
 
     def format_lines(self) -> Iterator[str]:
         """Yield the full explanation: the headline, the furthest cut, and each blocked step."""
         yield self.headline
         cut = ", ".join(f"{name} {n} of {self.track_lengths[name]}" for name, n in self.consumed.items())
-        yield f"the furthest consistent cut: {cut}" + (
-            f" ({self.other_states} others came as far)" if self.other_states else ""
+        yield f"furthest consistent cut: {cut}" + (
+            f" (other states at the same depth: {self.other_states})" if self.other_states else ""
         )
         for blocked in self.blocked:
             yield from blocked.format_lines()
@@ -164,7 +164,7 @@ def _explain_mismatch(
     for choices, after in step_tracks.evaluator.successors(state, instance):
         differences = step_tracks.find_differences(step, after)
         if step.choices not in (None, choices):
-            differences = (("the options taken", str(step.choices), str(choices)), *differences)
+            differences = (("choices", str(step.choices), str(choices)), *differences)
         if nearest is None or len(differences) < len(nearest):
             nearest = differences
     if nearest is None:

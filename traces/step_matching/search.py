@@ -226,13 +226,13 @@ class TraceSearch:
             raise SearchLimitError(f"the limit of {limits.states:,} states was reached")
         if self.states % 64 == 0:
             if limits.seconds is not None and self.seconds > limits.seconds:
-                raise SearchLimitError(f"the limit of {limits.seconds:g} seconds was reached")
+                raise SearchLimitError(f"the time limit of {limits.seconds:g} s was reached")
             if (
                 limits.memory is not None
                 and self.states % 4096 == 0
                 and read_current_memory() > limits.memory
             ):
-                raise SearchLimitError(f"the limit of {limits.memory:,} bytes was reached")
+                raise SearchLimitError(f"the memory limit of {limits.memory:,} bytes was reached")
         if not self._reduced:
             # Marking the node on entry prevents cycles through unbounded gaps. No summary is needed here.
             self._failed[frame.cut, frame.ids] = {}

@@ -11,12 +11,12 @@ from zabcheck.checker.dsl.values import render
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import MAX_LISTED_NAMES, format_suggestion
 from zabcheck.traces.event import Missing, Recording, Step, get_kind_name
 from zabcheck.traces.step_matching.recorder import ENVIRONMENT_TRACK, get_step_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
     from zabcheck.checker.dsl.model import Instance, Model
     from zabcheck.checker.evaluation.evaluator import State
@@ -72,15 +72,15 @@ class StepTracks:
         for event in all_events:
             if isinstance(event, Step) and event.track not in self.instances:
                 raise UsageError(
-                    f"{_format_location(event)}: no server of the scope has a track {event.track}; there are: "
-                    + ", ".join(self.instances)
+                    f"{_format_location(event)}: unknown track '{event.track}'",
+                    hint=_suggest_known(event.track, self.instances),
                 )
             if event.track in self.instances:
                 by_track.setdefault(event.track, []).append(event)
         self.names = tuple(name for name in self.instances if name in by_track)
         self.tracks = tuple(tuple(self._build_track(name, by_track[name])) for name in self.names)
         if not any(self.tracks):
-            raise UsageError("the recording has no step of the model")
+            raise UsageError("the recording contains no model steps")
         self.has_unbounded_gap = any(step.is_unbounded_gap for steps in self.tracks for step in steps)
 
     def _build_track(self, track: str, events: list[Base]) -> Iterator[RecordedStep]:
@@ -89,7 +89,7 @@ class StepTracks:
         next_seq = 0
         for event in sorted(events, key=lambda event: event.seq):
             if event.seq < next_seq:
-                raise UsageError(f"{_format_location(event)}: there is another event with number {event.seq}")
+                raise UsageError(f"{_format_location(event)}: duplicate sequence number {event.seq}")
             for _ in range(event.seq - next_seq):
                 yield RecordedStep(None, track_instances)
             next_seq = event.seq + 1
@@ -99,7 +99,7 @@ class StepTracks:
                 yield self._build_step(event, track_instances)
             else:
                 raise UsageError(
-                    f"{_format_location(event)}: a {get_kind_name(type(event))} is no step of the model"
+                    f"{_format_location(event)}: event kind '{get_kind_name(type(event))}' is not a model step"
                 )
 
     def _build_step(self, event: Step, track_instances: tuple[Instance, ...]) -> RecordedStep:
@@ -108,8 +108,8 @@ class StepTracks:
         for label, value in event.seen.items():
             if label not in self.field_indexes:
                 raise UsageError(
-                    f"{_format_location(event)}: the state has no field {label}"
-                    f"{suggest_name(label, self.field_indexes)}"
+                    f"{_format_location(event)}: the state has no field '{label}'",
+                    hint=_suggest_known(label, self.field_indexes),
                 )
             seen.append((self.field_indexes[label], value))
         mask = 0
@@ -118,17 +118,17 @@ class StepTracks:
         if event.transition is None:
             return RecordedStep(None, track_instances, event.choices, tuple(seen), mask)
         if event.transition not in self.model.transitions:
-            suggestion = suggest_name(event.transition, self.model.transitions)
             raise UsageError(
-                f"{_format_location(event)}: the model has no transition {event.transition}{suggestion}"
+                f"{_format_location(event)}: the model has no transition '{event.transition}'",
+                hint=_suggest_known(event.transition, self.model.transitions),
             )
         named = [instance for instance in track_instances if instance.name == event.transition]
         candidates = tuple(i for i in named if _matches_arguments(i, event.arguments))
         for name in event.arguments:
             if named and name not in named[0].named_arguments:
-                suggestion = suggest_name(name, named[0].named_arguments)
                 raise UsageError(
-                    f"{_format_location(event)}: {event.transition} has no parameter {name}{suggestion}"
+                    f"{_format_location(event)}: transition '{event.transition}' has no parameter '{name}'",
+                    hint=_suggest_known(name, named[0].named_arguments),
                 )
         fault = self.model.transitions[event.transition].fault
         return RecordedStep(event, candidates, event.choices, tuple(seen), mask, is_fault=fault)
@@ -152,6 +152,12 @@ def _format_location(event: Base) -> str:
     return event.at or f"{event.track}, event {event.seq}"
 
 
+def _suggest_known(name: str, known: Collection[str]) -> str:
+    """Return a hint with the most similar known name, or else with the first few known names."""
+    examples = ", ".join(list(known)[:MAX_LISTED_NAMES]) + ", …" * (len(known) > MAX_LISTED_NAMES)
+    return format_suggestion(name, known) or (f"choose from {examples}" if known else "")
+
+
 def _matches_arguments(instance: Instance, arguments: dict[str, str]) -> bool:
     """Return whether the instance's arguments equal all the observed ones."""
     named = instance.named_arguments
@@ -166,7 +172,8 @@ def _apply_recorded_bounds(scope: Any, events: list[Base]) -> Any:
             if unknown := event.bounds.keys() - known:
                 name = min(unknown)
                 raise UsageError(
-                    f"{_format_location(event)}: the scope has no option {name}{suggest_name(name, known)}"
+                    f"{_format_location(event)}: the model has no option '{name}'",
+                    hint=_suggest_known(name, sorted(known)),
                 )
             scope = dataclasses.replace(scope, **resolve_choice_aliases(type(scope), event.bounds)[0])
     validate_scope(scope)

@@ -82,7 +82,7 @@ def validate_steps(
     try:
         match = search.run()
     except SearchLimitError as limit:
-        return build_outcome("inconclusive", f"{limit} before a run was found that explains the recording")
+        return build_outcome("inconclusive", f"{limit} before a matching trace of the model was found")
     if match is None:
         rejection = explain_rejection(step_tracks, search)
         return build_outcome("rejected", rejection.headline, rejection=rejection)
@@ -98,21 +98,21 @@ def validate_steps(
         except SearchLimitError as limit:
             return build_outcome(
                 "inconclusive",
-                f"the run that was found violates {name} ({position}); {limit} before it was known whether all do",
+                f"one matching trace violates {name} ({position}), and {limit} before the others were searched",
                 properties=violated,
                 **run,
             )
         if not is_avoidable:
             return build_outcome(
                 "violates",
-                f"every run that explains the recording violates {name} ({position})",
+                f"every trace that matches the recording violates {name} ({position})",
                 properties={name: position},
                 **run,
             )
     names = ", ".join(violated)
     return build_outcome(
         "inconclusive",
-        f"some behaviours consistent with the recording violate {names}",
+        f"only some of the traces that match the recording violate {names}",
         properties=violated,
         **run,
     )

@@ -1,6 +1,6 @@
 """Sentences for anomalies."""
 
-from zabcheck.reports.text.findings.base import describe_anomaly, describe_finding, format_sids
+from zabcheck.reports.text.findings.base import describe_anomaly, describe_finding, name_servers
 from zabcheck.reports.text.findings.doubts import PHRASE_BY_LOSS_CAUSE
 from zabcheck.traces.results.details import anomalies
 
@@ -12,42 +12,42 @@ def _describe_server_alarm(detail: anomalies.ServerAlarm) -> str:
 
 @describe_anomaly.register
 def _describe_start_refused(detail: anomalies.StartRefused) -> str:
-    return f"server {detail.server} did not start: {detail.reason}"
+    return f"server {detail.server} failed to start: {detail.reason}"
 
 
 @describe_anomaly.register
 def _describe_leader_not_joined(detail: anomalies.LeaderNotJoined) -> str:
-    return f"server {detail.server} had a leader, and got nothing of it"
+    return f"server {detail.server} left its leader before synchronization began"
 
 
 @describe_anomaly.register
 def _describe_epoch_not_activated(detail: anomalies.EpochNotActivated) -> str:
-    return f"server {detail.server} led, and no quorum joined it"
+    return f"server {detail.server} was elected, but no quorum acknowledged its NEWLEADER"
 
 
 @describe_anomaly.register
 def _describe_sync_not_completed(detail: anomalies.SyncNotCompleted) -> str:
-    return f"server {detail.server} began to be synchronized ({detail.mode.upper()}), and did not finish"
+    return f"server {detail.server} did not finish synchronizing by {detail.mode.upper()}"
 
 
 @describe_anomaly.register
 def _describe_epoch_exhausted(detail: anomalies.EpochExhausted) -> str:
-    text = f"server {detail.server} had no zxids left in its epoch, and gave way to a new one ({detail.location})"
+    text = f"leader {detail.server} stepped down because its zxid counter rolled over ({detail.location})"
     if detail.time is None:
         return text
-    return f"{text} at {detail.time}; at this rate the next one is full at {detail.predicted_next_time}"
+    return f"{text} at {detail.time}; at this rate the next rollover is at {detail.predicted_next_time}"
 
 
 @describe_anomaly.register
 def _describe_unreadable_snapshot(detail: anomalies.UnreadableSnapshot) -> str:
-    return f"server {detail.server} has a snapshot at {detail.zxid} that it cannot read"
+    return f"server {detail.server} has an unreadable snapshot at {detail.zxid}"
 
 
 @describe_anomaly.register
 def _describe_loaded_digest_mismatch(detail: anomalies.LoadedDigestMismatch) -> str:
     return (
-        f"at {detail.zxid} server {detail.server} has a tree with digest {detail.digest}, "
-        f"server {detail.other_server} one with {detail.other_digest}"
+        f"at {detail.zxid} the data tree has digest {detail.digest} on server {detail.server} "
+        f"and digest {detail.other_digest} on server {detail.other_server}"
     )
 
 
@@ -59,20 +59,20 @@ def _describe_unusual_epoch_start(detail: anomalies.UnusualEpochStart) -> str:
 @describe_anomaly.register
 def _describe_ack_before_newleader(detail: anomalies.AckBeforeNewleader) -> str:
     return (
-        f"the first acknowledgement of server {detail.learner} in epoch {detail.epoch} is of {detail.zxid}, "
-        "not of NEWLEADER, so the leader does not count it (ZOOKEEPER-4685)"
+        f"the first ACK of server {detail.learner} in epoch {detail.epoch} is for proposal {detail.zxid} "
+        "instead of NEWLEADER, so the leader ignores the ACK (ZOOKEEPER-4685)"
     )
 
 
 @describe_anomaly.register
 def _describe_digest_omitted(detail: anomalies.DigestOmitted) -> str:
-    return f"proposal {detail.zxid} is sent with and without a digest"
+    return f"proposal {detail.zxid} is sent both with and without a digest"
 
 
 @describe_anomaly.register
 def _describe_finding_dropped(detail: anomalies.FindingDropped) -> str:
     observed = describe_finding(detail.finding).observed
-    return f"{detail.property_name} is not decided, because {PHRASE_BY_LOSS_CAUSE[detail.cause]}: {observed}"
+    return f"{detail.property_name} is inconclusive because {PHRASE_BY_LOSS_CAUSE[detail.cause]} ({observed})"
 
 
 @describe_anomaly.register
@@ -80,7 +80,7 @@ def _describe_quorum_undecided(detail: anomalies.QuorumUndecided) -> str:
     if detail.reconfigured:
         reason = "the ensemble was reconfigured"
     elif detail.unobserved_voters:
-        reason = f"the capture does not show what {format_sids(detail.unobserved_voters)} said"
+        reason = f"the capture lacks the packets of {name_servers(detail.unobserved_voters)}"
     else:
-        reason = "the capture does not show its beginning"
-    return f"{detail.property_name} of epoch {detail.epoch} is not decided: {reason}"
+        reason = "the capture lacks the start of the epoch"
+    return f"{detail.property_name} is inconclusive for epoch {detail.epoch} because {reason}"

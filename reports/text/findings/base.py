@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from functools import singledispatch
 
+from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.results.details.anomalies import AnomalyDetail
 from zabcheck.traces.results.details.doubts import Doubt
 from zabcheck.traces.results.details.kinds import FindingDetail
@@ -28,5 +29,11 @@ def describe_doubt(doubt: Doubt) -> str:
 
 
 def format_sids(sids: Iterable[int]) -> str:
-    """Format server ids in ascending order, as in ``1, 2, 3``, or return ``nobody``."""
-    return ", ".join(map(str, sorted(sids))) or "nobody"
+    """Format server ids as a set, such as ``{1, 2, 3}``."""
+    return "{" + ", ".join(map(str, sorted(sids))) + "}"
+
+
+def name_servers(sids: Iterable[int]) -> str:
+    """Return ``no server``, ``server 1`` or ``servers 1, 2 and 3``."""
+    ordered = sorted(sids)
+    return f"server{'s' * (len(ordered) > 1)} {join_with_and(ordered)}" if ordered else "no server"

@@ -8,9 +8,9 @@ from zabcheck.traces.results.finding import FindingText
 @describe_finding.register
 def _describe_reply_zxid_decreased(detail: clients.ReplyZxidDecreased) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} is shown the state at {detail.zxid}",
-        allowed=f"the state at {detail.previous_zxid} or later, which it was shown before",
-        guard=f"zxid of the reply >= the one before: {detail.zxid} >= {detail.previous_zxid}",
+        observed=f"client {detail.client} receives a reply at zxid {detail.zxid}",
+        allowed=f"a reply at {detail.previous_zxid} or later, which the session has already seen",
+        guard=f"reply zxid ({detail.zxid}) >= previous reply zxid ({detail.previous_zxid})",
     )
 
 
@@ -18,88 +18,89 @@ def _describe_reply_zxid_decreased(detail: clients.ReplyZxidDecreased) -> Findin
 def _describe_reply_behind_change(detail: clients.ReplyBehindChange) -> FindingText:
     reply, change = detail.reply_zxid, detail.change_zxid
     return FindingText(
-        observed=f"client {detail.client} is told of a change at {change}, and shown the state at {reply}",
-        allowed=f"the state at {change} or later",
-        guard=f"zxid of the reply >= that of the change: {reply} >= {change}",
+        observed=f"client {detail.client} receives a reply at zxid {reply} that reports a change at {change}",
+        allowed=f"a reply at {change} or later",
+        guard=f"reply zxid ({reply}) >= zxid of the change ({change})",
     )
 
 
 @describe_finding.register
 def _describe_node_zxid_decreased(detail: clients.NodeZxidDecreased) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} finds {detail.path} as of {detail.mzxid}",
-        allowed=f"as of {detail.previous_mzxid} or later, as which it knew it before",
-        guard=f"zxid of the last change >= the one known before: {detail.mzxid} >= {detail.previous_mzxid}",
+        observed=f"client {detail.client} reads {detail.path} with mzxid {detail.mzxid}",
+        allowed=f"mzxid {detail.previous_mzxid} or later, which the session has already seen",
+        guard=f"mzxid ({detail.mzxid}) >= previous mzxid ({detail.previous_mzxid})",
     )
 
 
 @describe_finding.register
 def _describe_write_out_of_order(detail: clients.WriteOutOfOrder) -> FindingText:
     return FindingText(
-        observed=f"a write of client {detail.client} has {detail.zxid}",
-        allowed=f"a zxid later than {detail.previous_zxid}, that of its write before",
-        guard=f"zxid > the one before: {detail.zxid} > {detail.previous_zxid}",
+        observed=f"a write of client {detail.client} has zxid {detail.zxid}",
+        allowed=f"a zxid after {detail.previous_zxid}, the session's previous write",
+        guard=f"zxid ({detail.zxid}) > zxid of the previous write ({detail.previous_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_version_mismatch(detail: clients.VersionMismatch) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} finds version {detail.version} of {detail.path} at {detail.mzxid}",
-        allowed=f"version {detail.other_version}, as client {detail.other_client} was told",
-        guard=f"the version at {detail.mzxid} must be one: {detail.other_version} and {detail.version}",
+        observed=f"client {detail.client} sees version {detail.version} of {detail.path} at mzxid {detail.mzxid}",
+        allowed=f"version {detail.other_version}, which client {detail.other_client} saw at that mzxid",
+        guard=f"the versions at mzxid {detail.mzxid} are equal ({detail.other_version} and {detail.version})",
     )
 
 
 @describe_finding.register
 def _describe_value_mismatch(detail: clients.ValueMismatch) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} reads {detail.value!r} in {detail.path} at {detail.mzxid}",
-        allowed=f"{detail.other_value!r}, which was {'written' if detail.other_is_write else 'read'} there",
-        guard=f"the value at {detail.mzxid} must be one: {detail.other_value!r} and {detail.value!r}",
+        observed=f"client {detail.client} reads {detail.value!r} from {detail.path} at mzxid {detail.mzxid}",
+        allowed=f"{detail.other_value!r}, which was {'written' if detail.other_is_write else 'read'} at that mzxid",
+        guard=f"the values at mzxid {detail.mzxid} are equal ({detail.other_value!r} and {detail.value!r})",
     )
 
 
 @describe_finding.register
 def _describe_write_mismatch(detail: clients.WriteMismatch) -> FindingText:
     return FindingText(
-        observed=f"under {detail.zxid} there is a write to {detail.logged_path}",
+        observed=f"the transaction log has a different write to {detail.logged_path} at {detail.zxid}",
         allowed=f"the {detail.operation} of {detail.path} with {detail.value!r} "
-        f"that client {detail.client} was told of",
-        guard=f"path and data of {detail.zxid} must be those of the client: they are not",
+        f"that was acknowledged to client {detail.client}",
+        guard=f"the path and data of {detail.zxid} equal those of the client's request",
     )
 
 
 @describe_finding.register
 def _describe_read_of_unrelated_record(detail: clients.ReadOfUnrelatedRecord) -> FindingText:
-    record = f"about {detail.logged_path}" if detail.logged_path else f"of type {detail.logged_opcode}"
+    record = f"writes {detail.logged_path}" if detail.logged_path else f"has opcode {detail.logged_opcode}"
     return FindingText(
-        observed=f"client {detail.client} reads {detail.path} as changed by {detail.mzxid}, and that is {record}",
-        allowed=f"a zxid under which {detail.path} was written",
-        guard=f"path of {detail.mzxid} must be {detail.path}: it is {detail.logged_path}",
+        observed=f"client {detail.client} reads {detail.path} with mzxid {detail.mzxid}, but that transaction {record}",
+        allowed=f"the zxid of a write to {detail.path}",
+        guard=f"transaction {detail.mzxid} writes {detail.path}",
     )
 
 
 @describe_finding.register
 def _describe_duplicate_lock_node(detail: clients.DuplicateLockNode) -> FindingText:
     return FindingText(
-        observed=f"session {detail.session} makes {detail.path}, and has {detail.first_path} since {detail.first_zxid}",
-        allowed="one node in the line: the client waits for itself, until its session ends",
-        guard="nodes of one session and name <= 1: 2 <= 1",
+        observed=f"session {detail.session} creates {detail.path} while it still owns {detail.first_path} "
+        f"(created at {detail.first_zxid})",
+        allowed="one lock znode; with two, the client waits for itself until its session ends",
+        guard="a session has at most one znode with a given prefix in the lock's queue",
     )
 
 
 @describe_finding.register
 def _describe_unused_lock(detail: clients.UnusedLock) -> FindingText:
-    return FindingText(observed=f"nobody stands in line below {detail.path}", allowed="", guard="")
+    return FindingText(observed=f"no client queues for the lock {detail.path}", allowed="", guard="")
 
 
 @describe_finding.register
 def _describe_claim_version_decreased(detail: clients.ClaimVersionDecreased) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} {detail.claim} of version {detail.version}",
-        allowed=f"version {detail.previous_version} or later, which it had before",
-        guard=f"version >= the one before: {detail.version} >= {detail.previous_version}",
+        observed=f"client {detail.client} {detail.claim} at version {detail.version}",
+        allowed=f"version {detail.previous_version} or later, which the client has already used",
+        guard=f"version ({detail.version}) >= previous version ({detail.previous_version})",
     )
 
 
@@ -108,7 +109,7 @@ def _describe_stale_final_version(detail: clients.StaleFinalVersion) -> FindingT
     return FindingText(
         observed=f"client {detail.client} ends with version {detail.version} of {detail.path}",
         allowed=f"version {detail.written_version}, which was written at {detail.written_zxid}",
-        guard=f"version >= the last one: {detail.version} >= {detail.written_version}",
+        guard=f"final version ({detail.version}) >= last written version ({detail.written_version})",
     )
 
 
@@ -116,25 +117,25 @@ def _describe_stale_final_version(detail: clients.StaleFinalVersion) -> FindingT
 def _describe_overlapping_claims(detail: clients.OverlappingClaims) -> FindingText:
     end = detail.other_end_zxid
     return FindingText(
-        observed=f"client {detail.client} {detail.claim} in the state at {detail.start_zxid}",
-        allowed=f"that only after {end}: up to there client {detail.other_client} {detail.other_claim}",
-        guard=f"the state that it had seen > {end}: it is {detail.start_zxid}",
+        observed=f"client {detail.client} {detail.claim} at zxid {detail.start_zxid}",
+        allowed=f"a zxid after {end}, up to which client {detail.other_client} {detail.other_claim}",
+        guard=f"start of the claim ({detail.start_zxid}) > end of the conflicting claim ({end})",
     )
 
 
 @describe_finding.register
 def _describe_barrier_passed_early(detail: clients.BarrierPassedEarly) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} {detail.claim} in the state at {detail.zxid}",
-        allowed=f"that only from {detail.registration_zxid} on, when client {detail.other_client} registered",
-        guard=f"the state that it had seen >= {detail.registration_zxid}: it is {detail.zxid}",
+        observed=f"client {detail.client} {detail.claim} at zxid {detail.zxid}",
+        allowed=f"zxid {detail.registration_zxid} or later, when client {detail.other_client} registered",
+        guard=f"last seen zxid ({detail.zxid}) >= zxid of the registration ({detail.registration_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_duplicate_name(detail: clients.DuplicateName) -> FindingText:
     return FindingText(
-        observed=f"client {detail.client} {detail.claim}: {detail.token} of {detail.path}",
-        allowed=f"another one, since client {detail.first_client} has it",
-        guard=f"{detail.token} must be given once: it is given twice",
+        observed=f"client {detail.client} {detail.claim} (number {detail.token} under {detail.path})",
+        allowed=f"a different number, because client {detail.first_client} already has {detail.token}",
+        guard=f"number {detail.token} is assigned at most once",
     )

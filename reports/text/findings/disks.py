@@ -7,17 +7,18 @@ from zabcheck.traces.results.finding import FindingText
 
 
 def _format_log_name(server: int, image_name: str = "") -> str:
-    return f"the log of server {server}" + (f" in the copy {image_name}" if image_name else "")
+    return f"the log of server {server}" + (f" (copy in {image_name})" if image_name else "")
 
 
 @describe_finding.register
 def _describe_record_mismatch(detail: disks.RecordMismatch) -> FindingText:
     copy, other = detail.copy, detail.other_copy
-    verb, other_verb = ("proposes" if side.is_proposal else "has" for side in (copy, other))
+    verb, other_verb = ("proposed by" if side.is_proposal else "logged by" for side in (copy, other))
     return FindingText(
-        observed=f"server {copy.server} {verb} other bytes under {detail.zxid} than server {other.server} {other_verb}",
-        allowed="one transaction for each zxid: an epoch has one leader, who gives each number once",
-        guard=f"checksum and length of {detail.zxid} must be equal: {copy.checksum} and {other.checksum}",
+        observed=f"{detail.zxid} as {verb} server {copy.server} differs from {detail.zxid} "
+        f"as {other_verb} server {other.server}",
+        allowed="one transaction per zxid, because an epoch has one leader, which assigns each zxid once",
+        guard=f"the checksums and lengths of {detail.zxid} are equal ({copy.checksum} and {other.checksum})",
     )
 
 
@@ -25,12 +26,12 @@ def _describe_record_mismatch(detail: disks.RecordMismatch) -> FindingText:
 def _describe_log_gap(detail: disks.LogGap) -> FindingText:
     log = _format_log_name(detail.server, detail.image_name)
     previous, zxid = detail.previous_zxid, detail.zxid
-    snapshots = ", ".join(map(hex, sorted(detail.snapshot_zxids))) or "no place"
+    snapshots = ", ".join(map(hex, sorted(detail.snapshot_zxids)))
     return FindingText(
-        observed=f"{log} goes from {previous} to {zxid}: {zxid - previous - 1} missing",
-        allowed=f"{previous + 1:#x} next",
-        guard=f"zxid after {previous} must be {previous + 1:#x}, or a snapshot must cover what is missing: "
-        f"it is {zxid}, and the snapshots are at {snapshots}",
+        observed=f"{log} jumps from {previous} to {zxid} ({zxid - previous - 1} missing)",
+        allowed=f"{previous + 1:#x} as the next record",
+        guard=f"{previous + 1:#x} follows {previous}, or a snapshot covers the gap "
+        f"({f'snapshots are at {snapshots}' if snapshots else 'there is no snapshot'})",
     )
 
 
@@ -38,9 +39,9 @@ def _describe_log_gap(detail: disks.LogGap) -> FindingText:
 def _describe_inconsistent_epoch_files(detail: disks.InconsistentEpochFiles) -> FindingText:
     log, last_epoch = _format_log_name(detail.server, detail.image_name), detail.last_zxid >> 32
     return FindingText(
-        observed=f"{log} has accepted epoch {detail.stored_accepted_epoch}, "
-        f"current epoch {detail.stored_current_epoch} and ends at {detail.last_zxid}",
-        allowed=f"accepted epoch >= current epoch >= {last_epoch}",
+        observed=f"{log} ends at {detail.last_zxid}, with acceptedEpoch {detail.stored_accepted_epoch} "
+        f"and currentEpoch {detail.stored_current_epoch}",
+        allowed=f"acceptedEpoch >= currentEpoch >= {last_epoch}",
         guard=f"{detail.accepted_epoch} >= {detail.current_epoch} >= {last_epoch}",
     )
 
@@ -49,58 +50,57 @@ def _describe_inconsistent_epoch_files(detail: disks.InconsistentEpochFiles) -> 
 def _describe_epoch_start_mismatch(detail: disks.EpochStartMismatch) -> FindingText:
     return FindingText(
         observed=f"{_format_log_name(detail.server)} begins epoch {detail.epoch} with {detail.first_zxid}",
-        allowed=f"{detail.other_first_zxid}, with which server {detail.other_server} begins it",
-        guard=f"first zxid of epoch {detail.epoch} must be {detail.other_first_zxid}: it is {detail.first_zxid}",
+        allowed=f"{detail.other_first_zxid}, the first record of that epoch on server {detail.other_server}",
+        guard=f"the first zxids of epoch {detail.epoch} are equal ({detail.other_first_zxid} and {detail.first_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_epoch_end_mismatch(detail: disks.EpochEndMismatch) -> FindingText:
     return FindingText(
-        observed=f"epoch {detail.epoch} ends with {detail.longer_end} on server {detail.longer_server}, "
-        f"with {detail.shorter_end} on server {detail.shorter_server}, and both went on into later epochs",
-        allowed="one end of each epoch for all that have records of later ones",
-        guard=f"last zxid of epoch {detail.epoch} must be equal: {detail.longer_end} and {detail.shorter_end}",
+        observed=f"epoch {detail.epoch} ends at {detail.longer_end} on server {detail.longer_server} and "
+        f"at {detail.shorter_end} on server {detail.shorter_server}, and both servers have later epochs",
+        allowed="the same end of an epoch on all servers that have records of later epochs",
+        guard=f"the last zxids of epoch {detail.epoch} are equal ({detail.longer_end} and {detail.shorter_end})",
     )
 
 
 @describe_finding.register
 def _describe_record_of_unactivated_epoch(detail: disks.RecordOfUnactivatedEpoch) -> FindingText:
     return FindingText(
-        observed=f"server {detail.server} has {detail.zxid}, and nobody activated epoch {detail.epoch}",
-        allowed="records of epochs that a leader activated, before it proposed the first of them",
-        guard=f"some server has a quorum of supporters for epoch {detail.epoch}: none has",
+        observed=f"server {detail.server} has {detail.zxid}, but no leader established epoch {detail.epoch}",
+        allowed="records only of epochs that a leader has established",
+        guard=f"a quorum acknowledged NEWLEADER for epoch {detail.epoch}",
     )
 
 
 @describe_finding.register
 def _describe_commit_on_too_few_disks(detail: disks.CommitOnTooFewDisks) -> FindingText:
     return FindingText(
-        observed=f"{detail.zxid} was committed, and is on {format_disks(detail.holders)}",
-        allowed="a quorum of disks that have it",
-        guard=f"servers with {detail.zxid} must contain a quorum: they are {format_sids(detail.holders)}",
+        observed=f"{detail.zxid} was committed but is on {format_disks(detail.holders)}",
+        allowed="a quorum has the transaction on disk",
+        guard=f"the servers that have {detail.zxid}, {format_sids(detail.holders)}, form a quorum",
     )
 
 
 @describe_finding.register
 def _describe_commit_missing_from_history(detail: disks.CommitMissingFromHistory) -> FindingText:
     return FindingText(
-        observed=f"{detail.zxid} was committed, and is absent from the history of server {detail.server}, "
-        f"which has {detail.later_epoch_zxid} of a later epoch",
-        allowed=f"a history with {detail.zxid}: every later epoch begins with all that was committed",
-        guard=f"the history must have {detail.zxid} between {detail.previous_zxid} and {detail.next_zxid}: "
-        "it has nothing there",
+        observed=f"{detail.zxid} was committed but is missing from the history of server {detail.server}, "
+        f"which has {detail.later_epoch_zxid} from a later epoch",
+        allowed=f"a history that contains {detail.zxid}, because every epoch starts with all committed transactions",
+        guard=f"the history contains {detail.zxid} between {detail.previous_zxid} and {detail.next_zxid}",
     )
 
 
 @describe_finding.register
 def _describe_under_replicated_commit_lost(detail: disks.UnderReplicatedCommitLost) -> FindingText:
-    observed = f"{detail.commit.zxid} was committed, and a later epoch began without it"
+    observed = f"{detail.commit.zxid} was committed, but a later epoch started without that transaction"
     return describe_finding(detail.commit)._replace(observed=observed)
 
 
 @describe_finding.register
 def _describe_commit_truncated_by_leader(detail: disks.CommitTruncatedByLeader) -> FindingText:
     loss = describe_finding(detail.loss)
-    cause = f"leader {detail.leader} told server {detail.learner} to cut what it had proposed itself"
-    return loss._replace(observed=f"{cause}: {loss.observed}")
+    cause = f"leader {detail.leader} truncated its own proposal from the log of server {detail.learner}"
+    return loss._replace(observed=f"{cause}; {loss.observed}")

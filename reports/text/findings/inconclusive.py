@@ -5,11 +5,11 @@ from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReaso
 
 TEMPLATE_BY_CAUSE = {
     InconclusiveCause.UNFINISHED: "{detail}",
-    InconclusiveCause.INCONCLUSIVE_FINDING: "{property} is not decided: {doubt}",
-    InconclusiveCause.NO_EVIDENCE: "nothing in the recording decides any property",
+    InconclusiveCause.INCONCLUSIVE_FINDING: "{property} may be violated, but the evidence is incomplete ({doubt})",
+    InconclusiveCause.NO_EVIDENCE: "no property can be checked from this input",
     InconclusiveCause.SEQUENCE_GAP: "{doubt}",
-    InconclusiveCause.DAMAGED_FILE: "a file is damaged; what is in the others conforms",
-    InconclusiveCause.UNREADABLE_INPUT: "what can be judged conforms",
+    InconclusiveCause.DAMAGED_FILE: "a file is damaged; the rest of the recording conforms",
+    InconclusiveCause.UNREADABLE_INPUT: "part of the input could not be used; the rest conforms",
     InconclusiveCause.STEP_MATCHING: "{detail}",
 }
 

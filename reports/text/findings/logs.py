@@ -2,7 +2,9 @@
 
 from collections.abc import Iterable
 
-from zabcheck.reports.text.findings.base import describe_finding, format_sids
+from zabcheck.model.formatting import format_disks
+from zabcheck.reports.text.findings.base import describe_finding, format_sids, name_servers
+from zabcheck.reports.text.humanize import format_count
 from zabcheck.traces.results.details import logs
 from zabcheck.traces.results.details.kinds import FindingDetail
 from zabcheck.traces.results.finding import FindingText
@@ -12,9 +14,9 @@ def describe_under_replication(detail: FindingDetail, *, is_lost: bool, has_othe
     """Return the remark that says whether an under-replicated commit has been lost."""
     observed = describe_finding(detail).observed
     if is_lost:
-        return f"{observed}; it is gone"
-    status = "it is not lost yet" if has_other_violations else "nothing is lost yet"
-    return f"{observed}; {status}, as far as this recording shows"
+        return f"{observed}; the transaction was lost"
+    subject = "the transaction has not" if has_other_violations else "no data has"
+    return f"{observed}; {subject} been lost by the end of the recording"
 
 
 def format_sync(mode: str, zxid: int | None) -> str:
@@ -30,20 +32,16 @@ def _format_sync_choices(choices: Iterable[logs.SyncChoice]) -> str:
     return " or ".join(sorted(texts))
 
 
-def _format_sid_set(sids: Iterable[int]) -> str:
-    return "{" + ", ".join(map(str, sorted(sids))) + "}"
-
-
 def _format_vote_value(vote: logs.VoteValue) -> str:
-    return f"{vote.leader} ({vote.zxid:#x}, epoch {vote.epoch})"
+    return f"server {vote.leader} (zxid {vote.zxid:#x}, epoch {vote.epoch})"
 
 
 def _describe_skipped_zxid(detail: logs.ProposalOutOfOrder | logs.CommitOutOfOrder, verb: str) -> FindingText:
     expected = hex(detail.previous_zxid + 1)
     return FindingText(
         observed=f"server {detail.server} {verb} {detail.zxid} after {detail.previous_zxid}",
-        allowed=f"{expected} next",
-        guard=f"zxid must be the one before and 1: {detail.zxid} == {expected}",
+        allowed=f"{expected} as the next zxid",
+        guard=f"zxid ({detail.zxid}) == previous zxid + 1 ({expected})",
     )
 
 
@@ -52,42 +50,43 @@ def _describe_unexpected_vote(detail: logs.UnexpectedVote) -> FindingText:
     votes = " or ".join(sorted({str(vote) for vote in detail.expected_votes}))
     rounds = " or ".join(map(str, sorted(detail.expected_rounds)))
     return FindingText(
-        observed=f"server {detail.server} votes {detail.vote} in round {detail.round}",
-        allowed=f"a vote for {votes or 'nobody'} in round {rounds or 'none'}",
-        guard=f"the vote must be the one that follows from what it was told: {votes or 'none'}; "
-        f"it is {detail.vote}",
+        observed=f"server {detail.server} votes for {detail.vote} in round {detail.round}",
+        allowed=f"a vote for {votes} in round {rounds}" if votes else "no vote",
+        guard="the vote follows from the notifications that the server has received",
     )
 
 
 @describe_finding.register
 def _describe_unsupported_decision(detail: logs.UnsupportedDecision) -> FindingText:
     leader = "" if detail.leader is None else f" with leader {detail.leader}"
-    candidate = "none" if detail.candidate is None else detail.candidate
-    received = ", ".join(f"{vote.sender} {vote.role.name} for {vote.leader}" for vote in detail.received)
+    candidate = "no candidate" if detail.candidate is None else f"candidate {detail.candidate}"
+    received = ", ".join(f"{vote.sender} ({vote.role.name}) for {vote.leader}" for vote in detail.received)
     return FindingText(
-        observed=f"server {detail.server} ends its election {detail.role}{leader}",
-        allowed=f"going on to look: its candidate is {candidate} and it has heard {received or 'nobody'}",
-        guard=f"a quorum must support its candidate: {detail.has_quorum}",
+        observed=f"server {detail.server} ends its election as {detail.role.upper()}{leader}",
+        allowed=f"the server stays LOOKING, with {candidate} and {f'the votes {received}' if received else 'no votes'}",
+        guard="the role and leader match the candidate that a quorum supports"
+        if detail.has_quorum
+        else "a quorum supports the candidate",
     )
 
 
 @describe_finding.register
 def _describe_role_contradicts_leader(detail: logs.RoleContradictsLeader) -> FindingText:
     return FindingText(
-        observed=f"server {detail.sender} says that it is {detail.role}, with leader {detail.leader}",
-        allowed="a leader that names itself, a follower that names another",
-        guard=f"(leader == sender) == (it leads): {detail.leader == detail.sender} == {detail.role == 'leading'}",
+        observed=f"server {detail.sender} sends a {detail.role.upper()} notification that names leader {detail.leader}",
+        allowed="a leader names itself, and a follower names another server",
+        guard=f"leader ({detail.leader}) == sender ({detail.sender}) if and only if the sender is LEADING",
     )
 
 
 @describe_finding.register
 def _describe_unsent_vote(detail: logs.UnsentVote) -> FindingText:
     vote = _format_vote_value(detail.vote)
-    logged = " or ".join(map(_format_vote_value, sorted(detail.logged_votes))) or "nobody"
+    logged = " or ".join(map(_format_vote_value, sorted(detail.logged_votes)))
     return FindingText(
-        observed=f"a vote of server {detail.sender} for {vote} in round {detail.round} arrives",
-        allowed=f"in round {detail.round} it votes, by its own log, for {logged}",
-        guard=f"the vote must be in the log of server {detail.sender}, as a later one is: it is not",
+        observed=f"a vote of server {detail.sender} for {vote} in round {detail.round} is received",
+        allowed=f"{f'a vote for {logged}' if logged else 'no vote'} in round {detail.round}, as in the sender's log",
+        guard=f"the log of server {detail.sender}, which contains a later vote, also contains this vote",
     )
 
 
@@ -95,9 +94,9 @@ def _describe_unsent_vote(detail: logs.UnsentVote) -> FindingText:
 def _describe_trunc_ignored(detail: logs.TruncIgnored) -> FindingText:
     server, limit = detail.server, detail.trunc_zxid
     return FindingText(
-        observed=f"server {server} is told to cut its log after {limit}, and still has {detail.loaded_zxid}",
-        allowed=f"server {server} drops what comes after {limit}, also the snapshots that have it",
-        guard=f"zxid after TRUNC <= {limit}: it is {detail.loaded_zxid}",
+        observed=f"server {server} receives TRUNC {limit} but still has {detail.loaded_zxid}",
+        allowed=f"server {server} removes all transactions after {limit}, and the snapshots that contain them",
+        guard=f"last zxid after TRUNC ({detail.loaded_zxid}) <= {limit}",
     )
 
 
@@ -105,27 +104,26 @@ def _describe_trunc_ignored(detail: logs.TruncIgnored) -> FindingText:
 def _describe_vote_differs_from_disk(detail: logs.VoteDiffersFromDisk) -> FindingText:
     return FindingText(
         observed=f"server {detail.server} votes with zxid {detail.vote_zxid}",
-        allowed=f"a vote with {detail.loaded_zxid}, the last zxid that it read from disk",
-        guard=f"proposed zxid == highest zxid on disk: {detail.vote_zxid} == {detail.loaded_zxid}",
+        allowed=f"a vote with {detail.loaded_zxid}, the last zxid loaded from disk",
+        guard=f"proposed zxid ({detail.vote_zxid}) == last zxid on disk ({detail.loaded_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_wrong_first_vote(detail: logs.WrongFirstVote) -> FindingText:
     return FindingText(
-        observed=f"the first vote of server {detail.server} is for {detail.leader} with {detail.vote_zxid}",
-        allowed=f"a vote for itself with {detail.election_zxid}, the zxid it begins the election with",
-        guard=f"leader, zxid == {detail.server}, {detail.election_zxid}: "
-        f"they are {detail.leader}, {detail.vote_zxid}",
+        observed=f"the first vote of server {detail.server} is for server {detail.leader} with zxid {detail.vote_zxid}",
+        allowed=f"a vote for itself with {detail.election_zxid}, its last zxid at the start of the election",
+        guard=f"(leader, zxid) == ({detail.server}, {detail.election_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_vote_zxid_decreased(detail: logs.VoteZxidDecreased) -> FindingText:
     return FindingText(
-        observed=f"server {detail.server} votes with {detail.zxid}",
-        allowed=f"a vote with {detail.previous_zxid} or more: it voted with that before, and was not cut back since",
-        guard=f"proposed zxid >= the one before: {detail.zxid} >= {detail.previous_zxid}",
+        observed=f"server {detail.server} votes with zxid {detail.zxid}",
+        allowed=f"at least {detail.previous_zxid}, the zxid of its previous vote, since its log was not truncated",
+        guard=f"proposed zxid ({detail.zxid}) >= previous proposed zxid ({detail.previous_zxid})",
     )
 
 
@@ -133,46 +131,46 @@ def _describe_vote_zxid_decreased(detail: logs.VoteZxidDecreased) -> FindingText
 def _describe_epoch_decreased(detail: logs.EpochDecreased) -> FindingText:
     return FindingText(
         observed=f"server {detail.server} is in epoch {detail.epoch}",
-        allowed=f"epoch {detail.previous_epoch} or later, in which it was before",
-        guard=f"epoch >= the one before: {detail.epoch} >= {detail.previous_epoch}",
+        allowed=f"epoch {detail.previous_epoch} or later, which the server has already reached",
+        guard=f"epoch ({detail.epoch}) >= previous epoch ({detail.previous_epoch})",
     )
 
 
 @describe_finding.register
 def _describe_sync_differs_from_vote(detail: logs.SyncDiffersFromVote) -> FindingText:
     return FindingText(
-        observed=f"leader {detail.leader} synchronizes from {detail.last_processed}",
-        allowed=f"from {detail.vote_zxid}, with which it was elected",
-        guard=f"lastProcessedZxid == zxid of its vote: {detail.last_processed} == {detail.vote_zxid}",
+        observed=f"leader {detail.leader} synchronizes its learners to {detail.last_processed}",
+        allowed=f"synchronization to {detail.vote_zxid}, the zxid with which the leader was elected",
+        guard=f"lastProcessedZxid ({detail.last_processed}) == zxid of the leader's vote ({detail.vote_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_epoch_activated_twice(detail: logs.EpochActivatedTwice) -> FindingText:
     return FindingText(
-        observed=f"server {detail.leader} activates epoch {detail.epoch}",
-        allowed=f"another epoch: server {detail.first_leader} activated {detail.epoch}",
-        guard=f"no epoch is activated twice; {detail.epoch} was",
+        observed=f"server {detail.leader} establishes epoch {detail.epoch}",
+        allowed=f"a new epoch, because server {detail.first_leader} has already established epoch {detail.epoch}",
+        guard=f"epoch {detail.epoch} is established at most once",
     )
 
 
 @describe_finding.register
 def _describe_activation_without_quorum(detail: logs.ActivationWithoutQuorum) -> FindingText:
-    supporters, voters = _format_sid_set(detail.supporters), _format_sid_set(detail.voters)
+    supporters, voters = format_sids(detail.supporters), format_sids(detail.voters)
     return FindingText(
-        observed=f"server {detail.leader} activates epoch {detail.epoch} with {supporters}",
-        allowed="an activation by the leader and a quorum of voters",
-        guard=f"supporters must contain a quorum of {voters} and {detail.leader}: they are {supporters}",
+        observed=f"server {detail.leader} establishes epoch {int(detail.epoch)} with supporters {supporters}",
+        allowed="a quorum of supporters that includes the leader",
+        guard=f"{supporters} contains server {detail.leader} and a quorum of {voters}",
     )
 
 
 @describe_finding.register
 def _describe_unconnected_supporters(detail: logs.UnconnectedSupporters) -> FindingText:
-    unconnected = _format_sid_set(detail.unconnected)
     return FindingText(
-        observed=f"epoch {detail.epoch} is activated with {unconnected}, who never came to the leader",
-        allowed=f"supporters among {_format_sid_set(detail.connected)}",
-        guard=f"each supporter sent FOLLOWERINFO first; {unconnected} did not",
+        observed=f"the supporters of epoch {int(detail.epoch)} include {name_servers(detail.unconnected)}, "
+        "which never connected to the leader",
+        allowed=f"supporters among {format_sids(detail.connected)}",
+        guard="every supporter has sent FOLLOWERINFO",
     )
 
 
@@ -180,10 +178,10 @@ def _describe_unconnected_supporters(detail: logs.UnconnectedSupporters) -> Find
 def _describe_acked_history_lost(detail: logs.AckedHistoryLost) -> FindingText:
     initial, actual = detail.initial_zxid, detail.zxid_after_restart
     return FindingText(
-        observed=f"server {detail.server} acknowledged epoch {detail.epoch}, which begins with {initial}, "
-        f"and has only {actual} after a restart",
-        allowed=f"server {detail.server} has {initial}: what a server acknowledges is on its disk",
-        guard=f"zxid after the restart >= end of the initial history: {actual} >= {initial}",
+        observed=f"server {detail.server} acknowledged epoch {detail.epoch}, whose initial history ends at {initial}, "
+        f"but has only {actual} after a restart",
+        allowed=f"server {detail.server} has {initial} on disk before acknowledging NEWLEADER",
+        guard=f"last zxid after the restart ({actual}) >= end of the initial history ({initial})",
     )
 
 
@@ -191,9 +189,10 @@ def _describe_acked_history_lost(detail: logs.AckedHistoryLost) -> FindingText:
 def _describe_too_few_newleaders(detail: logs.TooFewNewleaders) -> FindingText:
     activations, newleaders = detail.activation_count, detail.newleader_count
     return FindingText(
-        observed=f"server {detail.server} supports {activations} activations, and got NEWLEADER {newleaders} times",
-        allowed="an activation counts the servers that acknowledged NEWLEADER",
-        guard=f"NEWLEADER received >= activations that count it: {newleaders} >= {activations}",
+        observed=f"server {detail.server} is counted as a supporter of {format_count(activations, 'epoch')} "
+        f"but received {format_count(newleaders, 'NEWLEADER packet')}",
+        allowed="a leader counts only the servers that acknowledged NEWLEADER",
+        guard=f"NEWLEADER packets received ({newleaders}) >= epochs supported ({activations})",
     )
 
 
@@ -201,10 +200,11 @@ def _describe_too_few_newleaders(detail: logs.TooFewNewleaders) -> FindingText:
 def _describe_acked_epoch_lost(detail: logs.AckedEpochLost) -> FindingText:
     activations, newleaders = detail.activation_count, detail.newleader_count
     return FindingText(
-        observed=f"server {detail.server} votes in epoch {detail.vote_epoch}, supports {activations} activations "
-        f"of later ones, and gets NEWLEADER {newleaders} times after that vote",
-        allowed="a vote in the latest epoch whose NEWLEADER it acknowledged before",
-        guard=f"NEWLEADER received after the vote >= activations of later epochs: {newleaders} >= {activations}",
+        observed=f"server {detail.server} votes with epoch {detail.vote_epoch} and supports "
+        f"{format_count(activations, 'later epoch')}, but receives {format_count(newleaders, 'NEWLEADER packet')} "
+        "after that vote",
+        allowed="a vote with the latest epoch whose NEWLEADER the server has acknowledged",
+        guard=f"NEWLEADER packets received after the vote ({newleaders}) >= later epochs supported ({activations})",
     )
 
 
@@ -212,10 +212,10 @@ def _describe_acked_epoch_lost(detail: logs.AckedEpochLost) -> FindingText:
 def _describe_wrong_sync_decision(detail: logs.WrongSyncDecision) -> FindingText:
     sync, choices = format_sync(detail.mode, detail.zxid), _format_sync_choices(detail.choices)
     return FindingText(
-        observed=f"leader {detail.leader} sends learner {detail.learner} {sync}",
+        observed=f"leader {detail.leader} sends {sync} to server {detail.learner}",
         allowed=choices,
-        guard=f"the decision for last zxid {detail.peer_last} with proposals from {detail.min_committed} to "
-        f"{detail.max_committed} and database at {detail.last_processed} is {choices}",
+        guard=f"the leader chooses {choices} for peerLastZxid {detail.peer_last}, minCommittedLog "
+        f"{detail.min_committed}, maxCommittedLog {detail.max_committed} and lastProcessedZxid {detail.last_processed}",
     )
 
 
@@ -223,9 +223,11 @@ def _describe_wrong_sync_decision(detail: logs.WrongSyncDecision) -> FindingText
 def _describe_unmatched_sync(detail: logs.UnmatchedSync) -> FindingText:
     choices = _format_sync_choices(detail.unmatched_choices)
     return FindingText(
-        observed=f"server {detail.learner} gets {format_sync(detail.mode, detail.zxid)}",
-        allowed=f"what a leader decided for it: {choices or 'nothing else was'}",
-        guard="a leader decided so for this learner: none did",
+        observed=f"server {detail.learner} receives {format_sync(detail.mode, detail.zxid)}",
+        allowed=f"{choices}, as a leader logged"
+        if choices
+        else "no synchronization, since no leader logged one",
+        guard="a leader's log shows this synchronization of the learner",
     )
 
 
@@ -233,9 +235,9 @@ def _describe_unmatched_sync(detail: logs.UnmatchedSync) -> FindingText:
 def _describe_unknown_learner_zxid(detail: logs.UnknownLearnerZxid) -> FindingText:
     zxids = " or ".join(sorted(map(hex, detail.election_zxids)))
     return FindingText(
-        observed=f"leader {detail.leader} hears that server {detail.learner} has {detail.zxid}",
-        allowed=f"what server {detail.learner} had: {zxids}",
-        guard=f"last zxid of the learner is one that it began an election with: {detail.zxid}",
+        observed=f"leader {detail.leader} logs {detail.zxid} as the last zxid of server {detail.learner}",
+        allowed=f"{zxids}, as in the log of server {detail.learner}",
+        guard=f"the learner started an election with zxid {detail.zxid}",
     )
 
 
@@ -253,43 +255,39 @@ def _describe_commit_out_of_order(detail: logs.CommitOutOfOrder) -> FindingText:
 def _describe_apply_out_of_order(detail: logs.ApplyOutOfOrder) -> FindingText:
     return FindingText(
         observed=f"server {detail.server} applies {detail.zxid} after {detail.previous_zxid}",
-        allowed=f"a zxid later than {detail.previous_zxid}",
-        guard=f"zxid > the one before: {detail.zxid} > {detail.previous_zxid}",
+        allowed=f"a zxid after {detail.previous_zxid}",
+        guard=f"zxid ({detail.zxid}) > previous zxid ({detail.previous_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_commit_without_quorum(detail: logs.CommitWithoutQuorum) -> FindingText:
     return FindingText(
-        observed=f"leader {detail.leader} commits {detail.zxid} after {detail.ack_count} acknowledgements",
-        allowed="a commit after acknowledgements of a quorum",
-        guard=f"the servers that acknowledged {detail.zxid} must contain a quorum of "
-        f"{format_sids(detail.voters)}: they are {format_sids(detail.ackers)}",
+        observed=f"leader {detail.leader} commits {detail.zxid} after {format_count(detail.ack_count, 'ACK')}",
+        allowed="a commit only after ACKs from a quorum",
+        guard=f"the servers that acknowledged {detail.zxid}, {format_sids(detail.ackers)}, form a quorum of "
+        f"{format_sids(detail.voters)}",
     )
 
 
 @describe_finding.register
 def _describe_under_replicated_commit(detail: logs.UnderReplicatedCommit) -> FindingText:
-    holders = format_sids(detail.holders)
-    copies = {0: "no copy on disk", 1: f"one copy on disk, that of server {holders}"}.get(
-        len(detail.holders), f"{len(detail.holders)} copies on disk, those of servers {holders}"
-    )
-    rollbacks = ", ".join(
-        f"server {ack.server} had acknowledged it and went back to {ack.rollback_zxid}"
+    rollbacks = ", and ".join(
+        f"server {ack.server} had rolled back to {ack.rollback_zxid} after its ACK"
         for ack in detail.revoked_acks
     )
     return FindingText(
-        observed=f"{detail.zxid} was committed with {copies}: {rollbacks}",
-        allowed="a commit when a quorum has it on disk: a server that went back to an earlier zxid has it no longer",
-        guard=f"the servers that have {detail.zxid} must contain a quorum of {format_sids(detail.voters)}: "
-        f"they are {holders}",
+        observed=f"{detail.zxid} was committed while it was on {format_disks(detail.holders)}; {rollbacks}",
+        allowed="a commit only while a quorum has the transaction on disk",
+        guard=f"the servers that have {detail.zxid}, {format_sids(detail.holders)}, form a quorum of "
+        f"{format_sids(detail.voters)}",
     )
 
 
 @describe_finding.register
 def _describe_digest_mismatch(detail: logs.DigestMismatch) -> FindingText:
     return FindingText(
-        observed=f"after {detail.zxid} server {detail.server} has another tree than server {detail.other_server}",
-        allowed="the same tree after the same transactions",
-        guard=f"digest after {detail.zxid}: {detail.digest} == {detail.other_digest}",
+        observed=f"the data trees of servers {detail.server} and {detail.other_server} differ after {detail.zxid}",
+        allowed="the same data tree after the same transactions",
+        guard=f"the digests after {detail.zxid} are equal ({detail.digest} and {detail.other_digest})",
     )

@@ -1,12 +1,12 @@
 """Sentences for findings in packet captures."""
 
-from zabcheck.reports.text.findings.base import describe_finding, format_sids
+from zabcheck.reports.text.findings.base import describe_finding, format_sids, name_servers
 from zabcheck.traces.results.details import packets
 from zabcheck.traces.results.finding import FindingText
 
 _PHRASE_BY_RESPONSE = {
-    packets.QuorumResponse.FOLLOWERINFO: "had come to it with an earlier epoch",
-    packets.QuorumResponse.ACKEPOCH: "had promised its epoch",
+    packets.QuorumResponse.FOLLOWERINFO: "had sent FOLLOWERINFO with an earlier epoch",
+    packets.QuorumResponse.ACKEPOCH: "had sent ACKEPOCH",
     packets.QuorumResponse.NEWLEADER_ACK: "had acknowledged NEWLEADER",
     packets.QuorumResponse.PROPOSAL_ACK: "had acknowledged {zxid}",
 }
@@ -25,20 +25,20 @@ def format_packet_zxid(zxid: int | None) -> str:
 @describe_finding.register
 def _describe_unexpected_packet(detail: packets.UnexpectedPacket) -> FindingText:
     return FindingText(
-        observed=f"{detail.packet_type} between {_format_connection_ends(detail.ends)}, "
-        f"sent when the sender had reached the stage {detail.stage!r}",
+        observed=f"{detail.packet_type} is sent between {_format_connection_ends(detail.ends)} "
+        f"while the sender is at stage {detail.stage!r}",
         allowed=f"one of {', '.join(sorted(detail.allowed_types))}",
-        guard=f"{detail.packet_type} belongs to the stage {detail.stage!r}: it does not",
+        guard=f"{detail.packet_type} is allowed at stage {detail.stage!r}",
     )
 
 
 @describe_finding.register
 def _describe_premature_packet(detail: packets.PrematurePacket) -> FindingText:
     return FindingText(
-        observed=f"{detail.packet_type} between {_format_connection_ends(detail.ends)}, "
-        f"sent when the other side had only reached the stage {detail.peer_stage!r}",
-        allowed=f"{detail.packet_type} when the other side has reached the stage {detail.required_stages[0]!r}",
-        guard=f"stage of the other side, {detail.peer_stage!r}, is one of {', '.join(detail.required_stages)}",
+        observed=f"{detail.packet_type} is sent between {_format_connection_ends(detail.ends)} "
+        f"while the receiver is still at stage {detail.peer_stage!r}",
+        allowed=f"{detail.packet_type} only after the receiver has reached stage {detail.required_stages[0]!r}",
+        guard=f"the receiver's stage ({detail.peer_stage}) is {' or '.join(detail.required_stages)}",
     )
 
 
@@ -46,36 +46,38 @@ def _describe_premature_packet(detail: packets.PrematurePacket) -> FindingText:
 def _describe_wrong_ack_epoch(detail: packets.WrongAckEpoch) -> FindingText:
     accepted, offered = detail.accepted_epoch, detail.offered_epoch
     if accepted > offered:
-        allowed = "no answer"
+        allowed = "no ACKEPOCH"
     elif accepted == offered:
-        allowed = "current epoch -1"
+        allowed = "ACKEPOCH with current epoch -1"
     else:
-        allowed = "its current epoch"
+        allowed = "ACKEPOCH with the server's current epoch"
     return FindingText(
-        observed=f"server {detail.learner} had accepted epoch {accepted} and answers epoch {offered} "
+        observed=f"server {detail.learner} has accepted epoch {accepted} and acknowledges epoch {offered} "
         f"with current epoch {detail.reported_epoch}",
         allowed=allowed,
-        guard=f"epoch -1 if and only if offered == accepted, and offered >= accepted: {offered}, {accepted}",
+        guard=f"offered epoch ({offered}) >= accepted epoch ({accepted}), "
+        "and the reported epoch is -1 if and only if they are equal",
     )
 
 
 @describe_finding.register
 def _describe_wrong_sync_zxid(detail: packets.WrongSyncZxid) -> FindingText:
     packet, last_zxid = detail.packet_type, detail.learner_last_zxid
-    relation = "before" if packet == "TRUNC" else "not before"
+    relation = "<" if packet == "TRUNC" else ">="
     return FindingText(
-        observed=f"{packet} {detail.zxid} for server {detail.learner}, whose last zxid is {last_zxid}",
-        allowed="TRUNC to an earlier zxid, DIFF to a later one, or SNAP",
-        guard=f"end of the {packet} is {relation} the last zxid: {detail.zxid}, {last_zxid}",
+        observed=f"{packet} {detail.zxid} is sent to server {detail.learner}, whose last zxid is {last_zxid}",
+        allowed="TRUNC to an earlier zxid, DIFF to the same or a later zxid, or SNAP",
+        guard=f"{packet} zxid ({detail.zxid}) {relation} the learner's last zxid ({last_zxid})",
     )
 
 
 @describe_finding.register
 def _describe_wrong_newleader_zxid(detail: packets.WrongNewleaderZxid) -> FindingText:
     return FindingText(
-        observed=f"NEWLEADER {detail.zxid} for server {detail.learner} after LEADERINFO {detail.leaderinfo_zxid}",
+        observed=f"NEWLEADER {detail.zxid} is sent to server {detail.learner} "
+        f"after LEADERINFO {detail.leaderinfo_zxid}",
         allowed=f"NEWLEADER {detail.leaderinfo_zxid}",
-        guard=f"zxid of NEWLEADER is that of LEADERINFO: {detail.zxid} == {detail.leaderinfo_zxid}",
+        guard=f"NEWLEADER zxid ({detail.zxid}) == LEADERINFO zxid ({detail.leaderinfo_zxid})",
     )
 
 
@@ -83,9 +85,9 @@ def _describe_wrong_newleader_zxid(detail: packets.WrongNewleaderZxid) -> Findin
 def _describe_incomplete_diff(detail: packets.IncompleteDiff) -> FindingText:
     end, reached = detail.diff_zxid, detail.last_committed
     return FindingText(
-        observed=f"DIFF {end} for server {detail.learner} is followed by transactions up to {reached} only",
+        observed=f"DIFF {end} to server {detail.learner} is followed by transactions only up to {reached}",
         allowed=f"all committed transactions up to {end} before NEWLEADER",
-        guard=f"last transaction committed before NEWLEADER is not before {end}: {reached}",
+        guard=f"last commit before NEWLEADER ({reached}) >= DIFF zxid ({end})",
     )
 
 
@@ -93,9 +95,9 @@ def _describe_incomplete_diff(detail: packets.IncompleteDiff) -> FindingText:
 def _describe_proposal_packet_out_of_order(detail: packets.ProposalPacketOutOfOrder) -> FindingText:
     previous = detail.previous_zxid
     return FindingText(
-        observed=f"{detail.packet_type} {detail.zxid} for server {detail.learner} comes after {previous}",
-        allowed=f"{previous + 1:#x}, or the first of a later epoch",
-        guard=f"zxid is the one before and 1, or the first of a later epoch: {detail.zxid}, {previous}",
+        observed=f"{detail.packet_type} {detail.zxid} to server {detail.learner} follows {previous}",
+        allowed=f"{previous + 1:#x}, or the first zxid of a later epoch",
+        guard=f"zxid ({detail.zxid}) is the successor of {previous} or starts a later epoch",
     )
 
 
@@ -104,55 +106,56 @@ def _describe_proposal_of_wrong_epoch(detail: packets.ProposalOfWrongEpoch) -> F
     epoch = detail.leader_epoch
     suffix, relation = (" or earlier", "<=") if detail.before_newleader else ("", "==")
     return FindingText(
-        observed=f"{detail.packet_type} {detail.zxid} for server {detail.learner} in epoch {epoch}",
+        observed=f"{detail.packet_type} {detail.zxid} is sent to server {detail.learner} in epoch {epoch}",
         allowed=f"proposals of epoch {epoch}{suffix}",
-        guard=f"epoch of the proposal {relation} epoch of the leader: {detail.zxid >> 32}, {epoch}",
+        guard=f"the proposal's epoch ({detail.zxid >> 32}) {relation} the leader's epoch ({epoch})",
     )
 
 
 @describe_finding.register
 def _describe_commit_packet_out_of_order(detail: packets.CommitPacketOutOfOrder) -> FindingText:
-    oldest = "none" if detail.oldest_outstanding is None else detail.oldest_outstanding
+    oldest = detail.oldest_outstanding
+    state = (
+        "which has no uncommitted proposal"
+        if oldest is None
+        else f"whose oldest uncommitted proposal is {oldest}"
+    )
     return FindingText(
-        observed=f"{detail.packet_type} {detail.zxid} for server {detail.learner}, "
-        f"whose oldest uncommitted proposal is {oldest}",
-        allowed="nothing to commit" if detail.oldest_outstanding is None else f"COMMIT {oldest}",
-        guard=f"zxid is that of the oldest uncommitted proposal: {detail.zxid}, {oldest}",
+        observed=f"{detail.packet_type} {detail.zxid} is sent to server {detail.learner}, {state}",
+        allowed="no commit" if oldest is None else f"COMMIT {oldest}",
+        guard=f"{detail.zxid} is the oldest uncommitted proposal",
     )
 
 
 @describe_finding.register
 def _describe_ack_of_unsent_zxid(detail: packets.AckOfUnsentZxid) -> FindingText:
     return FindingText(
-        observed=f"server {detail.learner} acknowledges {detail.zxid}, which leader {detail.leader} had not sent it",
-        allowed="ACK of the leader's epoch after NEWLEADER, or of a proposal that was sent",
-        guard=f"{detail.zxid} is among what was sent on this connection: it is not",
+        observed=f"server {detail.learner} acknowledges {detail.zxid}, which leader {detail.leader} has not sent",
+        allowed="an ACK for NEWLEADER or for a proposal that was sent",
+        guard=f"{detail.zxid} was sent on this connection",
     )
 
 
 @describe_finding.register
 def _describe_packet_without_quorum(detail: packets.PacketWithoutQuorum) -> FindingText:
     responded = _PHRASE_BY_RESPONSE[detail.required_response].format(zxid=detail.proposal_zxid)
-    packet, responders = (
-        f"{detail.packet_type} {format_packet_zxid(detail.packet_zxid)}",
-        format_sids(detail.responders),
-    )
+    packet = f"{detail.packet_type} {format_packet_zxid(detail.packet_zxid)}".rstrip()
     return FindingText(
         observed=f"leader {detail.leader} of epoch {detail.epoch} sends {packet} "
-        f"when {responders} {responded}, itself counted",
-        allowed=f"{detail.packet_type} after a quorum {responded}",
-        guard=f"a quorum of {format_sids(detail.voters)} is within {responders}",
+        f"when only {name_servers(detail.responders)} (counting the leader) {responded}",
+        allowed=f"{detail.packet_type} only after a quorum {responded}",
+        guard=f"{format_sids(detail.responders)} contains a quorum of {format_sids(detail.voters)}",
     )
 
 
 @describe_finding.register
 def _describe_superseded_epoch(detail: packets.SupersededEpoch) -> FindingText:
-    packet = f"{detail.packet_type} {format_packet_zxid(detail.packet_zxid)}"
+    packet = f"{detail.packet_type} {format_packet_zxid(detail.packet_zxid)}".rstrip()
     return FindingText(
-        observed=f"server {detail.leader} acts as leader of epoch {detail.epoch} ({packet}) "
-        f"after it had offered epoch {detail.later_epoch}",
-        allowed=f"nothing in an epoch before {detail.later_epoch}",
-        guard=f"epoch is the latest that the leader offered: {detail.epoch} == {detail.later_epoch}",
+        observed=f"server {detail.leader} sends {packet} as the leader of epoch {detail.epoch} "
+        f"after proposing epoch {detail.later_epoch}",
+        allowed=f"no packet of an epoch before {detail.later_epoch}",
+        guard=f"epoch ({detail.epoch}) == latest epoch that the leader proposed ({detail.later_epoch})",
     )
 
 
@@ -160,9 +163,9 @@ def _describe_superseded_epoch(detail: packets.SupersededEpoch) -> FindingText:
 def _describe_two_leaders(detail: packets.TwoLeaders) -> FindingText:
     first, second = detail.first_leader, detail.second_leader
     return FindingText(
-        observed=f"servers {first} and {second} both send NEWLEADER of epoch {detail.epoch}",
-        allowed="one leader of an epoch",
-        guard=f"leader of epoch {detail.epoch} is the same: {first}, {second}",
+        observed=f"servers {first} and {second} both send NEWLEADER for epoch {detail.epoch}",
+        allowed="one leader per epoch",
+        guard=f"the leaders of epoch {detail.epoch} are the same server ({first} and {second})",
     )
 
 
@@ -170,18 +173,18 @@ def _describe_two_leaders(detail: packets.TwoLeaders) -> FindingText:
 def _describe_incomplete_initial_history(detail: packets.IncompleteInitialHistory) -> FindingText:
     end, committed = detail.history_end, detail.committed_zxid
     return FindingText(
-        observed=f"leader {detail.leader} of epoch {detail.epoch} gives server {detail.learner} a history "
+        observed=f"leader {detail.leader} of epoch {detail.epoch} sends server {detail.learner} a history "
         f"that ends at {end}, but {committed} was committed in epoch {detail.committed_epoch}",
-        allowed=f"a history with {committed} in it",
-        guard=f"end of the initial history is not before what was committed: {end}, {committed}",
+        allowed=f"a history that contains {committed}",
+        guard=f"end of the initial history ({end}) >= last committed zxid ({committed})",
     )
 
 
 @describe_finding.register
 def _describe_proposal_mismatch(detail: packets.ProposalMismatch) -> FindingText:
     return FindingText(
-        observed=f"{detail.packet_type} {detail.zxid} of server {detail.sender} to {detail.receiver} "
-        f"has other bytes than that of server {detail.first_sender} to {detail.first_receiver}",
+        observed=f"{detail.packet_type} {detail.zxid} from server {detail.sender} to server {detail.receiver} "
+        f"differs from the proposal that server {detail.first_sender} sent to server {detail.first_receiver}",
         allowed="the same bytes for the same zxid",
-        guard=f"checksum and length are the same: {detail.first_checksum}, {detail.checksum}",
+        guard=f"the checksums and lengths are equal ({detail.first_checksum} and {detail.checksum})",
     )

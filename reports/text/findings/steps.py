@@ -8,8 +8,10 @@ from zabcheck.traces.results.finding import FindingText
 @describe_finding.register
 def _describe_step_rejected(detail: steps.StepRejected) -> FindingText:
     return FindingText(
-        observed=f"event {detail.number} of {detail.track} is {detail.step}",
-        allowed=f"there, on this track: {', '.join(detail.alternatives) or 'nothing'}",
+        observed=f"event {detail.number} of track {detail.track} is {detail.step}",
+        allowed=f"one of {', '.join(detail.alternatives)}"
+        if detail.alternatives
+        else "no step on this track",
         guard="; ".join(detail.reasons),
     )
 
@@ -17,7 +19,7 @@ def _describe_step_rejected(detail: steps.StepRejected) -> FindingText:
 @describe_finding.register
 def _describe_model_property_violated(detail: steps.ModelPropertyViolated) -> FindingText:
     return FindingText(
-        observed=f"{detail.name} is false: {detail.location}",
+        observed=f"{detail.name} is violated {detail.location}",
         allowed=detail.description,
-        guard="the property must hold in every state of the run",
+        guard="the property holds in every state of the trace",
     )

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import shutil
 from dataclasses import dataclass
-from importlib import resources
 from pathlib import Path
 from typing import TYPE_CHECKING
-from zipfile import ZipFile
 
 from rich.text import Text
 
@@ -30,12 +27,13 @@ if TYPE_CHECKING:
     from zabcheck.cli.paths import CommandPaths
 
 DESCRIPTION = """\
-Show what zabcheck can show: recordings of real ensembles of Apache ZooKeeper, famous bugs step by
-step, and worked examples of elections and recoveries. Without a name, list them. A recording is
-unpacked into a folder of its name, so that other commands can be tried on it."""
+Run a bundled example: a recording of Apache ZooKeeper, a synthetic incident, a counterexample for a
+bug, or a step-by-step scenario of the zookeeper model. Without NAME, list the examples. A recording
+is unpacked into the directory NAME, which you can then pass to other commands."""
 
 EPILOG = """\
-exit status: 0 all is as the list says, 1 something is not, 2 wrong usage, 3 not decided"""
+Exit codes: 0 the example gave its expected result, even if that is a violation or an outage,
+            1 a different result, 2 usage error, 3 inconclusive, 4 an unexpected outage"""
 
 
 @dataclass(frozen=True)
@@ -50,59 +48,77 @@ class CommandDemo:
     expected_status: ExitStatus = ExitStatus.VIOLATED
 
 
-ARCHIVES = resources.files("zabcheck") / "recordings"
-NEXT_VALIDATE = ("the logs of your own servers", "zabcheck validate FOLDER")
-NEXT_RELEASES = ("your own release", "zabcheck releases 3.8.3")
-NEXT_CHECK = ("your own code for kazoo", "zabcheck check my_lock.py")
-NEXT_EXPLORE = ("take the steps yourself", "zabcheck explore zookeeper")
+NEXT_VALIDATE = ("Your logs", "zabcheck validate DIRECTORY")
+NEXT_RELEASES = ("Releases", "zabcheck releases 3.8.3")
+NEXT_CHECK = ("Your code", "zabcheck check my_lock.py")
+NEXT_EXPLORE = ("Explore", "zabcheck explore zookeeper")
 
-# Each name has a zip archive in ``zabcheck/recordings``.
-RECORDING_DEMOS = {
+# Each name in the next two tables has a zip archive in ``zabcheck/recordings``.
+REAL_RECORDING_DEMOS = {
     "lost-write": CommandDemo(
-        "ZooKeeper 3.9.4 tells a client that its write succeeded. One crash later, the write is gone.",
+        "ZooKeeper 3.9.4 acknowledges a write to a client, and loses the write when the leader crashes.",
         "validate lost-write",
         NEXT_VALIDATE,
     ),
     "returned-write": CommandDemo(
-        "Two servers of ZooKeeper 3.9.4 have discarded a write, and clients of the third still read it.",
+        "Two ZooKeeper 3.9.4 servers discard a write that clients of the third server still read.",
         "validate returned-write",
         NEXT_VALIDATE,
     ),
     "discarded-write": CommandDemo(
-        "As it should be: a write that only a crashed leader had is discarded when it returns.",
+        "ZooKeeper 3.8.0 correctly discards a proposal that only a crashed leader had logged.",
         "validate discarded-write",
         NEXT_VALIDATE,
         ExitStatus.HOLDS,
     ),
 }
+INCIDENT_DEMOS = {
+    name: CommandDemo(f"Synthetic logs: {situation}.", f"validate {name}", NEXT_VALIDATE, status)
+    for name, situation, status in (
+        ("healthy", "three servers elect a leader", ExitStatus.HOLDS),
+        ("no-quorum", "two of three servers are not running", ExitStatus.OUTAGE),
+        ("firewall", "all election connections time out", ExitStatus.OUTAGE),
+        ("unresolved", "the peers' host names do not resolve", ExitStatus.OUTAGE),
+        ("promised-epoch", "a server's epoch is ahead of the leader's", ExitStatus.OUTAGE),
+        ("wrong-id", "a server's myid is not in zoo.cfg", ExitStatus.OUTAGE),
+        ("damaged-disk", "a transaction log fails its CRC check", ExitStatus.OUTAGE),
+        ("full-disk", "a follower runs out of disk space", ExitStatus.OUTAGE),
+        ("emptied", "all servers restart without their data", ExitStatus.VIOLATED),
+        ("stopped", "the ensemble is shut down normally", ExitStatus.HOLDS),
+    )
+}
+RECORDING_DEMOS = REAL_RECORDING_DEMOS | INCIDENT_DEMOS
 BUG_DEMOS = {
     "trunc-of-committed": CommandDemo(
-        "The bug behind lost-write: a server is told to cut what was just committed. Open since 3.4.0.",
+        "The bug behind lost-write: a leader truncates a committed transaction from a follower's log. "
+        "Not reported upstream.",
         "check zookeeper --bug trunc-of-committed",
         NEXT_RELEASES,
     ),
     "ZOOKEEPER-1549": CommandDemo(
-        "The bug behind returned-write: the log is cut, the snapshot is not. Open since 3.5.0.",
+        "The open bug behind returned-write: TRUNC removes a transaction from the log but not from a snapshot.",
         "check zookeeper --bug ZOOKEEPER-1549",
         NEXT_RELEASES,
     ),
     "ZOOKEEPER-4643": CommandDemo(
-        "A server crashes between two writes to its disk, leads next, and lacks what was committed.",
+        "A server crashes after writing its epoch but before its history, then leads without a committed "
+        "transaction.",
         "check zookeeper --bug ZOOKEEPER-4643",
         NEXT_RELEASES,
     ),
     "ZOOKEEPER-4646": CommandDemo(
-        "A server acknowledges what is not on its disk yet, and crashes: what a client read is gone.",
+        "A follower acknowledges NEWLEADER before its history is on disk, and a crash loses a committed "
+        "transaction.",
         "check zookeeper --bug ZOOKEEPER-4646",
         NEXT_RELEASES,
     ),
     "lock-held-twice": CommandDemo(
-        "Two clients hold one lock, as Apache Curator once allowed (CURATOR-498).",
+        "Two clients hold the same lock, as in Apache Curator's CURATOR-498.",
         "check lock --variant adopts-old-node --property MutualExclusion",
         NEXT_CHECK,
     ),
     "lock-held-by-nobody": CommandDemo(
-        "A client waits for its own lock for ever, as with kazoo 2.11 after a lost connection.",
+        "A client waits forever behind its own lock znode, as kazoo 2.11 can after a lost connection.",
         "check lock --variant finds-without-sync",
         NEXT_CHECK,
     ),
@@ -111,9 +127,9 @@ BUG_DEMOS = {
 
 def build_parser() -> CommandParser:
     parser = CommandParser("demo", DESCRIPTION, EPILOG)
-    add_option(parser, "NAME", "what to show", nargs="?")
+    add_option(parser, "NAME", "the example to run", nargs="?")
     add_json_option(parser)
-    add_diagram_options(parser.add_argument_group("to look at"), "what is shown")
+    add_diagram_options(parser.add_argument_group("diagrams"), "the example's trace")
     add_verbose_option(parser)
     return parser
 
@@ -126,7 +142,7 @@ def run(arguments: Sequence[str]) -> int:
     command_demos = RECORDING_DEMOS | BUG_DEMOS
     if args.name is None:
         return _list_demos(ReportWriter(args))
-    require_known(args.name, [*command_demos, *SCENARIOS], "example", "zabcheck demo")
+    require_known(args.name, [*command_demos, *SCENARIOS], "example", "`zabcheck demo`")
     return (
         _run_command_demo(command_demos[args.name], args)
         if args.name in command_demos
@@ -139,18 +155,22 @@ def _list_demos(writer: ReportWriter) -> ExitStatus:
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
     if writer.needs_diagram:
-        raise UsageError("which example? zabcheck demo lists them")
+        raise UsageError(
+            "--html, --export and --diagram require the name of an example",
+            hint="run `zabcheck demo` to list the examples",
+        )
     groups = {
         title: {name: demo.sentence for name, demo in group.items()}
         for title, group in (
-            ("Real ensembles of Apache ZooKeeper, recorded", RECORDING_DEMOS),
-            ("Famous bugs, a shortest run of each", BUG_DEMOS),
-            ("Elections and recoveries, explained step by step", SCENARIOS),
+            ("Recordings of Apache ZooKeeper", REAL_RECORDING_DEMOS),
+            ("Incidents (synthetic logs)", INCIDENT_DEMOS),
+            ("Shortest counterexamples for bugs", BUG_DEMOS),
+            ("Step-by-step elections and recoveries", SCENARIOS),
         )
     }
 
     def show(console: Console) -> None:
-        print_wrapped(console, Text("zabcheck demo NAME shows one of these:"), indent=0)
+        print_wrapped(console, Text("Run an example with `zabcheck demo NAME`."), indent=0)
         for title, descriptions in groups.items():
             show_table(console, title, descriptions)
 
@@ -188,28 +208,47 @@ def _run_command_demo(demo: CommandDemo, args: argparse.Namespace) -> int:
 
 
 def check_paths(paths: CommandPaths) -> None:
-    """Raise a `UsageError` if unpacking a recording would change an existing file."""
+    """Raise a `UsageError` if unpacking a recording would change an existing file or add to another directory."""
     for name in RECORDING_DEMOS.keys() & paths.positionals:
-        with (ARCHIVES / f"{name}.zip").open("rb") as stream, ZipFile(stream) as archive:
-            for path in map(Path, archive.namelist()):
-                try:
-                    differs = path.is_file() and path.read_bytes() != archive.read(str(path))
-                except OSError as error:
-                    raise UsageError(f"cannot unpack the recording into {name}: {error.strerror}") from error
-                if differs:
-                    raise UsageError(
-                        f"refusing to overwrite {path}: it differs from the demo's file; run the demo in another folder"
-                    )
+        files = _load_recording(name)
+        hint = "run the demo in another directory"
+        try:
+            existing = {path for path in Path(name).rglob("*") if path.is_file()}
+            changed = [path for path in files if path.is_file() and path.read_bytes() != files[path]]
+        except OSError as error:
+            raise _make_unpack_error(name, error) from error
+        if changed:
+            raise UsageError(
+                f"refusing to overwrite '{changed[0]}', which differs from the example", hint=hint
+            )
+        # Names such as "firewall" are plausible for a user's own recording, which example files would contaminate.
+        if existing - files.keys() and not all(path.is_file() for path in files):
+            raise UsageError(
+                f"refusing to unpack the example into '{name}', which contains other files", hint=hint
+            )
+
+
+def _load_recording(name: str) -> dict[Path, bytes]:
+    """Return the files of a bundled recording, by their paths relative to the working directory."""
+    from zabcheck.traces.ingest.bundled import load_bundled_files
+
+    return {Path(path): content for path, content in load_bundled_files(name).items()}
 
 
 def _unpack_recording(name: str) -> None:
     """Unpack a bundled recording into the subdirectory ``name`` of the working directory."""
-    archive = ARCHIVES / f"{name}.zip"
     try:
-        with resources.as_file(archive) as path:
-            shutil.unpack_archive(path)
+        for path, content in _load_recording(name).items():
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
     except OSError as error:
-        raise UsageError(f"cannot unpack the recording into {name}: {error.strerror}") from error
+        raise _make_unpack_error(name, error) from error
+
+
+def _make_unpack_error(name: str, error: OSError) -> UsageError:
+    return UsageError(
+        f"cannot unpack the example into '{name}': {error.strerror}", hint="run the demo in another directory"
+    )
 
 
 def _forward_output_options(args: argparse.Namespace) -> list[str]:

@@ -77,6 +77,20 @@ def test_describes_initial_leader_and_copies(golden) -> None:
     golden(format_lifecycle(lifecycle, 80)[1])
 
 
+@pytest.mark.parametrize(
+    ("standing", "count", "sentence"),
+    [
+        (Standing("holds the lock", active=True), 2, "server 1 holds the lock (as does server 2)"),
+        (Standing("holds the lock", active=True), 3, "server 1 holds the lock (as do servers 2 and 3)"),
+        (Standing("is elected", active=True), 2, "server 1 is elected (as is server 2)"),
+        (Standing("is elected", active=True), 3, "server 1 is elected (as are servers 2 and 3)"),
+    ],
+)
+def test_verb_agrees_with_the_other_actors(standing: Standing, count: int, sentence: str) -> None:
+    lifecycle = Lifecycle("", ("s1", "s2", "s3")[:count], (LifecycleEvent(0, "", (standing,) * count),))
+    assert format_lifecycle(lifecycle, 80)[1].endswith(f"initially, {sentence}")
+
+
 def test_escapes_control_characters() -> None:
     hostile = dataclasses.replace(HELD_TWICE, subject="\x1b[31m\nx", reason="\x1b[0m\r", expected="\u202e")
     assert all(line.isprintable() for line in format_lifecycle(hostile, 80))

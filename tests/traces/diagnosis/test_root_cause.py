@@ -11,9 +11,11 @@ from msgspec.structs import replace
 from tests.traces.story import ONE, legal, vote
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.traces import jsonl
-from zabcheck.traces.diagnosis.root_cause import add_finding_events
+from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.event import Claim, Hex, Loaded, Operation, Recording, SyncReceived
 from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.results.details.packets import TwoLeaders
+from zabcheck.traces.results.finding import Finding
 from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
@@ -146,6 +148,19 @@ def test_tracks_lock_held_by_two_clients(tmp_path: Path) -> None:
     assert (lifecycle.subject, lifecycle.lanes) == ("/lock", ("client a", "client b"))
     root_cause = next(m for m in lifecycle.moments if m.number == lifecycle.turning_point)
     assert [standing.active for standing in root_cause.standings] == [True, True]
+
+
+def test_finding_about_two_servers_keeps_its_plural(tmp_path: Path) -> None:
+    events = list(legal().events())
+    path = tmp_path / "events.jsonl"
+    path.write_bytes(jsonl.lines([Recording(track="recording", seq=0, voters=(1, 2, 3)), *events]))
+    recording = open_recording([str(path)])
+    finding = Finding("Leadership2", None, TwoLeaders(epoch=1, first_leader=1, second_leader=2), (events[0],))
+    lifecycle = add_root_cause(
+        replace_fields(validate_recording(recording), findings=(finding,)), recording
+    ).followed
+    assert lifecycle is not None
+    assert "servers 1 and 2 both send NEWLEADER for epoch 1" in [step.happening for step in lifecycle.moments]
 
 
 @pytest.mark.parametrize("wall", [None, 1e300, -1e18])

@@ -137,10 +137,8 @@ def _split_by_server_id(log: ServerLog) -> list[ServerLog]:
     if switches < 2 * len(ids):
         return [replace(log, sid=sid, interleaving="blocks") for sid in sorted(ids)]
     if unnamed:
-        reason = (
-            "lines of several servers are mixed, and not all say whose they are; give a file for each server"
-        )
-        raise UnreadableError(log.name, None, reason)
+        reason = "the lines of several servers are interleaved, and some lines have no server id"
+        raise UnreadableError(log.name, None, reason, hint="provide one log file per server")
     return [replace(log, sid=sid, interleaving="lines") for sid in sorted(ids)]
 
 

@@ -195,7 +195,7 @@ class ServerLogParser:
         """Handle a message other than a startup message: emit its event directly, or call its handler."""
         if not self.has_parsed_line:
             self.has_parsed_line = True
-            self.emit(Missing, line, what="the log begins in the middle of a life")
+            self.emit(Missing, line, what="the log does not include the server's startup")
         if isinstance(kind, MessageKind):
             MESSAGE_HANDLERS[kind](self, line, **fields)
         elif kind is Alarm:

@@ -179,16 +179,16 @@ class _CaptureParser:
         start = state.client.buffered[:8]
         port = self.ports.get(state.server.flow.source[1])
         if start[:2] == b"\x16\x03":
-            return "encrypted by TLS"
+            return "encrypted with TLS"
         if len(start) < 8:
             return (
-                "the side that did not connect speaks first"
+                "unknown protocol, in which the accepting side sends first"
                 if len(state.server.buffered) > MAX_UNIDENTIFIED_BYTES
                 else None
             )
         (number,) = struct.unpack(">q", start)
         if number == SASL_MAGIC:
-            return "the servers authenticate each other by SASL, which is not read"
+            return "authenticated with SASL, which zabcheck cannot decode"
         if number in PROTOCOL_VERSIONS or (number >= 0 and port == "election"):
             state.protocol = "election"
             state.client.decoder = ElectionDecoder(from_initiator=True)
@@ -200,7 +200,7 @@ class _CaptureParser:
                 QuorumDecoder(keep_payloads=False),
             )
         else:
-            return "neither the protocol of a quorum nor that of an election, or encrypted"
+            return "encrypted, or neither the quorum protocol nor the election protocol"
         return None
 
     def _get_states(self, flow: TcpFlow) -> tuple[_ConnectionState, _FlowState]:

@@ -135,7 +135,7 @@ class TcpReassembler:
             connection.has_data = True
             for direction in connection.flows:
                 direction.is_finished = True
-            yield StreamLost(flow, "the connection began before the capture")
+            yield StreamLost(flow, "the connection was opened before the capture started")
             return
         if (
             segment.flags & (ACK | RST) == ACK
@@ -164,7 +164,7 @@ class TcpReassembler:
         for connection in self._connections.values():
             for flow in connection.flows:
                 if not flow.is_finished and (flow.gap_noticed_at is not None or flow.out_of_order):
-                    yield StreamLost(flow, "bytes of the connection were not captured")
+                    yield StreamLost(flow, "some bytes of the connection were not captured")
 
     def _find_or_open_connection(
         self, segment: TcpSegment
@@ -265,4 +265,4 @@ class TcpReassembler:
         """Finish a flow that has a gap, and discard its buffered data."""
         flow.is_finished = True
         flow.out_of_order.clear()
-        return StreamLost(flow, "bytes of the connection were not captured")
+        return StreamLost(flow, "some bytes of the connection were not captured")

@@ -65,7 +65,7 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
     try:
         for number, (time, link, frame) in enumerate(frames, 1):
             if (decode := LINK_DECODERS.get(link)) is None:
-                raise source.make_error(f"frames of link type {link} cannot be read")
+                raise source.make_error(f"unsupported link type {link}")
             try:
                 segment = _extract_tcp_segment(number, time, decode(frame))
             except FRAME_DECODE_ERRORS:
@@ -74,9 +74,9 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
             if segment is not None:
                 yield segment
     except EOFError:
-        yield CaptureGap(number, f"the file ends inside the frame after number {number}")
+        yield CaptureGap(number, f"the file is truncated after frame {number}")
     if damaged:
-        yield CaptureGap(number, f"{damaged} frames are damaged or fragments of packets")
+        yield CaptureGap(number, f"damaged or fragmented frames were skipped ({damaged} in all)")
 
 
 class _CaptureStream:
@@ -98,7 +98,7 @@ class _CaptureStream:
     def read(self, size: int) -> bytes:
         """Return ``size`` bytes, or empty bytes at the end of the file. Raises `EOFError` on a partial read."""
         if not 0 <= size <= MAX_BLOCK_BYTES:
-            raise self.make_error(f"a length of {size} is not possible")
+            raise self.make_error(f"invalid length {size}")
         data = self._read_up_to(size)
         if data and len(data) < size:
             raise EOFError
@@ -139,10 +139,10 @@ def _read_pcap_frames(source: _CaptureStream) -> Iterator[tuple[float, int, byte
             yield float(time), link, frame
     except EOFError:
         if source.offset < dpkt.pcap.FileHdr.__hdr_len__:
-            raise source.make_error("this is no packet capture") from None
+            raise source.make_error("not a packet capture") from None
         raise
     except FRAME_DECODE_ERRORS as error:
-        raise source.make_error(f"this is no packet capture: {error}") from error
+        raise source.make_error(f"not a packet capture: {error}") from error
 
 
 @dataclass
@@ -193,7 +193,7 @@ def _read_pcapng_frames(source: _CaptureStream) -> Iterator[tuple[float, int, by
 def _check_block_length(source: _CaptureStream, length: int, minimum: int) -> int:
     """Return a pcapng block length, or raise `UnreadableError` if it is out of range or misaligned."""
     if not minimum <= length <= MAX_BLOCK_BYTES or length % 4:
-        raise source.make_error(f"a block cannot be {length} bytes long")
+        raise source.make_error(f"invalid block length {length}")
     return length
 
 

@@ -48,7 +48,7 @@ class LockQueueRule(Rule):
 
     properties = (
         declare_property(
-            NOBODY_TWICE, "transaction logs, and the path of a lock (`--recipe`)", depends_on_membership=False
+            NOBODY_TWICE, "transaction logs and `--recipe lock=PATH`", depends_on_membership=False
         ),
     )
 

@@ -54,8 +54,8 @@ class RecipeSafetyRule(Rule):
     properties = tuple(
         declare_property(
             name,
-            "a client history with beliefs",
-            "In the states that they had seen.",
+            "a client history with claims",
+            "Claims are ordered by the last zxid that each client has seen.",
             depends_on_membership=False,
         )
         for name in (*EXCLUSION_PROPERTIES, *OTHER_PROPERTIES)

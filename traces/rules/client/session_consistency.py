@@ -60,7 +60,7 @@ class SessionConsistencyRule(Rule):
         declare_property(
             ACKNOWLEDGED_WRITES, "a client history and transaction logs", depends_on_membership=False
         ),
-        declare_property(READS_EXPLAINED, "a client history, with values", depends_on_membership=False),
+        declare_property(READS_EXPLAINED, "a client history with values", depends_on_membership=False),
     )
 
     def __init__(self, context: ValidationContext) -> None:

@@ -76,11 +76,12 @@ class ElectionRule(Rule):
     """Checks that each server's votes and election results follow from the notifications in its log."""
 
     properties = (
-        declare_property(VOTE_ORDER, "logs of servers"),
+        declare_property(VOTE_ORDER, "server logs"),
         declare_property(
             DECISION_SUPPORT,
-            "logs of servers",
-            "That is a quorum of votes for its candidate, or the word of a leader and a quorum that follows it.",
+            "server logs",
+            "The server has received a quorum of votes for its candidate, or notifications from an established "
+            "leader and a quorum.",
         ),
     )
 

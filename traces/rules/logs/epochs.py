@@ -96,29 +96,31 @@ class EpochRule(Rule):
     """Checks activations, and that each server's votes reflect the epochs and history that it has persisted."""
 
     properties = (
-        declare_property(ONE_LEADER_PER_EPOCH, "logs of servers", "In logs, one server activates an epoch."),
+        declare_property(
+            ONE_LEADER_PER_EPOCH, "server logs", "In logs, only one server establishes each epoch."
+        ),
         declare_property(
             ACTIVATION_SUPPORT,
-            "logs of servers that led",
-            "In logs, the supporters of an activation are a quorum with the leader in it, and each had come to it.",
+            "a leader's log",
+            "In logs, the supporters of an epoch are a quorum that includes the leader, and each has connected.",
         ),
         declare_property(
             EPOCHS_MONOTONE,
-            "logs of servers",
-            "The epochs that a server activates, writes and votes with never go down.",
+            "server logs",
+            "The epochs that a server establishes, stores and votes with never decrease.",
         ),
         declare_property(
-            VOTE_TRUTH, "logs of servers", "After a start, that is the last zxid that it read from disk."
+            VOTE_TRUTH, "server logs", "After a start, the vote has the last zxid loaded from disk."
         ),
         declare_property(
             ACK_DURABILITY,
-            "logs of servers: an activation, and a restart of one of its supporters",
-            "After a restart the server votes with no less than that history.",
+            "server logs in which a supporter of an epoch restarts",
+            "After a restart, the server's vote covers the initial history.",
         ),
         declare_property(
             DISCARDED_STAYS_DISCARDED,
-            "the log of a server that was sent TRUNC",
-            "After TRUNC a server reads nothing later from its disk.",
+            "the log of a server that received TRUNC",
+            "After TRUNC, a server loads no later zxid from disk.",
             depends_on_membership=False,
         ),
     )

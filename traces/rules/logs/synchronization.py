@@ -50,7 +50,7 @@ class SynchronizationRule(Rule):
     """Checks how leaders synchronize learners, from the logs of both sides."""
 
     properties = (
-        declare_property(SYNC_DECISION, "logs of servers that led"),
+        declare_property(SYNC_DECISION, "a leader's log"),
         declare_property(SYNC_AGREEMENT, "logs of all servers"),
     )
 

@@ -53,20 +53,18 @@ class TransactionRule(Rule):
     properties = (
         declare_property(
             PROPOSAL_ORDER,
-            "logs of leaders at DEBUG, or a recording of an implementation",
+            "a leader's DEBUG log or recorded events",
             depends_on_membership=False,
         ),
-        declare_property(
-            COMMIT_ORDER, "logs at DEBUG, or a recording of an implementation", depends_on_membership=False
-        ),
+        declare_property(COMMIT_ORDER, "DEBUG logs or recorded events", depends_on_membership=False),
         declare_property(
             COMMIT_SUPPORT,
-            "logs of leaders at TRACE, or a recording of an implementation",
-            "In logs, the leader has counted a quorum's acknowledgements.",
+            "a leader's TRACE log or recorded events",
+            "In logs, the leader has counted ACKs from a quorum.",
         ),
         declare_property(
             TREE_AGREEMENT,
-            "logs of two servers at DEBUG, or recordings with digests",
+            "DEBUG logs of two servers, or recorded events with digests",
             depends_on_membership=False,
         ),
     )

@@ -87,10 +87,10 @@ class VoteDeliveryRule(Rule):
     properties = (
         declare_property(
             VOTE_DELIVERY,
-            "logs of two servers, or of one and a packet capture",
-            "The log of the sender has the vote.",
+            "logs of two servers, or of one server and a packet capture",
+            "The sender's log contains the vote.",
         ),
-        declare_property(LEADER_NAMED, "logs of servers, or a packet capture"),
+        declare_property(LEADER_NAMED, "server logs or a packet capture"),
     )
 
     def __init__(self, context: ValidationContext) -> None:

@@ -57,8 +57,8 @@ COMMIT_SUPPORT = "CommitSupport"
 SAME_ZXID = "SameZxid"
 ONE_LEADER_PER_EPOCH = "Leadership2"
 LEADER_LOG_COMPLETENESS = "LeaderLogCompleteness"
-NEEDS_FULL_CAPTURE = "a packet capture of all connections of a leader, from the beginning of its epoch"
-SHOWS_ACKS_FIRST = "In a capture, a quorum's acknowledgements come first."
+NEEDS_FULL_CAPTURE = "a capture of all of a leader's connections from the start of its epoch"
+SHOWS_ACKS_FIRST = "In a capture, the ACKs of a quorum come first."
 MAX_CACHED_PROPOSALS = 20_000
 MAX_LEADERSHIPS = 1000
 
@@ -73,18 +73,18 @@ class LeaderEpochRule(CaptureQuorumRule):
         declare_property(
             SAME_ZXID,
             "a packet capture",
-            "In a capture, it stands for the same bytes on all connections.",
+            "In a capture, all proposals with one zxid have the same bytes.",
             depends_on_membership=False,
         ),
         declare_property(
             ONE_LEADER_PER_EPOCH,
             "a packet capture",
-            "In a capture, one server sends NEWLEADER of it, and none of an earlier one afterwards.",
+            "In a capture, only one server sends NEWLEADER for an epoch, and never returns to an earlier epoch.",
         ),
         declare_property(
             LEADER_LOG_COMPLETENESS,
             "a packet capture of two epochs",
-            "The history that a leader gives to a learner has all that earlier leaders had committed.",
+            "The history that a leader sends to a learner contains all commits of earlier leaders.",
         ),
     )
 

@@ -103,17 +103,17 @@ class PacketOrderRule(Rule):
         declare_property(
             PROPOSAL_CONSISTENT,
             "a packet capture",
-            "Each proposal follows the one before, on every connection.",
+            "On every connection, each proposal is the successor of the previous one.",
         ),
         declare_property(
             COMMIT_CONSISTENT,
             "a packet capture",
-            "Each COMMIT is of the oldest proposal on its connection that is not committed.",
+            "Each COMMIT is for the oldest uncommitted proposal on its connection.",
         ),
         declare_property(
             ACK_CONSISTENT,
             "a packet capture",
-            "Each acknowledgement is of NEWLEADER or of a proposal that was sent before on its connection.",
+            "Each ACK is for NEWLEADER or for a proposal that was sent earlier on its connection.",
         ),
         declare_property(SYNC_CONTENT, "a packet capture"),
         declare_property(EPOCH_ANSWER, "a packet capture"),

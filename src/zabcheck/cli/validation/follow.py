@@ -78,7 +78,10 @@ class _FollowedPaths:
                 if recording.files.logs:
                     return recording
                 if is_complete:
-                    raise UsageError(f"{' '.join(self._names)}: no log of a server that could be followed")
+                    raise UsageError(
+                        f"no server log to follow in '{' '.join(self._names)}'",
+                        hint="omit --follow to validate data directories, packet captures or event files",
+                    )
             time.sleep(MIN_VALIDATION_INTERVAL)
 
     @property
@@ -140,7 +143,7 @@ def _print_changes(
                 and (state := (incident.is_outage, incident.out, incident.replaced, incident.loss))
                 != previous_state
             ):
-                emit(*describe_incident(outcome))
+                emit(*describe_incident(outcome, with_violations=False))
             # Report a violation only when it is seen twice, because another server's log may lag.
             confirmed = describe_violations(outcome) & suspected - reported
             emit(*sorted(confirmed))

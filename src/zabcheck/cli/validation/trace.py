@@ -9,22 +9,24 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_recording_options, prepare_redaction
 from zabcheck.cli.output import check_destination, open_stdout, open_stream
+from zabcheck.cli.validation.bundled import announce_bundled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 DESCRIPTION = """\
-Turn what an ensemble left behind into events, a line of JSON each, or print them as one timeline.
-In the timeline causes come before effects, and servers are merged by their clocks otherwise."""
+Print a recording as one timeline, or export its events as JSON Lines. The timeline puts causes before
+effects, orders the remaining events by timestamp, and reports clock skew. The contents of data
+directories come last. PATH is interpreted as by `zabcheck validate`."""
 
-EPILOG = "exit status: 0 done, 2 wrong usage, or nothing that can be read"
+EPILOG = "Exit codes: 0 success, 2 usage error or no readable input"
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("trace", DESCRIPTION, EPILOG)
     add_recording_options(parser)
-    add_option(parser, "-o --output FILE", "write events here; - for standard output")
-    add_option(parser, "--show", "print a timeline to read")
+    add_option(parser, "-o --output FILE", "write the events to FILE as JSON Lines; - is standard output")
+    add_option(parser, "--show", "print the timeline (the default without --output)")
     return parser
 
 
@@ -38,7 +40,10 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces.diagnosis.timeline import Timeline, drop_duplicate_log_events
     from zabcheck.traces.ingest.recording import open_recording
 
-    recording = open_recording(args.paths, args.release, args.config, redaction=prepare_redaction(args))
+    announce_bundled(args.paths)
+    recording = open_recording(
+        args.paths, args.release, args.config, redaction=prepare_redaction(args), allow_bundled=True
+    )
     if output is None or args.show:
         timeline = replace(Timeline.from_recording(recording), all_logs=True)
         with open_stdout() as stream:
@@ -54,7 +59,7 @@ def run(arguments: Sequence[str]) -> int:
         with open_stream(output) as stream:
             count = jsonl.write(recording.export_events(), stream)
         if count is not None and not args.quiet:  # None after a broken pipe
-            print_stderr(f"zabcheck: {count:,} events in {output.name}")
+            print_stderr(f"zabcheck: note: wrote {count:,} events to {output.name}")
     for note in () if args.quiet else recording.notes:
-        print_stderr(f"zabcheck: {note}")
+        print_stderr(f"zabcheck: note: {note}")
     return ExitStatus.HOLDS

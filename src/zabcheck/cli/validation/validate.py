@@ -21,6 +21,7 @@ from zabcheck.cli.report_writer import (
     add_verbose_option,
 )
 from zabcheck.cli.signals import InterruptHandler
+from zabcheck.cli.validation.bundled import announce_bundled
 from zabcheck.cli.validation.follow import follow_logs, print_lines
 from zabcheck.option_parsing import parse_limits
 
@@ -33,15 +34,15 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 DESCRIPTION = """\
-Say whether an ensemble has a leader and lost anything, and whether it kept to the protocol, from
-what it left behind: logs, data directories, packet captures, histories of clients, events of
-zabcheck itself. All PATHs are one recording, unless --each; - is standard input."""
+Validate a recording of a ZooKeeper ensemble: report outages, data loss and protocol violations.
+A recording consists of server logs, data directories, packet captures, client histories or zabcheck
+event files. All PATHs form one recording unless --each is given; - is standard input. If the only
+PATH does not exist and names a recording listed by `zabcheck demo`, that example is used."""
 
 EPILOG = """\
-exit status: 0 the recording conforms, 1 it violates a property, or acknowledged data is lost,
-             2 wrong usage, or nothing that can be read, 3 inconclusive: what is recorded does not
-             suffice to tell, 4 no violation, but at the end of the logs there is no leader, or a
-             server cannot start or join"""
+Exit codes: 0 conforms, 1 violation or data loss, 2 usage error or no readable input, 3 inconclusive,
+            4 outage (when the logs end, there is no leader, or a server cannot start or join)
+The first word of the output describes only the protocol, and can be `conforms` with exit code 1 or 4."""
 
 # A longer recording is reduced to the events of its findings in the evidence directory.
 MAX_EVIDENCE_EVENTS = 1_000_000
@@ -52,19 +53,19 @@ STATUS_PRECEDENCE = (ExitStatus.VIOLATED, ExitStatus.OUTAGE, ExitStatus.UNDECIDE
 def build_parser() -> CommandParser:
     parser = CommandParser("validate", DESCRIPTION, EPILOG)
     add_recording_options(parser)
-    add_option(parser, "--each", "each PATH is a recording of its own; coverage adds up")
-    add_option(parser, "--follow", "read logs as they are written, and say what changes; - is standard input")
+    add_option(parser, "--each", "validate each PATH as a separate recording, and combine their coverage")
+    add_option(parser, "--follow", "tail the server logs and print each status change and violation")
     add_option(
         parser,
         "--recipe lock=PATH...",
-        "find who stands twice in the line for a lock below PATH (repeatable)",
+        "find sessions with duplicate lock znodes under PATH in the transaction logs (repeatable)",
     )
-    limits = parser.add_argument_group("limits (reaching one makes the verdict inconclusive)")
+    limits = parser.add_argument_group("limits (reaching one makes the result inconclusive)")
     add_memory_limit(limits)
     add_time_limit(limits)
     add_json_option(parser)
     add_ci_options(parser)
-    add_diagram_options(parser.add_argument_group("to look at"), "the first violation")
+    add_diagram_options(parser.add_argument_group("diagrams"), "the first violation")
     add_verbose_option(parser)
     return parser
 
@@ -73,7 +74,10 @@ def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
     """Return the znode paths of the ``--recipe lock=PATH`` options, without trailing slashes."""
     for recipe in recipes:
         if not recipe.startswith("lock=/"):
-            raise UsageError(f"--recipe {recipe}: logs tell of locks alone, as in --recipe lock=/path")
+            raise UsageError(
+                f"invalid value '{recipe}' for --recipe",
+                hint="use lock=PATH with an absolute znode path; only the lock recipe is supported",
+            )
     return [recipe.removeprefix("lock=").rstrip("/") or "/" for recipe in recipes]
 
 
@@ -81,20 +85,27 @@ def run(arguments: Sequence[str]) -> int:
     """Validate one recording, or one per path with ``--each``, and return the worst exit status."""
     args = build_parser().parse(arguments)
     if args.follow and args.each:
-        raise UsageError("--follow is for one ensemble, --each makes several recordings")
+        raise UsageError("--follow cannot be combined with --each", hint="follow one ensemble per process")
     locks = _parse_lock_paths(args.recipe)
     if args.follow and locks:
-        raise UsageError("--recipe is for transaction logs, which --follow does not read")
+        raise UsageError(
+            "--follow cannot be combined with --recipe",
+            hint="--recipe needs transaction logs, and --follow reads only server logs",
+        )
     if args.follow and args.redact:
         raise UsageError(
-            "--redact is for what can be shown to others, and --follow shows it here: leave one out"
+            "--follow cannot be combined with --redact",
+            hint="copy the logs and validate the copy with --redact",
         )
     prints_changes, names = not args.quiet, prepare_redaction(args)
     args.quiet = args.quiet or args.follow  # --follow has already printed the details
     writer = ReportWriter(args)
     emit = print_lines if prints_changes and writer.prints_text else lambda *_: None
     if args.each and writer.needs_diagram:
-        raise UsageError("--each makes several recordings: a page, picture or diagram is of one")
+        raise UsageError(
+            "--each cannot be combined with --html, --export or --diagram",
+            hint="validate one recording at a time to draw a diagram",
+        )
     from zabcheck.reports.commands.validate import (
         build_coverage_document,
         build_validation_document,
@@ -117,7 +128,8 @@ def run(arguments: Sequence[str]) -> int:
                 paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit
             )
         else:
-            recording = open_recording(paths, args.release, args.config, locks, names)
+            announce_bundled(paths)
+            recording = open_recording(paths, args.release, args.config, locks, names, allow_bundled=True)
             with interrupts, _show_read_progress(interrupts) as listener:
                 outcome = validate_recording(recording, parse_limits(vars(args)), listener)
         if recording.model_name is None:
@@ -151,11 +163,11 @@ def _suggest_commands(
     """Yield (label, command) for the follow-up commands to suggest after a validation."""
     if "-" in paths:
         return  # standard input cannot be read again
-    yield "all there is", format_command(args, "--verbose")
+    yield "Details", format_command(args, "--verbose")
     if outcome.first:
         if not (args.html or args.each):
-            yield "as a page", format_command(args, "--html", "incident.html")
-        yield "every event", shlex.join(["zabcheck", "trace", "--show", *paths])
+            yield "Report", format_command(args, "--html", "incident.html")
+        yield "All events", shlex.join(["zabcheck", "trace", "--show", *paths])
 
 
 def _select_evidence_events(recording: OpenRecording, outcome: Outcome) -> Iterator[Base]:

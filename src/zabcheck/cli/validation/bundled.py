@@ -1,0 +1,21 @@
+"""Tells the user when a command reads a bundled example in place of a missing path."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.cli.exit_status import print_stderr
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+def announce_bundled(paths: Sequence[str]) -> None:
+    """Print a note if ``paths`` name a bundled recording.
+
+    The note is printed even with ``--quiet``, because the user may have meant a directory that is missing.
+    """
+    from zabcheck.traces.ingest.bundled import refers_to_bundled
+
+    if refers_to_bundled(paths):
+        print_stderr(f"zabcheck: note: '{paths[0]}' does not exist; reading the bundled example of that name")
