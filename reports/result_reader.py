@@ -110,11 +110,17 @@ def read_result(path: Path) -> StoredResult:
         RESULT.require_supported(msgspec.json.decode(content, type=_VersionHeader).format_version)
         stored = msgspec.json.decode(content, type=StoredResult)
     except FormatVersionError as error:
-        raise UsageError(f"{path}: {error}") from error
+        raise UsageError(f"{path}: {error.message}", hint=error.hint) from error
     except OSError as error:
-        raise UsageError(f"cannot read {path}: {error.strerror}") from error
+        raise UsageError(f"cannot read '{path}': {error.strerror}") from error
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-        raise UsageError(f"{path}: this is no result of `zabcheck check --json FILE`: {error}") from error
+        raise UsageError(
+            f"'{path}' is not a check result: {error}",
+            hint="create one with `zabcheck check MODEL --json FILE`",
+        ) from error
     if stored.counterexample is None and stored.witness is None and not stored.differences:
-        raise UsageError(f"{path}: there is no run in it: nothing was violated, and no goal was to be shown")
+        raise UsageError(
+            f"'{path}' contains no counterexample or witness",
+            hint="use the result of a check that found a violation, or of one with --witness GOAL",
+        )
     return stored

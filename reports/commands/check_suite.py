@@ -56,9 +56,9 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     message = outcome.note or ("" if status == "passed" else outcome.sentence)
     details, locations = "", parse_location(outcome.where)
     if outcome.verdict == "incomplete" and not outcome.note:
-        message = f"not decided: {result.reason or 'the search ended with a violation'}"
+        message = f"inconclusive: {result.reason or 'the search stopped at the first violation'}"
     elif outcome.verdict == "unreached":
-        message = f"reached in no state: {outcome.sentence}"
+        message = f"goal not reached: {outcome.sentence}"
     if trace:
         is_first = trace is result.counterexample
         message = describe_verdict(result) if is_first else message

@@ -17,52 +17,64 @@ from zabcheck.reports.text.humanize import format_bytes, format_count, format_du
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_wrapped
 from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
-from zabcheck.reports.tty.summary import Summary, describe_incomplete
+from zabcheck.reports.tty.summary import Field, Summary, describe_incomplete
 from zabcheck.reports.tty.trace import format_conclusion, print_trace_summary
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
     from rich.console import Console
 
-    from zabcheck.checker.result import CheckResult, Trace
+    from zabcheck.checker.result import CheckResult, KnownBug, Trace
 
 # How a counterexample ends, by property kind; for all other kinds the property "is false".
 _LIVENESS_FAILURES = {
     "recovery": "cannot become true without faults",
-    "eventually": "stays false for ever",
+    "eventually": "stays false forever",
 }
 
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
     trace = result.counterexample or result.witness
-    bug_remarks = list_known_bug_remarks(result)
     return Summary(
         result.verdict,
         describe_verdict(result),
-        (*bug_remarks, *describe_guarantees(result), *describe_bounds(result)),
+        (*describe_known_bugs(result.known_bugs), *describe_guarantees(result), *describe_bounds(result)),
         (lambda console: _show_traces(console, result, trace)) if trace else None,
         (
-            *_add_undecided_remarks(
-                result, tuple(remark for remark in result.remarks if remark not in bug_remarks)
-            ),
+            *_describe_undecided(result),
+            *label_remarks(result),
+            *_describe_unreached(result),
             *_estimate_state_space(result),
-            *result.notes,
+            *(Field("Note", note) for note in result.notes),
         ),
-        _describe_search_size(result, walks),
+        Field("Search", _describe_search_size(result, walks)),
     )
 
 
 def _show_traces(console: Console, result: CheckResult, trace: Trace) -> None:
     """Print the counterexample or witness, then the other violations if the search looked for all."""
-    print_trace_summary(console, trace, format_conclusion(trace, "", describe_trace_ending(trace, result)))
+    ending = format_conclusion(trace, "", describe_trace_ending(trace, result))
+    print_trace_summary(console, trace, ending, "Witness" if trace is result.witness else "Counterexample")
     for other in result.other_violations:
         outcome = result.properties[other.property]
-        steps = format_count(len(other.steps), "step")
-        claim = f"after {steps} it {describe_violation(other.property, outcome.fault, outcome.sentence)}"
+        claim = f"Also, the model {describe_violation(other.property, outcome.fault, outcome.sentence)}"
         print_wrapped(console, Text(sanitize_line(claim), style="bold"), indent=0, hanging=2)
         print_trace_summary(
             console, other, format_conclusion(other, "", describe_trace_ending(other, result))
         )
+
+
+def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
+    """Return a line for each known bug behind a counterexample, with its affected and fixed releases."""
+    return tuple(Field("Known bug", f"{bug.name} ({bug.history})") for bug in bugs)
+
+
+def label_remarks(result: CheckResult) -> Iterator[Field]:
+    """Yield a labelled line for each remark, except those on known bugs."""
+    bug_remarks = list_known_bug_remarks(result)
+    return (Field("Note", remark) for remark in result.remarks if remark not in bug_remarks)
 
 
 def list_known_bug_remarks(result: CheckResult) -> tuple[str, ...]:
@@ -83,12 +95,12 @@ def describe_verdict(result: CheckResult) -> str:
         for verdict in ("unreached", "holds", "reached")
     }
     if result.verdict == "violated":
-        return f"{subject} never reaches {join_with_and(names_by_verdict['unreached'])}"
+        return f"{subject} never reaches {join_with_and(names_by_verdict['unreached'])} within the bounds"
     if not names_by_verdict["holds"]:
         return (
             f"{subject} reaches {join_with_and(names_by_verdict['reached'])}"
             if names_by_verdict["reached"]
-            else f"{subject}, of which no property was asked"
+            else f"{subject} was explored, but no property was checked"
         )
     holding = " and ".join(names_by_verdict["holds"])
     if len(names_by_verdict["holds"]) > 2:
@@ -96,42 +108,48 @@ def describe_verdict(result: CheckResult) -> str:
             outcome.verdict == "not checked" and outcome.kind != "goal"
             for outcome in result.properties.values()
         )
-        holding = (
-            f"all {len(names_by_verdict['holds'])} properties{' that were asked' if has_unchecked else ''}"
+        holding = f"all {len(names_by_verdict['holds'])}{' checked' if has_unchecked else ''} properties"
+    extent = " within the bounds" if result.bounds else ""
+    if result.cut_states:
+        extent = (
+            f" within its constraints, which cut off the search at {format_count(result.cut_states, 'state')}"
         )
-    cut_states = format_count(result.cut_states, "state")
-    cut = f" within its constraints, which end the search at {cut_states}" if result.cut_states else ""
     guarantees = ", and ".join(list_exercised(result).values())
-    return f"{guarantees}{'; ' * bool(guarantees)}{subject} keeps {holding}{cut}{describe_vacuous(result.vacuous)}"
+    claim = f"{subject} satisfies {holding}{extent}{describe_vacuous(result.vacuous)}"
+    return f"{guarantees}; {claim}" if guarantees else claim
 
 
 def describe_violation(name: str, fault: str, sentence: str) -> str:
     """Return the verb phrase for a violation, such as ``can lose a committed transaction (Durability)``."""
     if fault:
         return f"can {fault} ({name})"
-    return sanitize_line(f"breaks {name}: {sentence}" if sentence else f"breaks {name}")
+    # The description states the property, not the failure, so it is quoted.
+    return sanitize_line(
+        f'violates {name} ("{sentence.removesuffix(".")}")' if sentence else f"violates {name}"
+    )
 
 
-def _add_undecided_remarks(result: CheckResult, remarks: tuple[str, ...]) -> tuple[str, ...]:
-    """Return ``remarks`` with a line on undecided properties (after a violation) or unreached goals (after a pass)."""
-    if result.counterexample:
-        undecided_count = sum(
-            outcome.verdict == "incomplete" and outcome.kind != "goal"
-            for outcome in result.properties.values()
-        )
-        reasons = {
-            outcome.note for outcome in result.properties.values() if outcome.verdict == "incomplete"
-        } - {""}
-        reason = "; ".join(sorted(reasons)) or "--property NAME asks one alone"
-        undecided = f"not decided: {format_count(undecided_count, 'other property')} ({reason})"
-        return (undecided, *remarks) if undecided_count else remarks
+def _describe_undecided(result: CheckResult) -> tuple[Field, ...]:
+    """Return the line on the properties that a violation left undecided, if there are any."""
+    undecided = [outcome for outcome in result.properties.values() if outcome.verdict == "incomplete"]
+    count = sum(outcome.kind != "goal" for outcome in undecided)
+    if not (result.counterexample and count):
+        return ()
+    reason = "; ".join(sorted({outcome.note for outcome in undecided} - {""}))
+    advice = reason or "use --property NAME or --all-violations"
+    return (Field("Undecided", f"{format_count(count, 'other property')} ({advice})"),)
+
+
+def _describe_unreached(result: CheckResult) -> tuple[Field, ...]:
+    """Return the line on the goals that a passing search did not reach, if there are any."""
     unreached = [name for name, outcome in result.properties.items() if outcome.verdict == "unreached"]
     if result.verdict != "holds" or not unreached:
-        return remarks
-    return (*remarks, f"never seen within these bounds: {join_with_and(unreached)}")
+        return ()
+    noun, verb = ("goal", "is") if len(unreached) == 1 else ("goals", "are")
+    return (Field("Not covered", f"{noun} {join_with_and(unreached)} {verb} not reached within the bounds"),)
 
 
-def _estimate_state_space(result: CheckResult) -> tuple[str, ...]:
+def _estimate_state_space(result: CheckResult) -> tuple[Field, ...]:
     """Extrapolate the total state count from the level sizes, if the result suggests ways around a limit."""
     levels = result.states_by_depth[:-1]
     if len(levels) < 2 or not any(note.kind is NoteKind.REMEDIES for note in result.search_notes):
@@ -139,18 +157,21 @@ def _estimate_state_space(result: CheckResult) -> tuple[str, ...]:
     if (remaining := estimate_remaining_states(levels, SLOW_GROWTH)) is not None:
         factor = max(1, (sum(levels) + remaining) / result.distinct_states)
         memory = format_bytes(factor * result.distinct_states * result.bytes_per_state)
-        return (f"by its levels, the whole has roughly {factor:.1f} times these states, in {memory}",)
+        return (
+            Field("Note", f"the full state space is about {factor:.1f} times as large and needs {memory}"),
+        )
     growth = levels[-1] / levels[-2]
-    return (f"levels still grow ×{growth:.2f}: expect at least twice these states",) if growth > 1 else ()
+    estimate = f"the frontier still grows ×{growth:.2f} per level; expect at least twice as many states"
+    return (Field("Note", estimate),) if growth > 1 else ()
 
 
 def _describe_search_size(result: CheckResult, walks: str) -> str:
-    """Return the summary's statistics line: states, levels and time, or steps and time for a simulation."""
+    """Return the summary's statistics: states, depth and time, or steps and time for a simulation."""
+    duration = format_duration(result.seconds)
     if walks:
-        return f"{format_count(result.generated_states, 'step')}, {format_duration(result.seconds)}; {walks}"
-    size = f"{format_count(result.distinct_states, 'state')}, {format_count(result.depth, 'level')}"
-    states = f"{size}, {format_duration(result.seconds)}"
-    return f"{states}, one of all that differ in names only" if result.symmetric_states else states
+        return f"{format_count(result.generated_states, 'step')}, {duration} ({walks})"
+    reduction = " after symmetry reduction" if result.symmetric_states else ""
+    return f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
 
 
 def describe_trace_ending(trace: Trace, result: CheckResult) -> str:

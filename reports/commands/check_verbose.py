@@ -7,7 +7,12 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.reports.commands.check_summary import describe_trace_ending, summarize_check
+from zabcheck.reports.commands.check_summary import (
+    describe_known_bugs,
+    describe_trace_ending,
+    label_remarks,
+    summarize_check,
+)
 from zabcheck.reports.commands.guarantees import describe_guarantees
 from zabcheck.reports.text.humanize import (
     format_bytes,
@@ -24,7 +29,7 @@ from zabcheck.reports.tty.console import (
     print_with_prefix,
     print_wrapped,
 )
-from zabcheck.reports.tty.summary import print_verdict
+from zabcheck.reports.tty.summary import Field, print_fields, print_verdict
 from zabcheck.reports.tty.trace import print_conclusion, print_trace_steps
 
 if TYPE_CHECKING:
@@ -35,13 +40,13 @@ if TYPE_CHECKING:
 _UNDECIDED_VERDICTS = ("incomplete", "not checked")
 # Property kind -> (heading, explanation), in display order.
 _KIND_HEADINGS = {
-    "invariant": ("Invariants", "true in every state"),
-    "step property": ("Step properties", "true of every step"),
-    "assertion": ("Assertions", "true where a step checks them"),
-    "final": ("Final states", "true where no step is possible"),
-    "goal": ("Goals", "true in some state"),
-    "recovery": ("Recovery", "can become true from every state, without faults"),
-    "eventually": ("Liveness", "becomes true on every fair run without faults"),
+    "invariant": ("Invariants", "must hold in every state"),
+    "step property": ("Step properties", "must hold for every step"),
+    "assertion": ("Assertions", "must hold wherever a step evaluates them"),
+    "final": ("Final states", "must hold where no step is enabled"),
+    "goal": ("Goals", "should be reachable"),
+    "recovery": ("Recovery", "must be reachable from every state without further faults"),
+    "eventually": ("Liveness", "must eventually hold on every fair run without faults"),
 }
 
 
@@ -49,17 +54,19 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
     """Print the full report. ``walks`` describes the simulation, and is empty for an exhaustive search."""
     summary = summarize_check(result, walks)
     print_verdict(console, summary)
-    for remark in (*describe_guarantees(result), *result.remarks):
-        print_wrapped(console, Text(remark), hanging=2)
-    for note in result.notes:
-        print_wrapped(console, Text(f"note: {note}"), hanging=2)
+    fields = (
+        *describe_known_bugs(result.known_bugs),
+        *describe_guarantees(result),
+        *([Field("Bounds", format_flags(result.scope))] if result.scope else []),
+        *label_remarks(result),
+        *(Field("Note", note) for note in result.notes),
+    )
+    print_fields(console, fields)
     if summary.print_body and result.counterexample and result.counterexample.followed:
         summary.print_body(console)
-    if result.scope:
-        print_wrapped(console, Text(f"bounds: {format_flags(result.scope)}"), hanging=2)
     _show_properties(console, result)
     _show_transitions(console, result)
-    print_heading(console, "The search")
+    print_heading(console, "Search")
     if walks:
         _show_simulation_statistics(console, result)
     else:
@@ -76,15 +83,12 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
 
 
 def _show_search_statistics(console: Console, result: CheckResult) -> None:
-    levels = format_count(result.depth, "level")
-    if result.symmetric_states is None:
-        states = f"{format_count(result.distinct_states, 'distinct state')} in {levels}"
-    else:
-        orbits = format_count(result.distinct_states, "orbit")
-        states = (
-            f"{orbits} in {levels}, standing for {format_count(result.symmetric_states, 'distinct state')}"
-        )
-    print_inline_list(console, states, f"{format_count(result.generated_states)} generated")
+    states = format_count(result.distinct_states, "distinct state")
+    if result.symmetric_states is not None:
+        states += f" after symmetry reduction ({format_count(result.symmetric_states)} without)"
+    print_inline_list(
+        console, states, f"{format_count(result.generated_states)} generated", f"depth {result.depth:,}"
+    )
     workers = format_count(result.workers, "worker") if result.workers > 1 else ""
     print_inline_list(
         console,
@@ -93,13 +97,13 @@ def _show_search_statistics(console: Console, result: CheckResult) -> None:
         workers,
     )
     bytes_each = f"{result.bytes_per_state:.1f} bytes per state" if result.bytes_per_state else ""
-    peak = f"{format_bytes(result.peak_memory_bytes)} peak"
+    peak = f"{format_bytes(result.peak_memory_bytes)} peak memory"
     print_inline_list(console, f"{result.engine} engine", f"{result.store} store", peak, bytes_each)
     if result.evaluations:
         print_inline_list(console, f"{format_count(result.evaluations, 'evaluation')} in Python")
     if result.collision_bound:
         odds = format_probability_bound(result.collision_bound)
-        print_inline_list(console, f"probability that two states were taken for one: below {odds}")
+        print_inline_list(console, f"fingerprint collision probability below {odds}")
 
 
 def _show_simulation_statistics(console: Console, result: CheckResult) -> None:
@@ -110,7 +114,9 @@ def _show_simulation_statistics(console: Console, result: CheckResult) -> None:
         format_duration(result.seconds),
         format_rate(result.generated_states, result.seconds, "steps"),
     )
-    print_inline_list(console, f"{result.engine} engine", f"{format_bytes(result.peak_memory_bytes)} peak")
+    print_inline_list(
+        console, f"{result.engine} engine", f"{format_bytes(result.peak_memory_bytes)} peak memory"
+    )
 
 
 def _show_properties(console: Console, result: CheckResult) -> None:
@@ -126,7 +132,7 @@ def _show_properties(console: Console, result: CheckResult) -> None:
             console, kind, {name: outcome for name, outcome in decided.items() if outcome.kind == kind}
         )
     if unreached := [name for name, outcome in decided.items() if outcome.verdict == "unreached"]:
-        line = Text("reached in no state of this scope: ", style="yellow")
+        line = Text("not reached within the bounds: ", style="yellow")
         print_wrapped(console, line.append(", ".join(unreached)), hanging=2)
     undecided: dict[str, list[str]] = {}
     for name, outcome in result.properties.items():
@@ -142,7 +148,7 @@ def _explain_undecided(outcome: PropertyResult, result: CheckResult) -> str:
     if outcome.note:
         return outcome.note
     if result.counterexample:
-        return "the search ended with the violation"
+        return "the search stopped at the first violation"
     return "not reached so far" if outcome.kind == "goal" else "not violated so far"
 
 
@@ -156,8 +162,9 @@ def _show_kind(console: Console, kind: str, outcomes: dict[str, PropertyResult])
         line.append(
             f"  {name:<{name_width}}  ", style="not dim bold" if outcome.verdict == "violated" else "none"
         )
-        detail = Text("" if outcome.depth is None else f"level {outcome.depth}: ")
-        detail.append(outcome.note or outcome.sentence, style="" if outcome.note else "dim")
+        explanation, depth = outcome.note or outcome.sentence, f"depth {outcome.depth}"
+        detail = Text("" if outcome.depth is None else f"{depth}: " if explanation else depth)
+        detail.append(explanation, style="" if outcome.note else "dim")
         print_with_prefix(console, line, detail)
 
 
@@ -165,7 +172,7 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
     """Print how often each transition fired, in as many columns as fit."""
     if not result.transitions:
         return
-    print_heading(console, "Transitions", "how often each fired")
+    print_heading(console, "Transitions", "number of times fired")
     name_width = max(map(len, result.transitions))
     count_width = max(len(format_count(c.fired)) for c in result.transitions.values())
     cells = [
@@ -180,10 +187,10 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
     for row in range(rows):
         print_truncated(console, Text().join(cells[row::rows]))
     if unfired := [name for name, coverage in result.transitions.items() if not coverage.fired]:
-        where = "so far" if result.verdict == "incomplete" else "in this scope"
-        print_wrapped(
-            console, Text(f"never fired {where}: ", style="yellow").append(", ".join(unfired)), hanging=2
-        )
+        label = "not fired so far" if result.verdict == "incomplete" else "never fired within the bounds"
+        if result.counterexample:
+            label = "not fired before the search stopped"
+        print_wrapped(console, Text(f"{label}: ", style="yellow").append(", ".join(unfired)), hanging=2)
     for name, coverage in result.transitions.items():
         if coverage.advice:
             print_wrapped(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -12,11 +13,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 
-def describe_guarantees(result: CheckResult) -> Iterator[str]:
+def describe_guarantees(result: CheckResult) -> Iterator[Field]:
     """Describe each guarantee that was exercised, with the situation that exercised it."""
     for name, claim in list_exercised(result).items():
         goal = result.properties[name].coverage_goal
-        yield f"{name}: {claim}." + (f" Reached: {goal.sentence}" if goal else "")
+        yield Field("Guarantee", f"{claim} ({name})")
+        if goal and goal.sentence:
+            yield Field("Evidence", goal.sentence)
 
 
 def list_exercised(result: CheckResult) -> dict[str, str]:
@@ -25,9 +28,11 @@ def list_exercised(result: CheckResult) -> dict[str, str]:
     return {name: claim for name, claim in claims.items() if not result.properties[name].vacuous}
 
 
-def describe_bounds(result: CheckResult) -> tuple[str, ...]:
+def describe_bounds(result: CheckResult) -> tuple[Field, ...]:
     """Return the line with the bounds of a pass; nothing for other verdicts, or for a model without bounds."""
-    return (f"bounds: {format_flags(result.bounds)}",) if result.verdict == "holds" and result.bounds else ()
+    return (
+        (Field("Bounds", format_flags(result.bounds)),) if result.verdict == "holds" and result.bounds else ()
+    )
 
 
 def describe_vacuous(names: Sequence[str]) -> str:
@@ -38,4 +43,5 @@ def describe_vacuous(names: Sequence[str]) -> str:
 def list_context(result: CheckResult) -> tuple[str, ...]:
     """List the sentences that accompany a result in pages and CI reports."""
     commands = (f"{suggestion.purpose}: {suggestion.command}" for suggestion in result.suggestions)
-    return (*describe_guarantees(result), *describe_bounds(result), *result.remarks, *commands)
+    fields = (*describe_guarantees(result), *describe_bounds(result))
+    return (*map(str, fields), *result.remarks, *commands)

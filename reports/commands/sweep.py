@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 VERDICTS_BY_SEVERITY = ("violated", "incomplete", "holds")
-NOT_RUN_MESSAGE = "not asked: interrupted"
+_TOTAL_WORDS = {"violated": "violated", "incomplete": "inconclusive", "holds": "passed"}
+NOT_RUN_MESSAGE = "not run (interrupted)"
 
 
 @dataclass(frozen=True)
@@ -56,18 +57,18 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     counts = Counter(row.verdict for row in rows)
     worst = next(verdict for verdict in VERDICTS_BY_SEVERITY if counts[verdict])
     totals = ", ".join(
-        f"{verdict} in {counts[verdict]}" for verdict in VERDICTS_BY_SEVERITY if counts[verdict]
+        f"{counts[verdict]} {word}" for verdict, word in _TOTAL_WORDS.items() if counts[verdict]
     )
     missing = sum(row.result is None for row in rows)
-    suffix = f" ({missing} not asked)" if missing else ""
+    suffix = f" ({missing} not run)" if missing else ""
     if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
         suffix += f" ({vacuous} vacuous)"
     first = next(row for row in rows if row.verdict == worst)
     return Summary(
         worst,
-        f"{model} in {format_count(len(rows), 'scope')}: {totals}{suffix}",
+        f"{model} with {format_count(len(rows), 'combination')} of bounds: {totals}{suffix}",
         print_body=lambda console: _print_table(console, rows),
-        next_commands=((f"the first that is {worst}" if worst != "holds" else "one alone", first.command),),
+        next_commands=(("Details" if worst == "holds" else "Reproduce", first.command),),
     )
 
 

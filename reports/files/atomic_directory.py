@@ -62,7 +62,7 @@ class OutputDirectory:
                 return
             marker = _MARKER_PATTERN.fullmatch((self._path / _MARKER_FILE).read_text(encoding="utf-8-sig"))
         if marker is None:
-            raise FileExistsError("it is there already, and was not made by zabcheck; take another name")
+            raise FileExistsError("the path exists and is not an evidence directory written by zabcheck")
         try:
             EVIDENCE_FOLDER.require_supported(int(marker[1]) if marker[1] else None)
         except FormatVersionError as error:

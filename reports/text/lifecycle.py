@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 # A longer lifecycle has its consecutive minor events merged.
 MAX_UNMERGED_EVENTS = 10
-ROOT_CAUSE_LABEL = "here it goes wrong"
-EXPECTED_LABEL = "should have been"
+ROOT_CAUSE_LABEL = "Cause"
+EXPECTED_LABEL = "Expected"
 # The kind that a model passes to `Model.follow` for transactions.
 TRANSACTION_KIND = "transaction"
 
@@ -53,26 +53,27 @@ class _Clause(NamedTuple):
         return f"{self.actor.name} {self.predicate}" if self.actor else self.predicate
 
 
-def format_lifecycle(lifecycle: Lifecycle, width: int) -> list[str]:
-    """Return the lifecycle as wrapped lines: a heading, one entry per event, and the expected behavior.
+def format_lifecycle(lifecycle: Lifecycle, width: int, title: str = "Timeline") -> list[str]:
+    """Return the lifecycle as wrapped lines: a heading that starts with ``title``, and one entry per event.
 
-    The root cause is followed by a line that starts with ``^`` and gives the reason.
+    The root cause is followed by a line that starts with ``^`` and gives the reason, and by the expected behavior.
     """
     events = describe_lifecycle_events(lifecycle)
     column = max((len(format_event_time(event)) for event, _ in events), default=1)
-    output = textwrap.wrap(format_lifecycle_heading(lifecycle), width)
+    output = textwrap.wrap(f"{format_lifecycle_heading(lifecycle, title)}:", width, subsequent_indent="  ")
+    expected = f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}" if lifecycle.expected else ""
     for event, sentence in events:
         output += _wrap_with_prefix(f"  {format_event_time(event):>{column}}  ", sentence, width)
         if event.number == lifecycle.turning_point:
             output += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(lifecycle), width)
-    if lifecycle.expected:
-        output += _wrap_with_prefix("  ", f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}", width)
-    return output
+            output += _wrap_with_prefix(" " * (column + 4), expected, width)
+            expected = ""
+    return output + _wrap_with_prefix("  ", expected, width)
 
 
-def format_lifecycle_heading(lifecycle: Lifecycle) -> str:
+def format_lifecycle_heading(lifecycle: Lifecycle, title: str = "Timeline") -> str:
     """Return the heading, which names and explains the subject and gives the date and time zone."""
-    title = f"What became of {lifecycle.subject}" if lifecycle.subject else "What happened"
+    title = f"{title} for {lifecycle.subject}" if lifecycle.subject else title
     details = "; ".join(filter(None, (lifecycle.meaning, lifecycle.clock)))
     return sanitize_line(f"{title} ({details})" if details else title)
 
@@ -86,7 +87,7 @@ def format_subject(lifecycle: Lifecycle) -> str:
 
 def format_root_cause(lifecycle: Lifecycle) -> str:
     """Return the remark that marks the root cause, with its reason if there is one."""
-    return f"{ROOT_CAUSE_LABEL}: {sanitize_line(lifecycle.reason)}" if lifecycle.reason else ROOT_CAUSE_LABEL
+    return f"{ROOT_CAUSE_LABEL}: {sanitize_line(lifecycle.reason) or 'this is the first faulty step'}"
 
 
 def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent, str]]:

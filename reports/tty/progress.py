@@ -64,7 +64,7 @@ class ProgressReporter:
         """Return a line for each remark that has not been printed, and mark those remarks as printed."""
         new = [remark for remark in progress.remarks if remark not in self._printed_remarks]
         self._printed_remarks.update(new)
-        return [f"zabcheck: {remark}" for remark in new]
+        return [f"zabcheck: note: {remark}" for remark in new]
 
 
 class RateEstimator:
@@ -95,13 +95,15 @@ class RateEstimator:
         if not levels or progress.phase:
             return ""
         if (estimate := estimate_remaining_states(levels[:-1])) is None:
-            if len(levels) > 2 and levels[-3] > 0:
-                growth = levels[-2] / levels[-3]
-                return f"left unknown, levels still grow ×{growth:.2f}" if growth >= 1 else "left unknown yet"
-            return "left unknown yet"
+            growth = levels[-2] / levels[-3] if len(levels) > 2 and levels[-3] > 0 else 0
+            return (
+                f"no estimate yet (frontier grows ×{growth:.2f} per level)"
+                if growth >= 1
+                else "no estimate yet"
+            )
         states = max(estimate - levels[-1], 0.0)
         remaining = f"about {format_approximate(states)} states left"
-        return f"{remaining}, {format_duration(states / self.rate)}" if self.rate else remaining
+        return f"{remaining} ({format_duration(states / self.rate)})" if self.rate else remaining
 
 
 def _format_statistics(progress: Progress, estimator: RateEstimator) -> list[str]:
@@ -125,7 +127,7 @@ def _format_statistics(progress: Progress, estimator: RateEstimator) -> list[str
         format_duration(progress.seconds),
         format_count(progress.distinct_states, "state"),
         f"{format_approximate(estimator.rate)}/s",
-        f"level {progress.depth}",
+        f"depth {progress.depth}",
         f"frontier {format_approximate(progress.frontier)}",
         format_bytes(progress.memory_bytes),
     ]

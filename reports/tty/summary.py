@@ -55,7 +55,7 @@ def describe_incomplete(subject: str, not_found: str, reason: StopReason | str) 
     """Return the headline of a search that stopped early: ``{subject}: {not_found}, but {reason}``."""
     # A simulation's reason also counts its walks, so it is printed in full.
     is_interrupted = reason == StopReason(StopCause.INTERRUPTED)
-    return f"{subject}: {not_found}, but {'it was interrupted' if is_interrupted else reason}"
+    return f"{subject}: {not_found}, but {'the search was interrupted' if is_interrupted else reason}"
 
 
 def print_summary(console: Console, summary: Summary) -> None:

@@ -62,7 +62,7 @@ def print_timeline(
                 print_truncated(console, Text(f"-- {format_date(time)}", style="bold"))
             elif time - previous_time >= MIN_GAP_SECONDS:
                 gap = f"{format_time_of_day(previous_time)} ┆ {format_duration(time - previous_time)}"
-                print_truncated(console, Text(f"{gap} without an event", style="dim"))
+                print_truncated(console, Text(f"{gap} without events", style="dim"))
             current_date, previous_time = format_date(time), time
         is_restart = event.server in seen_servers
         seen_servers |= {event.server} if event.track.endswith("/log") else set()
@@ -91,8 +91,8 @@ def format_event_details(event: Base) -> str:
     if isinstance(event, Sent):
         return f"{event.type} {format_event_fields(event, _LABEL_FIELDS | {'type'})}"
     if isinstance(event, (Notified, Ballot)):
-        voter = f" of {event.sender}" if isinstance(event, Notified) else ""
-        state = "" if event.state == "looking" else f", {event.state}"
+        voter = f" from {event.sender}" if isinstance(event, Notified) else ""
+        state = "" if event.state == "looking" else f", {event.state.upper()}"
         return f"vote{voter} for {event.leader}{state}, zxid {event.zxid}, epoch {event.epoch}, round {event.round}"
     if isinstance(event, Step) and event.transition:
         return f"{event.transition}({', '.join(event.arguments.values())})"
@@ -104,22 +104,24 @@ def _describe_boundary(event: Started | Missing | Refused | Image, *, is_restart
     """Describe an event that starts a new section of the timeline, such as a server start or a disk image."""
     if isinstance(event, Started):
         release = f", release {event.release}" if event.release else ""
-        return f"{'starts again' if is_restart else 'starts'}{release}"
+        return f"{'restarts' if is_restart else 'starts'}{release}"
     if isinstance(event, Image):
-        return f"copy {event.name.rpartition('/')[2]} of its disk" if event.name else "its disk at the end"
-    return event.what if isinstance(event, Missing) else f"does not start: {event.reason}"
+        return (
+            f"data directory copy {event.name.rpartition('/')[2]}" if event.name else "final data directory"
+        )
+    return event.what if isinstance(event, Missing) else f"fails to start: {event.reason}"
 
 
 def _print_clock_notes(console: Console, date: str, zone: int | None, skews: Mapping[int, float]) -> None:
     """Print the date, the time zone, and each server's clock skew."""
-    zone_text = "whose zone is not known"
+    zone_text = "time zone unknown"
     if zone is not None:
         hours, minutes = divmod(abs(zone) // 60, 60)
-        zone_text = f"in UTC{'-' if zone < 0 else '+'}{hours:02}:{minutes:02}" if zone else "in UTC"
+        zone_text = f"UTC{'-' if zone < 0 else '+'}{hours:02}:{minutes:02}" if zone else "UTC"
     print_wrapped(
-        console, Text(f"-- {date or 'no date'}, times as in the logs, {zone_text}", style="bold"), indent=0
+        console, Text(f"-- {date or 'date unknown'}, times as logged ({zone_text})", style="bold"), indent=0
     )
     for server, skew in sorted(skews.items()):
         offset = f"{format_duration(abs(skew))} {'behind' if skew > 0 else 'ahead'}"
-        note = f"-- the clock of server {server} is {offset}; its lines stand where they belong"
+        note = f"-- the clock of server {server} is {offset}; its events are ordered by corrected time"
         print_wrapped(console, Text(note), indent=0)

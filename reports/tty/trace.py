@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from zabcheck.reports.text.lifecycle import EXPECTED_LABEL, format_lifecycle, format_root_cause
+from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.lifecycle import (
+    EXPECTED_LABEL,
+    describe_lifecycle_events,
+    format_lifecycle,
+    format_root_cause,
+)
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.text.value_diff import format_diff
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
@@ -102,7 +108,7 @@ class StepPrinter:
             text.append(
                 format_diff(sanitize_line(change.before), sanitize_line(change.after)), style="not dim"
             )
-        return text or Text("nothing changes", style="dim")
+        return text or Text("no change", style="dim")
 
 
 def print_trace_steps(
@@ -115,22 +121,30 @@ def print_trace_steps(
     cycle_start = total if trace.cycle_from is None else max(trace.cycle_from, first)
     printer.print_steps(trace.steps[first:cycle_start], first + 1)
     if trace.cycle_from is not None:
-        stutters = trace.cycle_from == total
-        since = f" from step {trace.cycle_from + 1} on" if trace.cycle_from < first else ""
-        print_wrapped(
-            console, Text("then nothing more has to happen" if stutters else f"then for ever{since}:")
-        )
+        if trace.cycle_from == total:
+            cycle = "then the system can stay in this state forever"
+        elif trace.cycle_from < first:
+            cycle = f"steps {trace.cycle_from + 1} to {total} repeat forever:"
+        else:
+            cycle = "these steps repeat forever:"
+        print_wrapped(console, Text(cycle))
     printer.print_steps(trace.steps[cycle_start:], cycle_start + 1)
 
 
-def print_trace_summary(console: Console, trace: Trace, ending: str) -> None:
+def print_trace_summary(console: Console, trace: Trace, ending: str, title: str = "Counterexample") -> None:
     """Print the lifecycle of the trace's transaction or lock or, without one, the last steps and ``ending``."""
-    if trace.followed and trace.followed.moments:
-        if trace.clause not in ("", trace.followed.reason):
+    total, lifecycle = len(trace.steps), trace.followed
+    steps = format_count(total, "step")
+    if lifecycle and lifecycle.moments:
+        if trace.clause not in ("", lifecycle.reason):
             print_wrapped(console, Text(sanitize_line(trace.clause)), hanging=2)
-        for line in format_lifecycle(trace.followed, console.width):
+        shown = sum(event.number > 0 for event, _ in describe_lifecycle_events(lifecycle))
+        title += f" ({shown} of {steps})" if shown < total else f" ({steps})"
+        for line in format_lifecycle(lifecycle, console.width, title):
             print_wrapped(console, Text(line), indent=0)
         return
+    extent = f"last {MAX_SUMMARY_STEPS} of {steps}" if total > MAX_SUMMARY_STEPS else steps
+    print_wrapped(console, Text(f"{title} ({extent}):"), indent=0)
     print_trace_steps(console, trace, last=MAX_SUMMARY_STEPS)
     print_wrapped(console, Text(ending), hanging=2)
 
@@ -164,8 +178,10 @@ def print_scenario(console: Console, scenario: ScenarioResult) -> None:
         printed += len(stage.steps)
     if scenario.stopped:
         console.print()
-        print_wrapped(console, Text(f"It goes no further: {scenario.stopped}.", style="bold red"), indent=0)
-    print_heading(console, "In the end")
+        print_wrapped(
+            console, Text(f"The scenario stopped early: {scenario.stopped}.", style="bold red"), indent=0
+        )
+    print_heading(console, "Expected outcome")
     for expectation in scenario.claims:
         mark = Text("✓ ", style="green") if expectation.holds else Text("✗ ", style="bold red")
         print_wrapped(console, mark.append(expectation.sentence, style="default not bold"), hanging=2)
@@ -181,7 +197,7 @@ def format_conclusion(trace: Trace, sentence: str, conclusion: str) -> str:
     if trace.arguments:
         line += " for " + ", ".join(f"{name} = {value}" for name, value in trace.arguments.items())
     step = len(trace.steps) if trace.since is None else trace.since
-    initially = " in the initial state" if trace.since is None else " from the initial state on"
+    initially = " in the initial state" if trace.since is None else " from the initial state"
     line += f" after step {step}" if step else initially
     line += f", where {trace.when} is true" if trace.when else ""
     if trace.clause or sentence:

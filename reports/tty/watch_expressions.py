@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import split_first_bracketed
 from zabcheck.reports.tty.console import print_heading, print_with_prefix
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 UNKNOWN = "?"  # the value of an undefined expression, such as a sum with None
 MAX_VALUE_WIDTH = 30  # terminal columns
-GRAMMAR = "fields, words, numbers, [n], len(), + - *, == != < <= > >=, in, not, and, or"
+GRAMMAR = "field names, constants, integers, [n], len(), + - *, == != < <= > >=, in, not, and, or"
 FALSY_VALUES = ("False", "None", "0", "", "⟨⟩", "{}", "[]", "()")
 _ALLOWED_NODES = (
     *(ast.Expression, ast.BoolOp, ast.And, ast.Or, ast.UnaryOp, ast.Not, ast.USub),
@@ -50,20 +50,26 @@ class WatchExpression:
         try:
             self._tree = ast.parse(re.sub(token_pattern, self._substitute_token, text).strip(), mode="eval")
         except (SyntaxError, ValueError):
-            raise UsageError(f"cannot watch {text}: it is no expression") from None
+            raise UsageError(f"--watch: syntax error in '{text}'", hint=f"use {GRAMMAR}") from None
         nodes = list(ast.walk(self._tree))
         paths = [ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute)]
         if paths or not self._field_by_placeholder:
             identifiers = [node.id for node in nodes if isinstance(node, ast.Name)]
             unknown = [*paths, *identifiers, text][0]
-            suggestion = suggest_name(unknown, [*fields, *(field.rpartition(".")[2] for field in fields)])
-            raise UsageError(f"cannot watch {text}: the state has no field {unknown}{suggestion}")
+            suggestion = format_suggestion(
+                unknown, [*fields, *(field.rpartition(".")[2] for field in fields)]
+            )
+            raise UsageError(
+                f"--watch: the state has no field '{unknown}'"
+                + (f" (in '{text}')" if text != unknown else ""),
+                hint=suggestion or "--verbose shows the fields that each step changes",
+            )
         for node in nodes:
             is_allowed_call = not isinstance(node, ast.Call) or (
                 ast.unparse(node.func) == "len" and len(node.args) == 1
             )
             if not isinstance(node, _ALLOWED_NODES) or not is_allowed_call:
-                raise UsageError(f"cannot watch {text}: there is only {GRAMMAR}")
+                raise UsageError(f"--watch: unsupported operation in '{text}'", hint=f"use {GRAMMAR}")
 
     def _substitute_token(self, match: re.Match[str]) -> str:
         """Make a token valid Python: a field label becomes a placeholder name, and a zxid a string literal."""
@@ -160,7 +166,7 @@ def print_watch_values(console: Console, trace: Trace, expressions: Iterable[Wat
             prefix = Text(f"{number or '':>4}  ", style="dim").append(
                 f"{value:<{width}}", style="not dim bold"
             )
-            description = trace.steps[number - 1].words if number else "at first"
+            description = trace.steps[number - 1].words if number else "initial state"
             print_with_prefix(console, prefix.append("  "), Text(sanitize_line(description)))
 
 

@@ -104,7 +104,7 @@ def _explain_variants(query: Query, result: CheckResult) -> Iterator[str]:
     for name in query.variants:
         variant = query.model.variants[name]
         if variant.harmless:
-            yield f"{name} is harmless by design: {variant.harmless}"
+            yield f"variant {name} is harmless by design: {variant.harmless}"
         elif variant.caught_by and result.verdict == "holds":
             yield from _explain_miss(query, result, variant)
 
@@ -120,10 +120,10 @@ def _explain_miss(query: Query, result: CheckResult, variant: Variant) -> Iterat
     }
     if changed:
         expected = format_flags({name: defaults[name] for name in changed})
-        yield f"{variant.name} is known to show with {expected}, but {format_flags(changed)} was asked for"
+        yield f"{variant.name} is known to reproduce with {expected}, but {format_flags(changed)} was given"
     checked = {name for name, outcome in result.properties.items() if outcome.verdict != "not checked"}
     if checked.isdisjoint(variant.caught_by):
-        yield f"{variant.name} is caught by properties that were not checked: {', '.join(variant.caught_by)}"
+        yield f"the properties that detect {variant.name} were not checked: {', '.join(variant.caught_by)}"
 
 
 def validate(
@@ -182,8 +182,8 @@ def prepare_query(
     ):
         if bounds.setdefault(name, len(members)) != len(members):
             raise UsageError(
-                f"--{name} {bounds[name]} contradicts --quorum {file}, which has {len(members)} {noun}: "
-                "leave one of them out"
+                f"--{name} {bounds[name]} conflicts with --quorum '{file}', whose number of {noun} is {len(members)}",
+                hint=f"omit --{name}",
             )
     bounds["quorum_system"] = ensemble.quorums
     bounds["observer_numbers"] = tuple(sorted(server.sid for server in ensemble.observers))

@@ -19,19 +19,19 @@ class IntegerParser:
     maximum: int = MAX_INTEGER
 
     def __call__(self, text: str) -> int:
-        if re.fullmatch(r"[+-]?[0-9]{1,20}", text) and self.minimum <= (number := int(text)) <= self.maximum:
-            return number
-        upper_bound = "" if self.maximum == MAX_INTEGER else f" and at most {self.maximum}"
-        raise ArgumentTypeError(
-            f"expected a whole number, at least {self.minimum}{upper_bound}, not {text!r}"
-        )
+        is_integer = re.fullmatch(r"[+-]?[0-9]{1,20}", text) is not None
+        if is_integer and self.minimum <= int(text) <= self.maximum:
+            return int(text)
+        if self.maximum == MAX_INTEGER and not (is_integer and int(text) > self.maximum):
+            raise ArgumentTypeError(f"expected an integer of at least {self.minimum}, got {text!r}")
+        raise ArgumentTypeError(f"expected an integer from {self.minimum} to {self.maximum}, got {text!r}")
 
 
 def parse_seconds(text: str) -> float:
     """Parse a positive decimal number of seconds."""
     if re.fullmatch(r"[0-9]{0,12}(\.[0-9]{0,9})?", text) and text.strip(".") and (number := float(text)) > 0:
         return number
-    raise ArgumentTypeError(f"expected a number of seconds, such as 90 or 0.5, not {text!r}")
+    raise ArgumentTypeError(f"expected a positive number of seconds, such as 90 or 0.5, got {text!r}")
 
 
 def parse_memory(text: str) -> int:
@@ -39,4 +39,4 @@ def parse_memory(text: str) -> int:
     match = re.fullmatch(MEMORY_PATTERN, text)
     if match and 0 < (number := int(float(match[1]) * _MEMORY_UNITS[match[2].upper()])) <= MAX_INTEGER:
         return number
-    raise ArgumentTypeError(f"expected an amount of memory, such as 4G or 512M, not {text!r}")
+    raise ArgumentTypeError(f"expected a memory size, such as 512M or 4G, got {text!r}")

@@ -14,7 +14,11 @@ TOOL_KEY = "zabcheck_version"
 
 
 class FormatVersionError(ValueError):
-    """A file declares a format version that this release cannot read."""
+    """A file declares a format version that this release cannot read. The attributes mirror `CheckerError`."""
+
+    def __init__(self, message: str, hint: str = "") -> None:
+        super().__init__(f"{message} ({hint})" if hint else message)
+        self.message, self.hint = message, hint
 
 
 class FileFormat(NamedTuple):
@@ -42,8 +46,8 @@ class FileFormat(NamedTuple):
             raise FormatVersionError(f"{self.key} must be a positive integer, such as {self.version}")
         if version > self.version:
             raise FormatVersionError(
-                f"the {self.name} has {self.key} {version}; this version reads {self.key} {self.version}. "
-                f"Upgrade zabcheck (installed: {__version__})"
+                f"the {self.name} has {self.key} {version}, but this release supports only up to {self.version}",
+                hint=f"upgrade zabcheck; installed: {__version__}",
             )
 
 
@@ -51,7 +55,7 @@ RESULT = FileFormat("result", 1)
 EVENT_LOG = FileFormat("recording", 1, key="schema")
 CLIENT_HISTORY = FileFormat("client history", 1)
 GATE_FILE = FileFormat("gate file", 1)
-EVIDENCE_FOLDER = FileFormat("evidence folder", 1)
+EVIDENCE_FOLDER = FileFormat("evidence directory", 1)
 # Tests of version 1 state no version, use the fixture `check` and do not request a search.
 GENERATED_TEST = FileFormat("generated test", 2)
 # Reports and diagrams in third-party formats. The version covers the way zabcheck uses the format.

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.model import Model
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.model import MODEL_NAMES, shipped
 
 if TYPE_CHECKING:
@@ -74,17 +74,20 @@ def load_model(source: ModelSource) -> Model[Any]:
     if is_model_path(argument):
         return load_model_file(Path(argument))
     if argument not in MODEL_NAMES:
-        path_hint = f"; for a file, type its path: ./{argument}" if Path(argument).exists() else ""
-        suggestion = (
-            suggest_name("fle" if argument.casefold() == "fastleaderelection" else argument, MODEL_NAMES)
-            if not path_hint
-            else ""
-        )
-        raise UsageError(
-            f"unknown model {argument}{suggestion or path_hint}; "
-            f"known are {', '.join(MODEL_NAMES)}, or the path of a .py file"
-        )
+        raise UsageError(f"unknown model '{argument}'", hint=_suggest_model(argument))
     return shipped(argument)
+
+
+def _suggest_model(name: str) -> str:
+    """Return the hint for an unknown model name."""
+    if Path(name).exists():
+        return f"to load a file, give its path as './{name}'"
+    # The closest spelling would be the client recipe `election`.
+    if re.sub(r"[^a-z]", "", name.casefold()) in ("fastleaderelection", "leaderelection"):
+        return "the model of FastLeaderElection is 'fle' ('election' is a client recipe)"
+    return (
+        format_suggestion(name, MODEL_NAMES) or "use a name from `zabcheck models`, or the path of a .py file"
+    )
 
 
 def load_model_file(path: Path) -> Model[Any]:
@@ -97,7 +100,8 @@ def load_model_file(path: Path) -> Model[Any]:
     functions = find_client_functions(module)
     if name not in functions:
         raise UsageError(
-            f"{file}:1: there is no function {name}(client, me) in this file{suggest_name(name, functions)}"
+            f"{file}:1: the file defines no function '{name}' with the parameters (client, me)",
+            hint=format_suggestion(name, functions),
         )
     return build_client_model(functions[name])
 
@@ -120,12 +124,14 @@ def build_client_model(work: FunctionType) -> Model[Any]:
     """Build a model whose clients run ``work(client, me)``, with its module's ``before`` and ``after`` hooks."""
     if _get_parameter_names(work) != ("client", "me"):
         raise UsageError(
-            f"{locate_function(work)}: {work.__name__} does not take (client, me), as what a client does must"
+            f"{locate_function(work)}: client function '{work.__name__}' must have the parameters (client, me)"
         )
     try:
         from zabcheck.testing.kazoo.model import build_kazoo_model  # noqa: PLC0415 - an optional dependency
     except ModuleNotFoundError as error:
-        raise UsageError(f"code for kazoo needs {error.name}: pip install kazoo greenlet") from error
+        raise UsageError(
+            f"checking kazoo code needs the package '{error.name}'", hint="run `pip install kazoo greenlet`"
+        ) from error
     return build_kazoo_model(work, work.__globals__.get("before"), work.__globals__.get("after"))
 
 
@@ -144,15 +150,16 @@ def find_model_in_module(module: ModuleType, location: str) -> Model[Any]:
         if functions:
             file = location.removesuffix(":1")
             names = " or ".join(f"{file}:{name}" for name in functions)
-            raise UsageError(f"{location}: several functions take (client, me) in this file: ask for {names}")
+            raise UsageError(f"{location}: the file defines several client functions", hint=f"select {names}")
         raise UsageError(
-            f"{location}: there is no model in this file: it needs a module-level zabcheck.checker.Model, "
-            "or a function (client, me) that uses kazoo"
+            f"{location}: the file defines no model",
+            hint="define a module-level zabcheck.checker.Model, or a kazoo client function (client, me)",
         )
     if len(models) > 1:
         names = ", ".join(name for name, value in vars(module).items() if isinstance(value, Model))
         raise UsageError(
-            f"{location}: there are several models in this file ({names}): call the one to check 'model'"
+            f"{location}: the file defines several models ({names})",
+            hint="assign the model to check to a variable named 'model'",
         )
     return next(iter(models.values()))
 
@@ -186,7 +193,7 @@ def _import_file(path: Path) -> ModuleType:
         raise
     except (Exception, SystemExit) as error:
         raise UsageError(
-            f"{_locate_error(error, path)}: importing it raised {_format_exception(error)}"
+            f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}"
         ) from error
     finally:
         sys.dont_write_bytecode = dont_write_bytecode
@@ -217,8 +224,11 @@ def _import_parent_package(name: str, file: Path) -> None:
     """Import the package that contains ``file``. Raise `UsageError` if its name resolves to a different package."""
     package = import_module(name)
     if str(file.parent) not in getattr(package, "__path__", ()):
-        origin = getattr(package, "__file__", None) or "Python itself"
-        raise UsageError(f"{file}:1: its package {name} has the name of another, {origin}: rename the folder")
+        origin = getattr(package, "__file__", None) or "built into Python"
+        raise UsageError(
+            f"{file}:1: the model's package '{name}' is shadowed by another module ({origin})",
+            hint="rename the package directory",
+        )
 
 
 def _compile_file(path: Path) -> CodeType:
@@ -226,13 +236,13 @@ def _compile_file(path: Path) -> CodeType:
     try:
         source = path.read_bytes()
     except OSError as error:
-        raise UsageError(f"cannot read {path}: {error.strerror}") from error
+        raise UsageError(f"cannot read '{path}': {error.strerror}") from error
     try:
         return compile(source, str(path), "exec", dont_inherit=True)
     except SyntaxError as error:
         raise UsageError(f"{path}:{error.lineno or 1}: {error.msg}") from error
     except (ValueError, RecursionError, MemoryError) as error:
-        raise UsageError(f"{path}:1: this is not Python: {_format_exception(error)}") from error
+        raise UsageError(f"{path}:1: invalid Python source ({_format_exception(error)})") from error
 
 
 def _locate_error(error: BaseException, path: Path) -> str:

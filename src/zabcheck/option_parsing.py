@@ -11,7 +11,7 @@ from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Limits, Options, count_usable_cpus
 from zabcheck.checker.native_engine.mpi import MpiWorld
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -69,6 +69,6 @@ def require_known_options(names: Iterable[str], known: Iterable[str]) -> None:
     """Raise `UsageError` for the first of ``names`` that is not ``known``, spelling it as a command-line flag."""
     for name in names:
         if name not in known:
-            raise UsageError(
-                f"unknown option {format_flag(name)}{suggest_name(format_flag(name), map(format_flag, known))}"
-            )
+            flag, flags = format_flag(name), sorted(map(format_flag, known))
+            hint = format_suggestion(flag, flags) or f"choose from {', '.join(flags)}"
+            raise UsageError(f"unknown option {flag}", hint=hint)

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import argparse
 import shlex
+import textwrap
+from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.api import accepts_zoo_cfg
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser
 from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.exit_status import CommandExit
 from zabcheck.cli.output import open_stdout
 from zabcheck.model import MODEL_NAMES
@@ -22,7 +24,7 @@ from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
 from zabcheck.option_parsing import REPORTING_OPTIONS
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from _typeshed import SupportsWrite
 
@@ -33,6 +35,8 @@ SCOPE_PREFIX = "scope "
 # The ``dest`` of options that affect resources or output but not the query; omitted from suggested commands.
 NON_QUERY_OPTIONS = (REPORTING_OPTIONS | {"workers", "max_memory", "data"}) - {"witness"}
 MAX_LISTED_CHOICES = 10
+# Bounds that the shipped models name differently. Spelling suggestions cannot find these.
+SYNONYMS = ({"--crashes", "--restarts"},)
 
 
 def add_option(group: argparse._ActionsContainer, usage: str, help_text: str, **settings: Any) -> None:
@@ -51,8 +55,31 @@ def add_option(group: argparse._ActionsContainer, usage: str, help_text: str, **
     group.add_argument(*names or [settings.pop("dest", metavar.lower())], help=help_text, **settings)
 
 
+class HelpFormatter(argparse.RawDescriptionHelpFormatter):
+    """The standard help layout, with a short usage line and with options and commands never split across lines."""
+
+    def add_usage(
+        self,
+        usage: str | None,
+        actions: Iterable[argparse.Action],
+        groups: Iterable[argparse._MutuallyExclusiveGroup],  # noqa: ARG002 - the usage line omits optional arguments
+        prefix: str | None = None,
+    ) -> None:
+        """Abbreviate all optional arguments to ``[options]``."""
+        placeholder = argparse.Action(["options"], "options", nargs=0)
+        required = [action for action in actions if action.required or not action.option_strings]
+        super().add_usage(usage, [placeholder, *required], (), prefix)
+
+    def _split_lines(self, text: str, width: int) -> list[str]:
+        # Odd-numbered parts are in backticks. textwrap does not break at a no-break space.
+        parts = " ".join(text.split()).split("`")
+        parts[1::2] = [part.replace(" ", "\xa0") for part in parts[1::2]]
+        lines = textwrap.wrap("`".join(parts), width, break_long_words=False, break_on_hyphens=False)
+        return [line.replace("\xa0", " ") for line in lines]
+
+
 class CommandParser(argparse.ArgumentParser):
-    """An argument parser that raises one-line errors with spelling suggestions and never exits the process."""
+    """An argument parser that raises `UsageError` with a hint and never exits the process."""
 
     def __init__(self, command: str, description: str, epilog: str = "") -> None:
         super().__init__(
@@ -60,19 +87,17 @@ class CommandParser(argparse.ArgumentParser):
             description=description,
             epilog=epilog,
             allow_abbrev=False,
-            formatter_class=argparse.RawDescriptionHelpFormatter,
+            formatter_class=HelpFormatter,
         )
         self._scope_group: argparse._ArgumentGroup | None = None
-        add_option(
-            self,
-            "--quiet",
-            "print the line with the verdict, or the names of a list, and errors, nothing else",
-        )
+        self._model_name = ""
+        self._help_hint = f"see `{self.prog} --help`"
+        add_option(self, "--quiet", "print only the verdict line (for a listing, only the names) and errors")
 
     def reserve_scope_group(self) -> None:
         """Create the group for scope options now, which fixes its position in the help."""
-        description = f"the bounds of the model ({self.prog} MODEL --help lists them)"
-        self._scope_group = self.add_argument_group("scope", description)
+        description = f"Each model has its own options; see `{self.prog} MODEL --help`."
+        self._scope_group = self.add_argument_group("bounds", description)
 
     @property
     def takes_scope(self) -> bool:
@@ -86,14 +111,19 @@ class CommandParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Raise a `UsageError` instead of printing the usage and exiting."""
-        raise UsageError(f"{message.removeprefix('argument ')} (see {self.prog} --help)")
+        raise UsageError(message.removeprefix("argument "), hint=self._help_hint)
 
     def _check_value(self, action: argparse.Action, value: Any) -> None:
-        """Reject an invalid choice. For a long list, such as the releases, suggest only the closest match."""
-        choices = list(action.choices or ())
-        if len(choices) > MAX_LISTED_CHOICES and value not in choices:
-            raise argparse.ArgumentError(action, f"there is no {value}{suggest_name(str(value), choices)}")
-        super()._check_value(action, value)
+        """Reject an invalid choice. For a long list, suggest only the closest match."""
+        if action.choices is None or value in action.choices:
+            return
+        choices = [str(choice) for choice in action.choices]
+        if len(choices) <= MAX_LISTED_CHOICES:
+            hint = f"choose from {', '.join(choices)}"
+        else:
+            hint = format_suggestion(str(value), choices) or self._help_hint
+        name = "/".join(action.option_strings) or action.metavar or action.dest
+        raise UsageError(f"{name}: invalid value '{value}'", hint=hint)
 
     def print_help(self, file: SupportsWrite[str] | None = None) -> None:
         """Print the help, tolerating a closed pipe."""
@@ -111,13 +141,28 @@ class CommandParser(argparse.ArgumentParser):
         """
         args, unknown = self.parse_known_args(arguments)
         if unknown:
-            kind = "option" if unknown[0].startswith("-") else "argument"
-            name = unknown[0].split("=")[0]
-            self.error(f"unknown {kind} {name}{suggest_name(name, self._option_string_actions)}")
+            raise self._make_unknown_argument_error(unknown[0])
         args.query_words = self._extract_query_words(arguments)
         if getattr(args, "model", None):
             args.model = resolve_dotted_name(args.model)
         return args
+
+    def _make_unknown_argument_error(self, word: str) -> UsageError:
+        """Return the error for an unrecognized word, with a hint that names the option that was probably meant."""
+        if not word.startswith("-"):
+            return UsageError(f"unexpected argument '{word}'", hint=self._help_hint)
+        name, known = word.partition("=")[0], self._option_string_actions
+        for synonyms in SYNONYMS:
+            if name in synonyms and (matches := synonyms & known.keys()):
+                return UsageError(
+                    f"model '{self._model_name}' has no option {name}",
+                    hint=f"use {matches.pop()}; {self._help_hint}",
+                )
+        # The dashes that all options share would make unrelated names look similar.
+        by_bare_name = {option.lstrip("-"): option for option in known}
+        similar = get_close_matches(name.lstrip("-").casefold(), by_bare_name, n=1)
+        hint = f"did you mean {by_bare_name[similar[0]]}?" if similar else self._help_hint
+        return UsageError(f"unknown option {name}", hint=hint)
 
     def _extract_query_words(self, arguments: Sequence[str]) -> tuple[str, ...]:
         """Return the command line without the options that affect only resources or output."""
@@ -155,8 +200,9 @@ class CommandParser(argparse.ArgumentParser):
         word = self.find_model_argument(arguments)
         if word is None:
             self.parse(arguments)  # prints the help, or raises a more specific error
-            self.error("which model?")
+            self.error("the following arguments are required: MODEL")
         model = load_model(word)
+        self._help_hint = f"see `{self.prog} {shlex.quote(word)} --help`"
         return model, self.parse_for_model(model, arguments)
 
     def parse_for_model(self, model: Model[Any], arguments: Sequence[str]) -> argparse.Namespace:
@@ -166,40 +212,33 @@ class CommandParser(argparse.ArgumentParser):
 
     def add_scope_options(self, model: Model[Any]) -> None:
         """Add one option for each field of the model's scope, and ``--quorum`` if the model supports it."""
-        group = self._scope_group or self.add_argument_group("scope")
-        group.description = f"the bounds of {model.name}: {model.sentence}"
+        group = self._scope_group or self.add_argument_group("bounds")
+        group.title = f"bounds of {model.name}"
+        group.description = textwrap.fill(model.sentence, 76)
+        self._model_name = model.name
         for field in list_options(model.scope):
-            choices, resolve_alias = field.metadata["choices"], field.metadata["known"]
-            settings: dict[str, Any] = (
-                {
-                    "metavar": "NAME",
-                    **(
-                        {"type": make_alias_validator(resolve_alias)}
-                        if resolve_alias
-                        else {"choices": choices}
-                    ),
-                }
-                if choices
-                else {
-                    "type": IntegerParser(
-                        field.metadata["minimum"], field.metadata["maximum"] or MAX_INTEGER
-                    ),
-                    "metavar": "N",
-                }
-            )
-            help_text = f"{field.metadata['help']} (default {field.default})".replace("%", "%%")
+            flag, metadata = format_flag(field.name), field.metadata
+            settings: dict[str, Any] = {"metavar": "NAME" if metadata["choices"] else "N"}
+            if not metadata["choices"]:
+                settings["type"] = IntegerParser(metadata["minimum"], metadata["maximum"] or MAX_INTEGER)
+            elif metadata["known"]:
+                settings["type"] = make_alias_validator(metadata["known"], flag)
+            else:
+                # Without a metavar, argparse lists the choices.
+                settings["choices"] = metadata["choices"]
+                settings["metavar"] = "NAME" if len(metadata["choices"]) > MAX_LISTED_CHOICES else None
+            help_text = f"{metadata['help']} (default: {field.default})".replace("%", "%%")
             try:
-                group.add_argument(
-                    format_flag(field.name), dest=SCOPE_PREFIX + field.name, help=help_text, **settings
-                )
+                group.add_argument(flag, dest=SCOPE_PREFIX + field.name, help=help_text, **settings)
             except argparse.ArgumentError as error:
                 raise UsageError(
-                    f"the scope of {model.name} has a field {field.name}, "
-                    f"but {format_flag(field.name)} means something else: rename the field"
+                    f"scope field '{field.name}' of model '{model.name}' conflicts with the built-in option {flag}",
+                    hint="rename the field",
                 ) from error
         if accepts_zoo_cfg(model):
             quorum_help = (
-                "a zoo.cfg: its servers, observers, weights and groups (default: a majority decides)"
+                "take the voters, observers, weights and groups from this zoo.cfg, "
+                "instead of --servers and --observers (default: majority quorums)"
             )
             add_option(group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
 
@@ -211,14 +250,14 @@ def format_command(args: argparse.Namespace, *extra: str) -> str:
     return shlex.join([*words[:end], *extra, *words[end:]])
 
 
-def make_alias_validator(resolve: Callable[[str], object]) -> Callable[[str], str]:
+def make_alias_validator(resolve: Callable[[str], object], flag: str) -> Callable[[str], str]:
     """Return an argparse type that accepts, unchanged, any value for which ``resolve`` raises no `UsageError`."""
 
     def validate(word: str) -> str:
         try:
             resolve(word)
         except UsageError as error:
-            raise argparse.ArgumentTypeError(str(error)) from None
+            raise UsageError(f"{flag}: {error.message}", hint=error.hint) from None
         return word
 
     return validate

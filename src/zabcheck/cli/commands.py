@@ -17,29 +17,43 @@ if TYPE_CHECKING:
 
     from zabcheck.cli.report_cleanup import RequestedReports
 
-COMMANDS = {
-    "check": "explore a model exhaustively and decide its properties",
-    "simulate": "take random walks through a model, looking for violations",
-    "replay": "take a counterexample again, and let servers with real files take it",
-    "conform": "let servers of Apache ZooKeeper take random runs of the model",
-    "graph": "write all states of a small scope, and the steps between them, as a graph",
-    "explore": "go through a model, a counterexample or a recording in a browser",
-    "gate": "ask a list of checks and validations, as a gate in CI",
-    "validate": "judge what a real ensemble left behind: logs, data, packets",
-    "trace": "turn a recording into events, or print it as a timeline",
-    "quorum": "prove that any two quorums of a zoo.cfg intersect, or show two that do not",
-    "prove": "prove the safety of Zab for any number of servers, epochs and transactions",
-    "refine": "follow a model with the protocol that is proved safe, step by step",
-    "server": "run a ZooKeeper server, as its zoo.cfg says",
-    "run": "run an ensemble of ZooKeeper servers on this machine",
-    "models": "list the models, or describe one",
-    "properties": "list the properties of a model",
-    "variants": "list the variants of a model: known ambiguities, bugs and mutants",
-    "bugs": "list the known bugs of ZooKeeper, or explain one",
-    "releases": "say what a release of ZooKeeper is affected by, and what fixes it",
-    "demo": "show a lost write, famous bugs and worked examples",
-    "completion": "print what bash, zsh or fish needs to complete all this",
+# The one-line description of each command, by its section in the help. Each fits 80 columns.
+COMMAND_GROUPS = {
+    "model checking": {
+        "check": "check a model's properties exhaustively within bounds",
+        "simulate": "search for violations with random walks",
+        "replay": "replay a counterexample on the model and on servers",
+        "explore": "browse a model, counterexample or recording in a web UI",
+        "graph": "export the state graph of a small model",
+    },
+    "real ensembles": {
+        "validate": "check logs, data directories and packet captures",
+        "trace": "print a recording as a timeline or export its events",
+        "quorum": "check quorum intersection for a zoo.cfg or a membership change",
+        "releases": "show the cataloged bugs of a ZooKeeper release and their fixes",
+        "bugs": "list the cataloged ZooKeeper bugs or describe one",
+    },
+    "continuous integration": {
+        "gate": "run the checks and validations in zabcheck.toml",
+    },
+    "proofs and conformance": {
+        "prove": "prove the safety of abstract Zab without bounds",
+        "refine": "check that a model refines the proved protocol",
+        "conform": "test Apache ZooKeeper against random model traces",
+    },
+    "reference server": {
+        "server": "start one server from a zoo.cfg",
+        "run": "start a local ensemble with fault injection",
+    },
+    "information": {
+        "demo": "run an example: a recording, a known bug or a walkthrough",
+        "models": "list the models or describe one",
+        "properties": "list a model's properties",
+        "variants": "list a model's variants (spec ambiguities, bugs, mutants)",
+        "completion": "generate bash, zsh or fish completions",
+    },
 }
+COMMANDS = {name: description for group in COMMAND_GROUPS.values() for name, description in group.items()}
 
 # (module, function) of each command. The default is ``run`` in ``zabcheck.cli.<command>``.
 ENTRY_POINTS = {
@@ -71,20 +85,21 @@ IMPLICIT_PATHS = {
     "run": "zabcheck.cli.ensemble.run",
 }
 
-HELP = f"""usage: zabcheck COMMAND ...
+_COMMAND_LIST = "\n".join(
+    f"{title}:\n" + "".join(f"  {name:<12}{description}\n" for name, description in group.items())
+    for title, group in COMMAND_GROUPS.items()
+)
 
-Explore models of the protocols of ZooKeeper, or your own, state by state.
+HELP = f"""usage: zabcheck COMMAND [options]
 
-commands:
-{chr(10).join(f"  {name:<12}{description}" for name, description in COMMANDS.items())}
+Model checker and trace validator for ZooKeeper's Zab and FastLeaderElection.
+It also checks your own Python models.
 
-  zabcheck demo             is a place to begin
-  zabcheck COMMAND --help   says more about a command
-  zabcheck --version        prints the version
+{_COMMAND_LIST}
+Start with `zabcheck demo`. See also `zabcheck COMMAND --help` and `--version`.
 
-exit status: 0 everything asked holds, 1 a property is violated,
-             2 wrong usage or bad input, 3 not decided (limit reached or interrupted),
-             4 an outage (validate)
+exit codes: 0 passed, 1 violation or data loss, 2 usage or input error,
+            3 inconclusive (limit reached or interrupted), 4 outage (validate)
 """
 
 # Arguments that print a fixed text without importing any command.
@@ -178,10 +193,11 @@ def _dispatch(arguments: Sequence[str]) -> int:
         return ExitStatus.BAD_INPUT
     name, *rest = arguments
     if name not in COMMANDS:
-        from zabcheck.checker.suggestions import suggest_name
+        from zabcheck.checker.suggestions import format_suggestion
 
         kind = "option" if name.startswith("-") else "command"
-        raise UsageError(f"unknown {kind} {name}{suggest_name(name, COMMANDS)}; zabcheck --help lists them")
+        hint = format_suggestion(name, [*COMMANDS, "--help", "--version"])
+        raise UsageError(f"unknown {kind} '{name}'", hint=hint or "see `zabcheck --help` for the commands")
     module, function = get_entry_point(name)
     status: int = getattr(import_module(module), function)(rest)
     return status

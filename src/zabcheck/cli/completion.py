@@ -26,12 +26,15 @@ if TYPE_CHECKING:
 SHELLS = ("bash", "zsh", "fish")
 
 DESCRIPTION = """\
-Print what a shell needs to complete commands, options, and the names of models, releases,
-bugs, variants and properties. Print it into a file that your shell loads:
+Print a shell completion script for commands, options, and the names of models,
+releases, bugs, variants and properties. Save the script where your shell loads
+it, and generate it again after upgrading zabcheck:
 
   zabcheck completion bash > ~/.local/share/bash-completion/completions/zabcheck
-  zabcheck completion zsh > ~/.zfunc/_zabcheck    (with fpath+=~/.zfunc before compinit)
-  zabcheck completion fish > ~/.config/fish/completions/zabcheck.fish"""
+  zabcheck completion zsh > ~/.zfunc/_zabcheck
+  zabcheck completion fish > ~/.config/fish/completions/zabcheck.fish
+
+For zsh, add `fpath+=~/.zfunc` to ~/.zshrc before `compinit`."""
 
 # Completes the name of a built-in model or the path of a ``.py`` file.
 MODEL_COMPLETER = {
@@ -67,7 +70,7 @@ LISTING_ARGUMENTS = {
 
 def build_parser() -> CommandParser:
     parser = CommandParser("completion", DESCRIPTION)
-    add_option(parser, "SHELL", ", ".join(SHELLS), choices=SHELLS)
+    add_option(parser, "SHELL", "bash, zsh or fish", choices=SHELLS)
     return parser
 
 

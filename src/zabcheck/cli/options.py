@@ -31,14 +31,23 @@ def require_kazoo() -> Iterator[None]:
     try:
         yield
     except ModuleNotFoundError as error:
-        raise UsageError(f"clients of real servers need {error.name}: pip install kazoo greenlet") from error
+        raise UsageError(
+            f"this command needs the package '{error.name}' to run ZooKeeper clients",
+            hint="run `pip install kazoo greenlet`",
+        ) from error
 
 
 def add_query_options(parser: CommandParser) -> None:
     """Add the MODEL argument, ``--property``, ``--variant`` and the group for scope options."""
-    add_option(parser, "MODEL", "a model's name (zabcheck models), or the path or dotted name of a .py file")
-    add_option(parser, "--property NAME...", "decide this property alone (repeatable; default: all)")
-    help_text = "change the model: a known ambiguity, a bug or a mutant (zabcheck variants; repeatable)"
+    add_option(parser, "MODEL", "a name from `zabcheck models`, or the path or dotted name of a Python file")
+    help_text = (
+        "check only this property, and set the bounds that it needs (repeatable; default: all properties)"
+    )
+    add_option(parser, "--property NAME...", help_text)
+    help_text = (
+        "enable a bug, mutant or spec ambiguity from `zabcheck variants MODEL`, "
+        "and set the bounds that expose it (repeatable)"
+    )
     add_option(parser, "--variant --bug NAME...", help_text)
     parser.reserve_scope_group()
 
@@ -50,7 +59,7 @@ def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
 
 def add_model_file_option(parser: CommandParser) -> None:
     """Add ``--model FILE``, which locates the user-defined model that produced a stored result."""
-    add_option(parser, "--model FILE", "the .py file, where the result is of a model of your own", dest="of")
+    add_option(parser, "--model FILE", "the Python file of the model, if it is not a built-in one", dest="of")
 
 
 def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
@@ -58,11 +67,14 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
     if path is not None:
         model = load_model(path)
         if model.name != name:
-            raise UsageError(f"--model: {path} makes model {model.name}, the result is of {name}")
+            raise UsageError(
+                f"--model: '{path}' defines model '{model.name}', but the result is for model '{name}'"
+            )
         return model
     if name not in MODEL_NAMES:
         raise UsageError(
-            f"{file} is of model {name}, which does not come with zabcheck: name its file with --model"
+            f"'{file}' is a result for model '{name}', which is not built in",
+            hint="give the model's Python file with --model",
         )
     return load_model(name)
 
@@ -70,41 +82,51 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
 def print_remarks(query: Query, args: argparse.Namespace) -> None:
     """Print the query's remarks on standard error, for commands whose result does not include them."""
     for remark in () if args.quiet else query.remarks:
-        print_stderr(f"zabcheck: {remark}")
+        print_stderr(f"zabcheck: note: {remark}")
 
 
 def add_engine_option(group: argparse._ActionsContainer) -> None:
     """Add ``--engine``."""
-    add_option(group, "--engine", "default: native, where it was built", choices=("native", "interpreted"))
+    help_text = "the search engine (default: native if the C extension is installed)"
+    add_option(group, "--engine", help_text, choices=("native", "interpreted"))
 
 
-def add_memory_limit(group: argparse._ActionsContainer) -> None:
-    """Add ``--max-memory``."""
-    add_option(group, "--max-memory SIZE", "memory of the process, such as 4G or 512M", type=parse_memory)
+def add_memory_limit(group: argparse._ActionsContainer, default: str = "no limit") -> None:
+    """Add ``--max-memory``. ``default`` describes the limit that applies without the option."""
+    help_text = f"memory limit of the process, such as 512M or 4G, in powers of 1024 (default: {default})"
+    add_option(group, "--max-memory SIZE", help_text, type=parse_memory)
 
 
-def add_time_limit(group: argparse._ActionsContainer) -> None:
-    """Add ``--max-seconds``."""
-    add_option(group, "--max-seconds S", "seconds from the start", type=parse_seconds)
+def add_time_limit(group: argparse._ActionsContainer, default: str = "no limit") -> None:
+    """Add ``--max-seconds``. ``default`` describes the limit that applies without the option."""
+    help_text = f"wall-clock time limit in seconds (default: {default})"
+    add_option(group, "--max-seconds S", help_text, type=parse_seconds)
 
 
 def add_search_limits(parser: CommandParser) -> None:
     """Add the depth, state, memory and time limits of an exhaustive search."""
-    limits = parser.add_argument_group("limits (reaching one makes the verdict incomplete)")
-    add_option(limits, "--max-depth N", "levels; the initial states are the first", type=IntegerParser(1))
-    add_option(limits, "--max-states N", "distinct states", type=IntegerParser(1))
-    add_memory_limit(limits)
+    limits = parser.add_argument_group(
+        "limits", "A search that reaches a limit is inconclusive (exit code 3)."
+    )
+    help_text = "maximum search depth; the initial states have depth 1 (default: no limit)"
+    add_option(limits, "--max-depth N", help_text, type=IntegerParser(1))
+    help_text = "maximum number of distinct states (default: no limit)"
+    add_option(limits, "--max-states N", help_text, type=IntegerParser(1))
+    add_memory_limit(
+        limits, "90%% of physical memory for the native engine, no limit for the interpreted one"
+    )
     add_time_limit(limits)
 
 
 def add_recording_options(parser: CommandParser) -> None:
     """Add the PATH arguments of a recording, with ``--release``, ``--config`` and ``--redact``."""
-    add_option(parser, "PATH", "folders, files or archives", dest="paths", nargs="+")
-    add_option(parser, "--release NAME", "the release of ZooKeeper (default: the one that the logs name)")
-    add_option(parser, "--config FILE", "the zoo.cfg, if it does not lie with the rest")
+    help_text = "the directories, files or archives of a recording; - reads standard input"
+    add_option(parser, "PATH", help_text, dest="paths", nargs="+")
+    add_option(parser, "--release NAME", "the ZooKeeper release that ran (default: read from the logs)")
+    add_option(parser, "--config FILE", "the ensemble's zoo.cfg (default: the one in the recording)")
     help_text = (
-        "write names such as host-1 and /path-1 "
-        "for hosts, addresses, files, nodes, values, sessions and accounts"
+        "replace host names, addresses, file names, znode paths, values, sessions and accounts "
+        "with aliases such as host-1 and /path-1"
     )
     add_option(parser, "--redact", help_text)
 
@@ -123,12 +145,12 @@ def prepare_redaction(args: argparse.Namespace) -> Redactor | None:
 
 def add_release_options(parser: CommandParser, bug_help_prefix: str = "") -> None:
     """Add ``--release`` and ``--bug``, which select the behaviour of the reference server."""
-    help_text = "do as this release of ZooKeeper does, its bugs included (default fixed: without known bugs)"
+    help_text = "emulate this ZooKeeper release, including its known bugs (default: fixed, which has none)"
     add_option(parser, "--release NAME", help_text, default="fixed")
     add_option(
         parser,
         "--bug NAME...",
-        f"{bug_help_prefix}have this bug besides (zabcheck variants zookeeper; repeatable)",
+        f"{bug_help_prefix}also enable this bug from `zabcheck variants zookeeper` (repeatable)",
     )
 
 
@@ -139,8 +161,8 @@ def resolve_release_and_bugs(args: argparse.Namespace) -> tuple[str, tuple[str, 
 
     release, remark = resolve_release(args.release)
     if remark and not args.quiet:
-        print_stderr(f"zabcheck: {remark}")
+        print_stderr(f"zabcheck: note: {remark}")
     bugs = tuple(dict.fromkeys(args.bug))
     for name in bugs:
-        require_known(name, model.variants, "variant", f"model {model.name}")
+        require_known(name, model.variants, "variant", f"model '{model.name}'")
     return release, bugs

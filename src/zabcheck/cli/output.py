@@ -84,7 +84,7 @@ def check_destination(name: str | None, option: str) -> OutputFile | None:
     try:
         target.check_writable()
     except (OSError, ValueError) as error:
-        raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
+        raise UsageError(f"{option}: cannot write '{name}': {_describe_error(error)}") from error
     return target
 
 
@@ -93,13 +93,15 @@ def require_writable_folder(target: OutputDirectory, option: str) -> None:
     try:
         target.check_writable()
     except (OSError, ValueError) as error:
-        raise UsageError(f"{option}: cannot write {target.name}: {_describe_error(error)}") from error
+        raise UsageError(f"{option}: cannot write '{target.name}': {_describe_error(error)}") from error
 
 
 def require_empty(folder: Path, option: str) -> None:
     """Raise a `UsageError` if ``folder`` exists and has any content."""
     if folder.is_dir() and any(folder.iterdir()):
-        raise UsageError(f"{option}: {folder} is not empty; take another folder, or remove it")
+        raise UsageError(
+            f"{option}: directory '{folder}' is not empty", hint="choose a new or empty directory"
+        )
 
 
 @contextmanager
@@ -113,7 +115,7 @@ def open_empty_folder(name: str, option: str) -> Iterator[Path]:
         require_empty(folder, option)
         yield folder
     except OSError as error:
-        raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
+        raise UsageError(f"{option}: cannot write '{name}': {_describe_error(error)}") from error
 
 
 def write_file(target: OutputFile, data: bytes) -> None:
@@ -125,7 +127,7 @@ def write_file(target: OutputFile, data: bytes) -> None:
     try:
         target.write(data)
     except OSError as error:
-        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
 
 
 def write_folder(target: OutputDirectory, files: Mapping[str, bytes]) -> None:
@@ -133,7 +135,7 @@ def write_folder(target: OutputDirectory, files: Mapping[str, bytes]) -> None:
     try:
         target.write(files)
     except OSError as error:
-        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
 
 
 @contextmanager
@@ -145,7 +147,7 @@ def open_stream(target: OutputFile) -> Iterator[BinaryIO]:
     except BrokenPipeError:
         _redirect_stdout_to_devnull()
     except OSError as error:
-        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
 
 
 def _describe_error(error: Exception) -> str:

@@ -42,7 +42,7 @@ def require_safe_outputs(paths: CommandPaths) -> None:
         except FileNotFoundError:
             continue  # Another MPI rank has just removed the earlier report.
         except OSError as error:
-            raise UsageError(f"{option}: cannot write {name}: {error.strerror or error}") from error
+            raise UsageError(f"{option}: cannot write '{name}': {error.strerror or error}") from error
 
 
 def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
@@ -52,12 +52,15 @@ def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
             continue
         both_print = OutputFile(name).is_standard_output and OutputFile(other_name).is_standard_output
         if both_print or (not _is_stream(name) and _is_same_file(name, other_name)):
-            raise UsageError(f"{option} and {other} name the same file, {other_name}")
+            raise UsageError(
+                f"{option} and {other} both write to '{other_name}'", hint="give each output its own path"
+            )
     evidence = [name for option, name in outputs if option == "--evidence"]
     for option, name in outputs:
         if option != "--evidence" and any(_is_inside(name, folder) for folder in evidence):
             raise UsageError(
-                f"{option}: {name} is inside the evidence folder, which every run replaces; choose another path"
+                f"{option}: '{name}' is inside the evidence directory, which every run replaces",
+                hint=f"give {option} a path outside that directory",
             )
 
 
@@ -67,27 +70,27 @@ def _check_file(option: str, name: str, inputs: Sequence[str]) -> None:
     if _is_stream(name) or path.is_dir():
         return
     if any(_is_same_file(name, source) for source in inputs):
-        raise _make_overwrite_error(option, name, "it is an input of this command")
+        raise _make_overwrite_error(option, name, "is an input of this command")
     if not path.exists() or (option == "--markdown" and name == os.environ.get("GITHUB_STEP_SUMMARY")):
         return
     kind = classify_file(path)
     if kind is not FileKind.EMPTY and kind not in FILE_OUTPUTS[option]:
         expected = {"--checkpoint": FileKind.CHECKPOINT, "--write-test": FileKind.TEST}.get(option)
         raise _make_overwrite_error(
-            option, name, f"it is not {expected.value}" if expected else f"it is {kind.value}"
+            option, name, f"is not {expected.value}" if expected else f"is {kind.value}"
         )
     # Commands skip the reports in an input folder, but read its traces.
     if kind in (FileKind.RECORDING, FileKind.EXPORTED_TRACE):
         for folder in inputs:
             if any(_is_same_file(name, entry) for entry in _walk_files(folder)):
-                raise _make_overwrite_error(option, name, f"it is part of the input {folder}")
+                raise _make_overwrite_error(option, name, f"is part of the input '{folder}'")
 
 
 def _check_evidence(name: str, inputs: Sequence[str]) -> None:
     """Raise a `UsageError` if replacing the evidence directory would delete an input or a foreign file."""
     for source in inputs:
         if _is_inside(source, name):
-            raise _make_overwrite_error("--evidence", name, f"it contains the input {source}")
+            raise _make_overwrite_error("--evidence", name, f"contains the input '{source}'")
     folder = _resolve_target(name)
     if not folder.exists():
         return
@@ -98,9 +101,7 @@ def _check_evidence(name: str, inputs: Sequence[str]) -> None:
             and entry.name not in _EVIDENCE_EXTRAS
             and classify_file(entry) is not FileKind.REPORT
         ):
-            raise _make_overwrite_error(
-                "--evidence", name, f"it contains {entry}, which is {FileKind.OTHER.value}"
-            )
+            raise _make_overwrite_error("--evidence", name, f"contains '{entry}' ({FileKind.OTHER.value})")
 
 
 def _resolve_target(name: str) -> Path:
@@ -109,8 +110,10 @@ def _resolve_target(name: str) -> Path:
 
 
 def _make_overwrite_error(option: str, name: str, reason: str) -> UsageError:
+    """Return the error for a refused output. ``reason`` is a verb phrase about the path ``name``."""
     return UsageError(
-        f"{option}: refusing to overwrite {name}: {reason}; give {option} another path to write to"
+        f"{option}: refusing to overwrite '{name}', which {reason}",
+        hint=f"give {option} another path to write to",
     )
 
 

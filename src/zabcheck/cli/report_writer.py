@@ -27,45 +27,45 @@ if TYPE_CHECKING:
 
     from zabcheck.reports.ci_formats.suite import Suite
     from zabcheck.reports.diagram.page import ReportPage
+    from zabcheck.reports.files.atomic_file import OutputFile
     from zabcheck.reports.tty.summary import Summary
     from zabcheck.traces.event import Base
 
 # Formats of ``--export`` by file suffix. The first match wins, so ``.steps.svg`` must precede ``.svg``.
 EXPORT_FORMATS = {
-    ".steps.svg": "a picture of every step and message",
-    ".svg": "a picture of what went wrong",
-    ".mmd": "a sequence diagram of Mermaid",
-    ".shiviz": "a log for ShiViz",
-    ".itf.json": "a trace in ITF, as Apalache and Quint have it",
+    ".steps.svg": "diagram of every step and message",
+    ".svg": "summary diagram",
+    ".mmd": "Mermaid",
+    ".shiviz": "ShiViz",
+    ".itf.json": "ITF, as used by Apalache and Quint",
 }
 # Additional format for commands that can replay the trace on its model.
-EVENT_FORMATS = {".jsonl": "events in our own schema, which zabcheck validate takes"}
+EVENT_FORMATS = {".jsonl": "events for `zabcheck validate`"}
 # Help text by option name.
 CI_FORMATS = {
-    "junit": "write the properties as JUnit XML",
-    "sarif": "write what is violated or undecided as SARIF 2.1.0",
-    "markdown": "write a summary as Markdown",
+    "junit": "write a JUnit XML report",
+    "sarif": "write violations and inconclusive results as SARIF 2.1.0",
+    "markdown": "write a Markdown summary",
 }
 
 
 def add_json_option(group: argparse._ActionsContainer) -> None:
     """Add ``--json``."""
-    add_option(group, "--json FILE", "write the result as JSON; - for standard output and no text")
+    add_option(group, "--json FILE", "write the result as JSON; - prints it instead of the text output")
 
 
 def add_verbose_option(group: argparse._ActionsContainer) -> None:
     """Add ``--verbose``. Every `CommandParser` already has ``--quiet``."""
-    add_option(group, "--verbose", "print all there is to say")
+    add_option(group, "--verbose", "print the full result instead of a summary")
 
 
 def add_ci_options(group: argparse._ActionsContainer) -> None:
     """Add ``--junit``, ``--sarif``, ``--markdown``, ``--github`` and ``--evidence``."""
     for name, help_text in CI_FORMATS.items():
         add_option(group, f"--{name} FILE", help_text)
-    add_option(group, "--github", "print annotations for GitHub Actions on standard error")
-    add_option(
-        group, "--evidence FOLDER", "write page, picture and run of what failed to a folder of their own"
-    )
+    add_option(group, "--github", "print GitHub Actions annotations on standard error")
+    help_text = "on failure, write the HTML report, diagram and trace to this directory; each run replaces it"
+    add_option(group, "--evidence DIR", help_text)
 
 
 def add_diagram_options(
@@ -74,10 +74,10 @@ def add_diagram_options(
     formats: Mapping[str, str] = MappingProxyType(EXPORT_FORMATS),
 ) -> None:
     """Add ``--html``, ``--export`` and ``--diagram``. ``subject`` names the rendered trace in their help texts."""
-    add_option(group, "--html FILE", f"write {subject} as a page to look at, complete in one file")
-    help_text = f"write {subject} in another format, by the name's ending: {', '.join(formats)} (repeatable)"
+    add_option(group, "--html FILE", f"write {subject} as a self-contained HTML report")
+    help_text = f"write {subject} in the format given by the extension: {_list_formats(formats)}; repeatable"
     add_option(group, "--export FILE...", help_text)
-    add_option(group, "--diagram", f"draw {subject} on the terminal")
+    add_option(group, "--diagram", f"print {subject} as a sequence diagram")
 
 
 class ReportWriter:
@@ -91,7 +91,8 @@ class ReportWriter:
     ) -> None:
         options = vars(args)
         if options.get("html") in ("-", "/dev/stdout"):
-            raise UsageError("--html: a page goes to a file, not to standard output")
+            raise UsageError("--html cannot write to standard output", hint="give a file name")
+        self.written_paths: list[str] = []
         self._quiet, self._verbose = options.get("quiet", False), options.get("verbose", False)
         self._json = check_destination(args.json, "--json")
         self._ci = {name: check_destination(options.get(name), f"--{name}") for name in CI_FORMATS}
@@ -170,6 +171,12 @@ class ReportWriter:
 
                 print_diagram(console, page.diagram)
 
+    def save(self, file: OutputFile, data: bytes) -> None:
+        """Write one report, and add its path to `written_paths` unless it goes to standard output."""
+        write_file(file, data)
+        if not file.is_standard_output:
+            self.written_paths.append(file.name)
+
     def write(
         self,
         document: object,
@@ -181,31 +188,33 @@ class ReportWriter:
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
 
         if self._json:
-            write_file(self._json, encode_with_versions(document))
+            self.save(self._json, encode_with_versions(document))
         if self._github and (lines := render_github_annotations(suites)):
             print_stderr(lines.rstrip("\n"))
         for name, file in self._ci.items():
             if file:
-                write_file(file, RENDERERS[name](suites))
+                self.save(file, RENDERERS[name](suites))
         if page and self._html:
             from zabcheck.reports.diagram.page import render_page as html
 
-            write_file(self._html, html(page))
+            self.save(self._html, html(page))
         if page and self._evidence and any(suite.has_failed for suite in suites):
             write_folder(self._evidence, _build_evidence_files(document, suites, page, events))
+            self.written_paths.append(self._evidence.name)
         for suffix, file in self._exports:
             if file and not (page and page.diagram):
-                note = "is not written" if file.is_missing else "stays as it was"
-                print_stderr(f"zabcheck: {file.name} {note}: there is no run to export")
+                effect = "was not written" if file.is_missing else "is unchanged"
+                print_stderr(f"zabcheck: note: there is no trace to export, so '{file.name}' {effect}")
             elif file and suffix in EVENT_FORMATS:
                 from zabcheck.traces import jsonl
 
                 with open_stream(file) as stream:
                     jsonl.write(events(), stream)
+                self.written_paths.append(file.name)
             elif file and page and page.diagram:
                 from zabcheck.reports.diagram.export import EXPORTERS
 
-                write_file(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
+                self.save(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
 
 
 def _build_evidence_files(
@@ -226,5 +235,8 @@ def _find_export_suffix(name: str, formats: Mapping[str, str]) -> str:
     for suffix in formats:
         if name.endswith(suffix):
             return suffix
-    known = ", ".join(f"{suffix} ({description})" for suffix, description in formats.items())
-    raise UsageError(f"--export: the name {name} says no format; known are {known}")
+    raise UsageError(f"--export: unknown file extension in '{name}'", hint=f"use {_list_formats(formats)}")
+
+
+def _list_formats(formats: Mapping[str, str]) -> str:
+    return ", ".join(f"{suffix} ({description})" for suffix, description in formats.items())

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
-NOTICE = b"zabcheck: stopping; the partial result follows (again: end at once)\n"
+NOTICE = b"zabcheck: note: stopping with a partial result; interrupt again to exit immediately\n"
 # For a terminal, where the cursor is at the end of the progress line.
-BRIEF_NOTICE = b"  stopping (again: at once)"
+BRIEF_NOTICE = b"  stopping (Ctrl-C to abort)"
 
 
 class InterruptHandler:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -26,41 +27,46 @@ if TYPE_CHECKING:
     from zabcheck.reports.files.atomic_file import OutputFile
 
 DESCRIPTION = """\
-Explore every state of a model within its scope, breadth first, and decide its properties.
-A counterexample is as short as any. Ctrl-C ends the search with what it has found."""
+Explore a model's state space breadth-first within the given bounds, and check
+its properties. A safety counterexample is a shortest one. Ctrl-C stops the
+search and prints the partial result."""
 
 EPILOG = """\
-exit status: 0 all properties hold, 1 one is violated, 2 wrong usage or bad input,
-             3 not decided (a limit was reached, or the search was interrupted)"""
+A numeric bound also accepts a range or list, such as --servers 2..4 or
+--epochs 1,2. Every combination is then checked; limits apply to each search.
+
+exit codes: 0 all properties hold, 1 violation, 2 usage or input error,
+            3 inconclusive (limit reached or interrupted)"""
 
 
 def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck check``, without the model's scope options."""
     parser = CommandParser("check", DESCRIPTION, EPILOG)
-    add_option(parser, "--witness GOAL", "show a shortest run that reaches this goal")
-    add_option(parser, "--all-violations", "go on after the first violation, and show a shortest run to each")
-    add_option(parser, "--symmetry", "explore one of all states that differ in names only")
     add_query_options(parser)
-    search = parser.add_argument_group("how to explore")
+    help_text = "show a shortest trace that reaches this goal; an unreachable goal is a violation"
+    add_option(parser, "--witness GOAL", help_text)
+    help_text = (
+        "continue after the first violation, and show a counterexample for each violated property; "
+        "--html, --export and --diagram show the first"
+    )
+    add_option(parser, "--all-violations", help_text)
+    search = parser.add_argument_group("search")
     add_engine_option(search)
-    help_text = "threads; the result is the same for any number (default: one per processor, or per rank)"
+    help_text = "number of threads; does not affect the result (default: one per CPU, or one per MPI rank)"
     add_option(search, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
-    help_text = "what to remember of a state: a fingerprint (default), or everything"
+    help_text = "store a fingerprint of each visited state, or the exact state (default: fingerprint)"
     add_option(search, "--store", help_text, choices=("fingerprint", "exact"), default="fingerprint")
+    add_option(search, "--symmetry", "enable symmetry reduction; needs the native engine and fingerprints")
+    add_option(search, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
     add_option(
-        search,
-        "--no-cache",
-        "do not use or keep what was learned about the model, nor a search that was cut off",
+        search, "--no-cache", "do not read or write cached transition tables and automatic checkpoints"
     )
-    add_option(search, "--no-liveness", "leave out what is about whole runs, which takes memory")
     add_search_limits(parser)
-    checkpoints = parser.add_argument_group("stopping and going on")
-    add_option(
-        checkpoints, "--checkpoint FILE", "write the search here every few minutes, and when it stops early"
-    )
-    add_option(checkpoints, "--resume FILE", "go on from a checkpoint of the same question")
-    add_output_options(parser)
-    add_option(parser, "--write-test FILE", "write a test for pytest that takes the counterexample again")
+    checkpoints = parser.add_argument_group("checkpoints")
+    add_option(checkpoints, "--checkpoint FILE", "write a checkpoint every few minutes and on an early stop")
+    add_option(checkpoints, "--resume FILE", "resume from a checkpoint of the same model, bounds and options")
+    output = add_output_options(parser)
+    add_option(output, "--write-test FILE", "write a pytest regression test that replays the counterexample")
     return parser
 
 
@@ -75,18 +81,22 @@ def run(arguments: Sequence[str]) -> int:
         try:
             Path(args.resume).open("rb").close()
         except OSError as error:
-            raise UsageError(f"--resume: cannot read {args.resume}: {error.strerror}") from error
+            raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
     query = build_query(model, args)
     test_file = check_destination(args.write_test, "--write-test")
     if test_file is not None and test_file.is_standard_output:
-        raise UsageError("--write-test: name a file, so that paths in it can be relative to it")
+        raise UsageError(
+            "--write-test cannot write to standard output",
+            hint="give a file name; paths in the test are relative to that file",
+        )
     result = search_and_report(args, query)
     if test_file is not None:
         _write_regression_test(test_file, result, args, query)
     status = STATUS_BY_VERDICT[result.verdict]
     is_resumable = status == ExitStatus.UNDECIDED and args.checkpoint and Path(args.checkpoint).exists()
     if is_resumable and not args.quiet:
-        print_stderr(f"zabcheck: to go on, repeat the command with --resume {args.checkpoint}")
+        resume = shlex.join(["--resume", args.checkpoint])
+        print_stderr(f"zabcheck: note: to continue the search, repeat the command with `{resume}`")
     return status
 
 
@@ -112,7 +122,7 @@ def _write_regression_test(
         initial,
     )
     if source is None:
-        note = "" if destination.is_missing else f"; {destination.name} stays as it was"
-        print_stderr(f"zabcheck: no test is written: no violation was found{note}")
+        effect = "was not written" if destination.is_missing else "is unchanged"
+        print_stderr(f"zabcheck: note: there is no counterexample to test, so '{destination.name}' {effect}")
         return
     write_file(destination, source.encode())

@@ -9,6 +9,7 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_query_options, build_query, print_remarks
 from zabcheck.cli.output import check_destination, write_file
+from zabcheck.reports.text.humanize import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -16,12 +17,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import StateGraph
 
 DESCRIPTION = """\
-Write the graph of all reachable states of a model in a small scope: a node for each state, an
-edge for each step. With --collapse, states that agree in the named fields are one node."""
+Export a model's state graph, with a node for each reachable state and an edge
+for each step. The graph is limited to 20,000 states and 2,000 nodes; use small
+bounds, or merge states with --collapse."""
 
-EPILOG = """\
-the name of FILE says the format: .dot (Graphviz), .graphml (yEd, Gephi), .json (networkx), .svg
-exit status: 0 written, 2 wrong usage, or a graph that is too large to be looked at"""
+EPILOG = "exit codes: 0 graph written, 2 usage or input error, or the graph is too large"
 
 GRAPH_SUFFIXES = (".dot", ".graphml", ".json", ".svg")
 
@@ -30,11 +30,15 @@ def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck graph``, without the model's scope options."""
     parser = CommandParser("graph", DESCRIPTION, EPILOG)
     add_query_options(parser)
-    add_option(parser, "-o --output FILE", "where to write the graph", required=True)
+    help_text = (
+        "write the graph in the format given by the extension: "
+        ".dot (Graphviz), .graphml (yEd, Gephi), .json (NetworkX) or .svg"
+    )
+    add_option(parser, "-o --output FILE", help_text, required=True)
     add_option(
         parser,
         "--collapse FIELD...",
-        "tell states apart by this field alone, such as 'servers[*].role' (repeatable)",
+        "merge states that agree on this field, such as 'servers[*].role' (repeatable)",
     )
     return parser
 
@@ -47,7 +51,7 @@ def run(arguments: Sequence[str]) -> int:
     suffix = next((suffix for suffix in GRAPH_SUFFIXES if args.output.endswith(suffix)), None)
     if suffix is None:
         raise UsageError(
-            f"--output: the name {args.output} says no format; known are {', '.join(GRAPH_SUFFIXES)}"
+            f"--output: unknown file extension in '{args.output}'", hint=f"use {', '.join(GRAPH_SUFFIXES)}"
         )
     output = check_destination(args.output, "--output")
     from zabcheck.checker.exploration.state_graph import build_state_graph
@@ -56,9 +60,8 @@ def run(arguments: Sequence[str]) -> int:
     if output is not None:
         write_file(output, _serialize_graph(graph, suffix).encode("utf-8", "replace"))
         if not args.quiet:
-            print_stderr(
-                f"zabcheck: {len(graph.nodes):,} nodes and {len(graph.edges):,} steps in {output.name}"
-            )
+            size = f"{format_count(len(graph.nodes), 'node')} and {format_count(len(graph.edges), 'edge')}"
+            print_stderr(f"zabcheck: wrote {size} to '{output.name}'")
     return ExitStatus.HOLDS
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
 from zabcheck.cli.arguments import add_option, format_command
-from zabcheck.cli.output import check_destination, write_file
+from zabcheck.cli.output import check_destination
 from zabcheck.cli.report_writer import (
     EVENT_FORMATS,
     EXPORT_FORMATS,
@@ -34,14 +34,15 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
 
 
-def add_output_options(parser: CommandParser) -> None:
-    """Add the report, diagram and verbosity options of a search."""
+def add_output_options(parser: CommandParser) -> argparse._ArgumentGroup:
+    """Add the report, diagram and verbosity options of a search, and return their group."""
     output = parser.add_argument_group("output")
+    add_verbose_option(output)
     add_json_option(output)
     add_ci_options(output)
     add_diagram_options(output, "the counterexample or witness", EXPORT_FORMATS | EVENT_FORMATS)
-    add_option(output, "--charts FILE", "write the search in numbers and charts, as a picture (SVG)")
-    add_verbose_option(output)
+    add_option(output, "--charts FILE", "write search statistics as SVG charts")
+    return output
 
 
 @contextmanager
@@ -71,24 +72,29 @@ def search_and_report(
     from zabcheck.reports.html import build_check_page
     from zabcheck.reports.json import serialize_check_result
     from zabcheck.reports.json_keys import SIMULATION, serialize
+    from zabcheck.reports.text.humanize import format_count
 
-    walks_description = (
-        f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
+    walks = (
+        f"seed {simulation.seed}, at most {format_count(simulation.length, 'state')} per walk"
+        if simulation
+        else ""
     )
-    writer.write_and_show(
-        serialize_check_result(
-            _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
-        ),
-        lambda console: show_result(console, result, walks=walks_description),
-        [build_check_suite(result, query.title, args.model, format_command(args))],
-        lambda: build_check_page(result),
-        lambda: _record_trace_events(result, query),
-        dataclasses.replace(
-            summarize_check(result, walks_description), next_commands=tuple(_suggest_commands(args, result))
-        ),
+    document = serialize_check_result(
+        _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
     )
-    if charts is not None:
-        write_file(charts, render_statistics_svg(result).encode("utf-8", "replace"))
+    suite = build_check_suite(result, query.title, args.model, format_command(args))
+    page = build_check_page(result) if writer.needs_diagram else None
+    try:
+        writer.write(document, [suite], page, lambda: _record_trace_events(result, query))
+        if charts is not None:
+            writer.save(charts, render_statistics_svg(result).encode("utf-8", "replace"))
+    finally:
+        # A search can take hours, so its result is printed even if a report could not be written.
+        written = [("Wrote", ", ".join(writer.written_paths))] if writer.written_paths else []
+        summary = dataclasses.replace(
+            summarize_check(result, walks), next_commands=(*written, *_suggest_commands(args, result))
+        )
+        writer.show(lambda console: show_result(console, result, walks=walks), page, summary)
     return result
 
 
@@ -98,7 +104,7 @@ def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
 
     if query.options.properties or len(result.properties) != 1:
         return result
-    note = "the search checked only the bug's own property; use --property or --all-violations"
+    note = "only the bug's own property was checked; use --property or --all-violations"
     skipped = {
         name: PropertyResult("not checked", prop.kind.value, prop.sentence, note=note, where=prop.where)
         for name, prop in query.model.properties.items()
@@ -114,14 +120,14 @@ def _suggest_commands(args: argparse.Namespace, result: CheckResult) -> Iterator
     has_trace = result.counterexample or result.witness
     for name in () if has_trace else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
-            yield f"run for {name}", format_command(args, "--witness", goal.name)
+            yield "Witness", format_command(args, "--witness", goal.name)
     yield from ((suggestion.purpose, suggestion.command) for suggestion in result.suggestions)
-    yield "every step" if has_trace else "more", format_command(args, "--verbose")
+    yield "Full trace" if has_trace else "Details", format_command(args, "--verbose")
     if has_trace and not args.html:
-        yield "as a page", format_command(args, "--html", "run.html")
+        yield "Report", format_command(args, "--html", "run.html")
     if has_trace and args.json:
         model_option = ["--model", args.model] if is_model_path(args.model) else []
-        yield "take it again", shlex.join(["zabcheck", "replay", args.json, *model_option])
+        yield "Replay", shlex.join(["zabcheck", "replay", args.json, *model_option])
 
 
 def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:

@@ -19,33 +19,32 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
 
 DESCRIPTION = """\
-Take random walks from the initial states of a model and check its properties on the way.
-Finds violations in scopes that are too large to explore; finding none proves nothing."""
+Check a model's properties along random walks from its initial states. Use this
+to find violations in a state space that is too large for `zabcheck check`.
+Finding no violation proves nothing, so the exit code is never 0."""
 
-EPILOG = """\
-exit status: 1 a property is violated, 3 no violation was found (never 0: this is no proof),
-             2 wrong usage or bad input"""
+EPILOG = "exit codes: 1 violation, 2 usage or input error, 3 no violation found"
 
 
 def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck simulate``, without the model's scope options."""
     parser = CommandParser("simulate", DESCRIPTION, EPILOG)
     add_query_options(parser)
-    walks = parser.add_argument_group("the walks")
+    walks = parser.add_argument_group("random walks")
     for name, minimum, maximum, help_text in (
-        ("walks", 1, MAX_INTEGER, "how many"),
-        ("length", 1, 2**31 - 1, "most states of each"),
-        ("seed", 0, 2**63 - 1, "the same seed, the same walks"),
+        ("walks", 1, MAX_INTEGER, "number of walks"),
+        ("length", 1, 2**31 - 1, "maximum number of states per walk"),
+        ("seed", 0, 2**63 - 1, "random seed; the same seed gives the same walks"),
     ):
         default = getattr(Simulation, name)
         add_option(
             walks,
             f"--{name} N",
-            f"{help_text} (default {default})",
+            f"{help_text} (default: {default})",
             type=IntegerParser(minimum, maximum),
             default=default,
         )
-    add_option(walks, "--record FILE", "also write one walk as events, which zabcheck validate takes")
+    add_option(walks, "--record FILE", "also write one walk as JSON Lines events for `zabcheck validate`")
     add_engine_option(walks)
     add_time_limit(parser.add_argument_group("limits"))
     add_output_options(parser)

@@ -54,7 +54,8 @@ def expand_ranges(parser: CommandParser, arguments: Sequence[str]) -> list[list[
         combinations *= len(values)
     if combinations > MAX_QUERIES:
         raise UsageError(
-            f"these are {combinations:,} questions, and a table has at most {MAX_QUERIES:,}: give fewer bounds"
+            f"the bounds have {combinations:,} combinations, but at most {MAX_QUERIES:,} are allowed",
+            hint="use shorter ranges or lists",
         )
     return [list(arguments)] if combinations == 1 else [list(chosen) for chosen in product(*choices)]
 
@@ -67,10 +68,10 @@ def _expand_range(option: str, word: str) -> Sequence[str]:
     if not is_range:
         return list(dict.fromkeys(word.split(",")))
     if int(first) > int(last):
-        raise UsageError(f"{option} {word} has no number in it: the smaller one comes first")
+        raise UsageError(f"{option}: the range {word} is empty", hint=f"use {last}..{first}")
     if int(last) - int(first) >= MAX_QUERIES:
         raise UsageError(
-            f"{option} {word} has too many numbers: a table has at most {MAX_QUERIES:,} questions"
+            f"{option}: the range {word} has more than {MAX_QUERIES:,} values", hint="use a shorter range"
         )
     return [str(number) for number in range(int(first), int(last) + 1)]
 
@@ -83,7 +84,10 @@ def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence
     first = parsed_lines[0][1]
     for name in SINGLE_SEARCH_OPTIONS:
         if getattr(first, name, None):
-            raise UsageError(f"--{name.replace('_', '-')} is for one search: give each bound a single value")
+            raise UsageError(
+                f"--{name.replace('_', '-')} cannot be combined with a range or list of bounds",
+                hint="give each bound a single value",
+            )
     writer = ReportWriter(first, {})
     queries = [(build_query(model, args), args) for model, args in parsed_lines]
     results = _run_queries(queries)
