@@ -30,7 +30,7 @@ SPECIFICATIONS = {  # the folder and module of each example whose specification 
 
 MANAGERS = 8  # resource managers in the two-phase commit that Spin checks
 TIMEOUT_SECONDS = 120
-STATES = re.compile(r"([\d,]+) (?:distinct states found|states, stored|states, \d+ levels)")
+STATES = re.compile(r"([\d,]+) (?:distinct states found|states, stored|distinct states, depth)")
 
 
 def measure(name: str, *command: str, cwd: str | Path | None = None) -> None:

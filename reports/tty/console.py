@@ -26,8 +26,8 @@ VERDICT_STYLES = {
 PIPE_WIDTH = 100  # used when there is no terminal and COLUMNS is not set
 MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose text
 
-# Spans that users copy: a command in backticks, and an option with a numeric value.
-UNBREAKABLE = re.compile(r"`[^`]{1,500}`|--[a-z-]+ \d\S*")
+# Spans that users copy: a command in backticks, and an option with its value.
+UNBREAKABLE = re.compile(r"`[^`]{1,500}`|--[a-z-]+ \w\S*")
 
 
 class PlainConsole(Console):

@@ -60,8 +60,7 @@ class WatchExpression:
                 unknown, [*fields, *(field.rpartition(".")[2] for field in fields)]
             )
             raise UsageError(
-                f"--watch: the state has no field '{unknown}'"
-                + (f" (in '{text}')" if text != unknown else ""),
+                f"--watch: the state has no field '{unknown}'",
                 hint=suggestion or "--verbose shows the fields that each step changes",
             )
         for node in nodes:

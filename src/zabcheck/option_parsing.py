@@ -71,4 +71,4 @@ def require_known_options(names: Iterable[str], known: Iterable[str]) -> None:
         if name not in known:
             flag, flags = format_flag(name), sorted(map(format_flag, known))
             hint = format_suggestion(flag, flags) or f"choose from {', '.join(flags)}"
-            raise UsageError(f"unknown option {flag}", hint=hint)
+            raise UsageError(f"unknown option '{flag}'", hint=hint)

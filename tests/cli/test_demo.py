@@ -91,7 +91,7 @@ def test_every_expectation_of_a_scenario_holds(zabcheck: Callable[..., Any], nam
     outcome = zabcheck("demo", name)
     assert (outcome.status, outcome.err) == (0, "")
     assert outcome.out.startswith(f"{name}: ")
-    *_, end = outcome.out.split("\n\nIn the end\n")
+    *_, end = outcome.out.split("\n\nExpected outcome\n")
     claims = [line for line in end.splitlines() if line.startswith("  ✓ ")]
     assert len(claims) == len(SCENARIOS[name].claims)
     assert "✗" not in end

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.conftest import COUNTER, ROOT, TWO_PHASE_COMMIT
+from zabcheck.checker.errors import parse_error_output
 from zabcheck.cli import demo
 from zabcheck.cli.checking import check, explore, graph, prove, quorum, refine, replay, simulate
 from zabcheck.cli.report_cleanup import ERROR_REPORT_OPTIONS, VERDICT_REPORT_OPTIONS
@@ -65,7 +66,9 @@ def test_error_replaces_every_stale_report(case: str, zabcheck: Callable[..., An
     named = [word for option in options for word in (option, get_report_name(option))]
     outcome = zabcheck(*command, *named, *(["--github"] if "--junit" in options else []))
     assert outcome.status == 2
-    message = outcome.err.splitlines()[0].removeprefix("zabcheck: error: ")
+    message = str(
+        parse_error_output([line for line in outcome.err.splitlines() if not line.startswith("::")])
+    )
     for option in options:
         path = tmp_path / get_report_name(option)
         assert path.exists() == (option in ERROR_REPORT_OPTIONS or option not in VERDICT_REPORT_OPTIONS)
@@ -130,8 +133,8 @@ def test_killed_command_leaves_no_stale_report(
 def test_every_output_option_is_classified() -> None:
     options = [option for module in PARSERS for option in module.build_parser().option_actions]
     writing = [
-        action
-        for action in options
-        if action.metavar in ("FILE", "FOLDER") and "write" in (action.help or "")
+        action for action in options if action.metavar in ("FILE", "DIR") and "write" in (action.help or "")
     ]
-    assert {name for action in writing for name in action.option_strings} == {*VERDICT_REPORT_OPTIONS, *KEPT}
+    names = {name for action in writing for name in action.option_strings}
+    # These two must name an empty directory, so they cannot hold an earlier result.
+    assert names - {"--data", "--smtlib"} == {*VERDICT_REPORT_OPTIONS, *KEPT}

@@ -117,7 +117,7 @@ def test_interrupt_restores_the_terminal(
     os.close(terminal)
     await_start(process)
     output = b""
-    while b"left unknown" not in output:
+    while b"no estimate yet" not in output:
         output += os.read(controller, 4096)
     process.send_signal(signal.SIGINT)
     with suppress(OSError):  # raised once the terminal is closed

@@ -77,7 +77,7 @@ READERS = {
 
 
 def test_unreadable_version_is_an_input_error_and_the_file_is_kept(written, capsys):
-    cases = [(name, b"2", "Upgrade zabcheck") for name in READERS]
+    cases = [(name, b"2", "upgrade zabcheck") for name in READERS]
     for name in list(READERS)[:-1]:
         cases += [(name, version, "positive integer") for version in (b"0", b"true", b'"1"', b"1.5")]
     for name, version, message in cases:

@@ -161,8 +161,8 @@ class CommandParser(argparse.ArgumentParser):
         # The dashes that all options share would make unrelated names look similar.
         by_bare_name = {option.lstrip("-"): option for option in known}
         similar = get_close_matches(name.lstrip("-").casefold(), by_bare_name, n=1)
-        hint = f"did you mean {by_bare_name[similar[0]]}?" if similar else self._help_hint
-        return UsageError(f"unknown option {name}", hint=hint)
+        hint = f"did you mean '{by_bare_name[similar[0]]}'?" if similar else self._help_hint
+        return UsageError(f"unknown option '{name}'", hint=hint)
 
     def _extract_query_words(self, arguments: Sequence[str]) -> tuple[str, ...]:
         """Return the command line without the options that affect only resources or output."""

@@ -68,7 +68,7 @@ def test_killed_search_is_completed_by_the_same_command(cache: Path) -> None:
     assert list_autosaves(cache)
     command = [sys.executable, "-m", "zabcheck", "check", model, "--rms", "5"]
     again = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
-    assert "8,832 states, 17 levels" in again.stdout
+    assert "8,832 distinct states, depth 17" in again.stdout
     assert list_autosaves(cache) == []
 
 

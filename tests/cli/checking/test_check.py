@@ -80,7 +80,7 @@ def test_limit_makes_verdict_incomplete(zabcheck, golden, limit: str) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, *INTERPRETED, limit)
     assert outcome.status == 3
     # The statistics that follow depend on when the limit is noticed.
-    golden(re.split(r"\n  [\d,]+ states?, ", outcome.out)[0])
+    golden(outcome.out[: outcome.out.index("  Search:")])
 
 
 @pytest.mark.slow
@@ -94,7 +94,9 @@ def test_memory_limit_suggests_remedies(
     outcome = zabcheck("check", "zab", "--timeouts", 3, "--workers", 1, "--no-cache", "--max-memory", "99G")
     assert outcome.status == 3
     # The point at which memory runs out depends on the size of the engine's data structures.
-    golden(re.sub(r"(?<=×)[\d.]+|[\d,]+(?= states| levels)", "N", mask_measurements(outcome.out)))
+    golden(
+        re.sub(r"(?<=×)[\d.]+|[\d,]+(?= distinct states)|(?<=depth )\d+", "N", mask_measurements(outcome.out))
+    )
 
 
 def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, golden_output) -> None:
@@ -170,7 +172,7 @@ def test_scope_options_may_come_first(zabcheck: Callable[..., Any]) -> None:
 def test_help_lists_the_scope(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--help")
     assert outcome.status == 0
-    assert "--rms N               resource managers (default 3)" in outcome.out
+    assert "--rms N               resource managers (default: 3)" in outcome.out
     assert zabcheck("check", "--help").status == 0
 
 
@@ -255,7 +257,7 @@ def test_liveness_violation_prints_a_lasso(zabcheck, model_file, golden, engine:
     path = model_file(LIVING)
     outcome = zabcheck("check", path, "--engine", engine, "--property", "left", "--verbose")
     assert outcome.status == 1
-    golden(outcome.out[outcome.out.index("Counterexample") :])
+    golden(outcome.out[outcome.out.index("Counterexample: ") :])
     outcome = zabcheck("check", path, "--engine", engine, "--json", "-")
     result = json.loads(outcome.out)
     assert result["properties"] == {"left": "violated", "can_leave": "violated"}
@@ -280,7 +282,7 @@ def test_validates_named_scope_values(zabcheck, golden_output, golden_error) -> 
     outcome = zabcheck("check", "zookeeper", "--grain", "medium")
     assert outcome.status == 2
     # The rest of argparse's message depends on the Python version.
-    assert outcome.err.startswith("zabcheck: error: --grain: invalid choice: 'medium' (choose from ")
+    assert outcome.err == "zabcheck: error: --grain: invalid value 'medium'\nhint: choose from coarse, fine\n"
     golden_error(zabcheck("check", "zookeeper", "--release", "4.0"))
     golden_output(zabcheck("check", "zookeeper", "--release", "3.8.33", "--max-depth", 2))
 

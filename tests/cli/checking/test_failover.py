@@ -33,9 +33,9 @@ def read_json(name):
 
 
 def find_command(output, subject):
-    """Return the arguments of the suggested command whose label names ``subject``, a property or a release."""
-    suggestions = re.findall(r"^  ([^:\n]+): +zabcheck (.*)$", output, re.MULTILINE)
-    (command,) = (command for label, command in suggestions if subject in label.split())
+    """Return the arguments of the suggested command that has the argument ``subject``, a goal or a release."""
+    suggestions = re.findall(r"^  [^:\n]+: +zabcheck (.*)$", output, re.MULTILINE)
+    (command,) = (command for command in suggestions if subject in command.split())
     return shlex.split(command)
 
 
@@ -53,12 +53,13 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
         True,
     ]
     for report in ("result.md", "result.html"):
-        assert "bounds: --servers 3" in Path(report).read_text(encoding="utf-8")
+        assert "Bounds: --servers 3" in Path(report).read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("guarantee", ["P1s", "P2"])
 def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guarantee):
-    command = find_command(zabcheck("check", *SMALL).out, guarantee)
+    goal = {"P1s": "UnannouncedCommitSurvives", "P2": "LeaderOnlyProposalTruncated"}[guarantee]
+    command = find_command(zabcheck("check", *SMALL).out, goal)
     assert zabcheck(*command, "--json", "run.json").status == 0
     steps = [step["transition"] for step in read_json("run.json")["witness"]["steps"]]
     before_crash = set(steps[: steps.index("crash")])

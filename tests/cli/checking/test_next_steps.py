@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-COMMAND = re.compile(r"^  [a-z ]+: +(zabcheck .*)$", re.MULTILINE)
+COMMAND = re.compile(r"^  [A-Za-z ]+: +(zabcheck .*)$", re.MULTILINE)
 RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
 
 

@@ -55,7 +55,7 @@ def test_summary_shows_the_lifecycle_instead_of_the_steps(golden: Any, samples: 
     )
     lines = render_summary(result).splitlines()
     golden("\n".join(lines))
-    assert lines.index("  the bounds are narrow") > 4
+    assert lines.index("  Note:      the bounds are narrow") > 4
     assert "elect" not in "\n".join(lines)
 
 
@@ -83,9 +83,9 @@ def test_commands_are_never_wrapped(samples: Any) -> None:
     stream = io.StringIO()
     print_summary(
         create_console(stream, 40),
-        dataclasses.replace(summarize_check(samples.holds), next_commands=(("more", command),)),
+        dataclasses.replace(summarize_check(samples.holds), next_commands=(("Details", command),)),
     )
-    assert stream.getvalue().endswith(f"  more:  {command}\n")
+    assert stream.getvalue().endswith(f"  Details:     {command}\n")
 
 
 def test_verbose_report_of_a_pass(golden: Any, samples: Any) -> None:
@@ -139,7 +139,7 @@ def test_simulation_reports_steps_instead_of_states(golden: Any, samples: Any) -
     simulated = dataclasses.replace(
         samples.incomplete, reason=reason, distinct_states=0, depth=0, generated_states=50
     )
-    walks = "seed 7, walks of at most 6 states"
+    walks = "seed 7, at most 6 states per walk"
     golden(render_summary(simulated, 80, walks))
     golden(render_verbose(simulated, walks=walks))
 

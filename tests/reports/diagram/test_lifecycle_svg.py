@@ -39,8 +39,8 @@ def test_mermaid_includes_lifecycle_and_root_cause_once(samples: Samples) -> Non
     notes = export.render_mermaid(build_trace_diagram(trace)).replace("<br/>", " ")
     for phrase in (
         "16 server 2 has 2.1 on disk#59; committed",
-        "here it goes wrong: its epoch",
-        "should have been",
+        "Cause: its epoch",
+        "Expected: ",
     ):
         assert notes.count(phrase) == 1
 

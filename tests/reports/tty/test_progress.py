@@ -79,7 +79,7 @@ def test_terminal_display_is_redrawn_and_erased() -> None:
     report_search(stream)
     text = stream.getvalue()
     assert "zab --servers 3" in text
-    assert "  40 s · 4,000,000 states · 100 k/s · level 8" in text
+    assert "  40 s · 4,000,000 states · 100 k/s · depth 8" in text
     assert "█" in text
     assert text.endswith("\x1b[2K")
 
