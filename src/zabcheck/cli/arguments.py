@@ -7,6 +7,7 @@ therefore read in two passes: the first finds the model, and the second parses w
 from __future__ import annotations
 
 import argparse
+import re
 import shlex
 import textwrap
 from difflib import get_close_matches
@@ -35,6 +36,7 @@ SCOPE_PREFIX = "scope "
 # The ``dest`` of options that affect resources or output but not the query; omitted from suggested commands.
 NON_QUERY_OPTIONS = (REPORTING_OPTIONS | {"workers", "max_memory", "data"}) - {"witness"}
 MAX_LISTED_CHOICES = 10
+NO_BREAK_SPACE = "\xa0"  # textwrap does not break lines here
 # Bounds that the shipped models name differently. Spelling suggestions cannot find these.
 SYNONYMS = ({"--crashes", "--restarts"},)
 
@@ -55,7 +57,7 @@ def add_option(group: argparse._ActionsContainer, usage: str, help_text: str, **
     group.add_argument(*names or [settings.pop("dest", metavar.lower())], help=help_text, **settings)
 
 
-class HelpFormatter(argparse.RawDescriptionHelpFormatter):
+class HelpFormatter(argparse.HelpFormatter):
     """The standard help layout, with a short usage line and with options and commands never split across lines."""
 
     def add_usage(
@@ -71,11 +73,31 @@ class HelpFormatter(argparse.RawDescriptionHelpFormatter):
         super().add_usage(usage, [placeholder, *required], (), prefix)
 
     def _split_lines(self, text: str, width: int) -> list[str]:
-        # Odd-numbered parts are in backticks. textwrap does not break at a no-break space.
-        parts = " ".join(text.split()).split("`")
-        parts[1::2] = [part.replace(" ", "\xa0") for part in parts[1::2]]
-        lines = textwrap.wrap("`".join(parts), width, break_long_words=False, break_on_hyphens=False)
-        return [line.replace("\xa0", " ") for line in lines]
+        return _wrap_help(text, width)
+
+    def _fill_text(self, text: str, width: int, indent: str) -> str:
+        """Rewrap prose and the list of exit codes. Keep paragraphs with indented lines, such as examples, verbatim."""
+        paragraphs = []
+        for paragraph in re.split(r"\n\n|\n(?=exit codes:)", text):
+            if paragraph.startswith("exit codes:"):
+                # A code stays with the first word of its meaning.
+                codes = re.sub(r"(?<=[,;:] \d) ", NO_BREAK_SPACE, re.sub(r"\s+", " ", paragraph))
+                lines = _wrap_help(codes, width - len(indent), hanging=len("exit codes: "))
+            elif re.search(r"^ ", paragraph, re.MULTILINE):
+                lines = paragraph.splitlines()
+            else:
+                lines = _wrap_help(paragraph, width - len(indent))
+            paragraphs.append("\n".join(indent + line for line in lines))
+        return "\n\n".join(paragraphs)
+
+
+def _wrap_help(text: str, width: int, hanging: int = 0) -> list[str]:
+    """Wrap ``text`` without splitting a word or a command in backticks."""
+    text = re.sub(r"`[^`]*`", lambda span: span[0].replace(" ", NO_BREAK_SPACE), re.sub(r"[ \n]+", " ", text))
+    lines = textwrap.wrap(
+        text, max(width, 1), subsequent_indent=" " * hanging, break_long_words=False, break_on_hyphens=False
+    )
+    return [line.replace(NO_BREAK_SPACE, " ") for line in lines]
 
 
 class CommandParser(argparse.ArgumentParser):
@@ -214,7 +236,7 @@ class CommandParser(argparse.ArgumentParser):
         """Add one option for each field of the model's scope, and ``--quorum`` if the model supports it."""
         group = self._scope_group or self.add_argument_group("bounds")
         group.title = f"bounds of {model.name}"
-        group.description = textwrap.fill(model.sentence, 76)
+        group.description = model.sentence
         self._model_name = model.name
         for field in list_options(model.scope):
             flag, metadata = format_flag(field.name), field.metadata
