@@ -78,11 +78,11 @@ class HelpFormatter(argparse.HelpFormatter):
     def _fill_text(self, text: str, width: int, indent: str) -> str:
         """Rewrap prose and the list of exit codes. Keep paragraphs with indented lines, such as examples, verbatim."""
         paragraphs = []
-        for paragraph in re.split(r"\n\n|\n(?=exit codes:)", text):
-            if paragraph.startswith("exit codes:"):
+        for paragraph in re.split(r"\n\n|\n(?=Exit codes:)", text):
+            if paragraph.startswith("Exit codes:"):
                 # A code stays with the first word of its meaning.
                 codes = re.sub(r"(?<=[,;:] \d) ", NO_BREAK_SPACE, re.sub(r"\s+", " ", paragraph))
-                lines = _wrap_help(codes, width - len(indent), hanging=len("exit codes: "))
+                lines = _wrap_help(codes, width - len(indent), hanging=len("Exit codes: "))
             elif re.search(r"^ ", paragraph, re.MULTILINE):
                 lines = paragraph.splitlines()
             else:

@@ -98,7 +98,7 @@ It also checks your own Python models.
 {_COMMAND_LIST}
 Start with `zabcheck demo`. See also `zabcheck COMMAND --help` and `--version`.
 
-exit codes: 0 passed, 1 violation or data loss, 2 usage or input error,
+Exit codes: 0 passed, 1 violation or data loss, 2 usage or input error,
             3 inconclusive (limit reached or interrupted), 4 outage (validate)
 """
 

@@ -35,7 +35,7 @@ EPILOG = """\
 A numeric bound also accepts a range or list, such as --servers 2..4 or
 --epochs 1,2. Every combination is then checked; limits apply to each search.
 
-exit codes: 0 all properties hold, 1 violation, 2 usage or input error,
+Exit codes: 0 all properties hold, 1 violation, 2 usage or input error,
             3 inconclusive (limit reached or interrupted)"""
 
 

@@ -21,7 +21,7 @@ Export a model's state graph, with a node for each reachable state and an edge
 for each step. The graph is limited to 20,000 states and 2,000 nodes; use small
 bounds, or merge states with --collapse."""
 
-EPILOG = "exit codes: 0 graph written, 2 usage or input error, or the graph is too large"
+EPILOG = "Exit codes: 0 graph written, 2 usage or input error, or the graph is too large"
 
 GRAPH_SUFFIXES = (".dot", ".graphml", ".json", ".svg")
 

@@ -23,7 +23,7 @@ Check a model's properties along random walks from its initial states. Use this
 to find violations in a state space that is too large for `zabcheck check`.
 Finding no violation proves nothing, so the exit code is never 0."""
 
-EPILOG = "exit codes: 1 violation, 2 usage or input error, 3 no violation found"
+EPILOG = "Exit codes: 1 violation, 2 usage or input error, 3 no violation found"
 
 
 def build_parser() -> CommandParser:
