@@ -92,7 +92,7 @@ def _confirm_counterexample(
     theory = encoder.theory
     assumed = () if obligation.stage == INITIAL_STAGE else theory.invariant
     if not all(structure.holds(f.formula) for f in (*theory.axioms, *assumed)):
-        raise AssertionError(f"the counterexample to {obligation.name} is not within the invariant")
+        raise AssertionError(f"the counterexample to {obligation.name} violates an axiom or the invariant")
     if obligation.in_post_state and after is not None:
         is_violated = not after.holds(obligation.claim.formula)
     elif step is not None:
@@ -100,7 +100,7 @@ def _confirm_counterexample(
     else:
         is_violated = not structure.holds(obligation.claim.formula)
     if not is_violated:
-        raise AssertionError(f"the counterexample to {obligation.name} is none")
+        raise AssertionError(f"the counterexample to {obligation.name} does not falsify the claim")
 
 
 def _describe_witness(obligation: Obligation, structure: Structure, domain: Domain) -> tuple[str, ...]:

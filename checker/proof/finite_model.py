@@ -105,7 +105,7 @@ def build_initial_structure(theory: Theory, domain: Domain, rigid: Mapping[str, 
     structure = Structure(domain, relations | {u.relation.name: evaluate_update(u) for u in theory.initially})
     for axiom in theory.axioms:
         if not structure.holds(axiom.formula):
-            raise UsageError(f"these individuals do not satisfy the axiom: {axiom.name}")
+            raise UsageError(f"the finite instance violates the axiom '{axiom.name}'")
     return structure
 
 
@@ -129,9 +129,8 @@ def run_script(theory: Theory, start: Structure, script: Iterable[tuple[str, ...
     for name, *arguments in script:
         step = resolve_step(theory, start.domain, name, arguments)
         if false_guards := step.find_false(structure, step.transition.guards):
-            raise UsageError(
-                f"step {len(run) + 1}, {step.format_call(start.domain)}, is not enabled: {', '.join(false_guards)}"
-            )
+            call, guards = step.format_call(start.domain), ", ".join(map(repr, false_guards))
+            raise UsageError(f"step {len(run) + 1}, {call}, is not enabled (false guards: {guards})")
         violated = step.find_false(structure, step.transition.assertions)
         structure = step.apply_to(structure)
         violated += [claim.name for claim in theory.safety if not structure.holds(claim.formula)]
@@ -154,7 +153,7 @@ def resolve_step(theory: Theory, domain: Domain, name: str, arguments: Iterable[
         names = domain.names[variable.sort.name]
         if argument not in names:
             raise UsageError(
-                f"{name}: no {variable.sort.name} is called {argument}; there are {', '.join(names)}"
+                f"{name}: unknown {variable.sort.name} '{argument}'", hint=f"choose from {', '.join(names)}"
             )
         numbers.append(names.index(argument))
     return TheoryStep(transition, tuple(numbers))

@@ -244,7 +244,8 @@ def check_sorts(name: str, domain: tuple[Sort, ...], arguments: tuple[Term, ...]
     """Raise `TypeError` unless the arguments match ``domain`` in number and sorts."""
     if tuple(argument.sort for argument in arguments) != domain:
         expected = ", ".join(sort.name for sort in domain)
-        raise TypeError(f"{name} takes ({expected}), not ({', '.join(a.sort.name for a in arguments)})")
+        actual = ", ".join(argument.sort.name for argument in arguments)
+        raise TypeError(f"{name} takes arguments of sorts ({expected}), not ({actual})")
 
 
 def equal(left: Term, right: Term) -> Formula:

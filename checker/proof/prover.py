@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.theory import Theory
 
-# The budget of an obligation, in z3 resource units. docs/models/proof.md describes the measurement.
+# The budget of an obligation, in z3 resource units. With z3 5.5.0 and seeds 0, 1, 2 and 11, the most expensive one
+# (newleader/void-unestablished) needs 1.1 million. After changing the invariant or upgrading z3, measure again with
+# the `resources` in ``zabcheck prove --seed S --json -``.
 DEFAULT_RLIMIT = 50_000_000
 # The fraction of the budget for each seed: another seed often helps more than a longer search. The remainder is for
 # a counterexample search among SMALL_SORT_SIZE individuals of each sort, or two more if the sort is ordered.
@@ -50,7 +52,8 @@ def select_obligations(theory: Theory, names: tuple[str, ...]) -> list[Obligatio
         if not any(_matches_name(o, name) for o in all_obligations):
             stages = ", ".join(dict.fromkeys(o.stage.replace(" ", "-") for o in all_obligations))
             raise UsageError(
-                f"no obligation is called {name}: name a stage ({stages}), a claim, or stage/claim"
+                f"unknown obligation '{name}'",
+                hint=f"give a STAGE, a CLAIM or STAGE/CLAIM; the stages are {stages}",
             )
     return [o for o in all_obligations if not names or any(_matches_name(o, name) for name in names)]
 

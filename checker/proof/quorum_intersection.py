@@ -119,7 +119,9 @@ class _QuorumSolver:
             self._minimize_quorum(other.read_model(solver), second),
         )
         if quorums[0] & quorums[1]:
-            raise AssertionError(f"z3 takes {sorted(quorums[0])} and {sorted(quorums[1])} for disjoint")
+            raise AssertionError(
+                f"z3 returned {sorted(quorums[0])} and {sorted(quorums[1])}, which intersect"
+            )
         return quorums
 
     def find_smallest_quorum(self) -> frozenset[int] | None:
@@ -173,7 +175,11 @@ class _QuorumSolver:
             late = self._deadline is not None and time.monotonic() >= self._deadline
             reason = solver.reason_unknown()
             raise _UndecidedError(
-                _TIMEOUT if late else "interrupted" if reason == "canceled" else f"z3: {reason}"
+                _TIMEOUT
+                if late
+                else "the solver was interrupted"
+                if reason == "canceled"
+                else f"z3 gave up ({reason})"
             )
         return bool(result == z3.sat)
 
@@ -186,7 +192,7 @@ class _QuorumSolver:
             )
 
         if not contains_quorum(quorum):
-            raise AssertionError(f"z3 takes {sorted(quorum)} for a quorum, which it is not")
+            raise AssertionError(f"z3 returned {sorted(quorum)}, which is not a quorum")
         for member in sorted(quorum, reverse=True):
             if contains_quorum(smaller := quorum - {member}):
                 quorum = smaller

@@ -139,7 +139,7 @@ class _RefinementChecker:
         mismatches, structure_id = self._apply_theory_steps(self._start_id, steps)
         if mismatches:
             raise UsageError(
-                f"the proved protocol cannot reach an initial state: {mismatches[0].description}"
+                f"an initial state is unreachable in the abstract protocol: {mismatches[0].description}"
             )
         return structure_id
 
@@ -241,7 +241,7 @@ class _RefinementChecker:
             mismatches, structure_id = self._check_step(states[i], states[i + 1], step.instance, structure_id)
             if mismatches:
                 return _FailingPath(root, tuple(path[: i + 1]), mismatches)
-        return StopReason(StopCause.OTHER, detail="only one run was followed")
+        return StopReason(StopCause.OTHER, detail="only one trace was checked")
 
     def _poll(self) -> None:
         """Report progress, and raise `StopSearch` if a limit has been reached."""
@@ -298,7 +298,7 @@ class _RefinementChecker:
             try:
                 step = resolve_step(self._theory, structure.domain, name, arguments)
             except UsageError:
-                missing = f"the protocol does not have the step {name}({', '.join(arguments)})"
+                missing = f"the abstract protocol has no step {name}({', '.join(arguments)})"
                 return (RefinementMismatch(missing, missing),), structure_id
             if failure := _check_guards_and_assertions(self._theory, structure, step):
                 return failure, structure_id
@@ -311,7 +311,7 @@ class _RefinementChecker:
             return []
         claims = (*self._theory.invariant, *self._theory.safety)
         return [
-            RefinementMismatch(f"{claim.name} is false: {claim.sentence}", claim.sentence)
+            RefinementMismatch(f"{claim.name} is violated: {claim.sentence}", claim.sentence)
             for claim in claims
             if not self._holds(claim, structure)
         ]
@@ -357,11 +357,12 @@ def _check_guards_and_assertions(
 
     if false_guards := step.find_false(structure, transition.guards):
         return tuple(
-            make_mismatch(guard, f"{call} needs “{guard}”: {transition.sentence}") for guard in false_guards
+            make_mismatch(guard, f"guard '{guard}' of {call} is false. {transition.sentence}")
+            for guard in false_guards
         )
     broken = step.find_false(structure, transition.assertions)
     return tuple(
-        make_mismatch(claim.name, f"{call} breaks {claim.name}: {claim.sentence}")
+        make_mismatch(claim.name, f"{call} violates {claim.name}: {claim.sentence}")
         for claim in transition.assertions
         if claim.name in broken
     )

@@ -84,11 +84,11 @@ class TransitionBuilder:
         Variables of the pattern that are not parameters match any individual.
         """
         if relation in self.updates or relation.rigid:
-            raise TypeError(f"{relation.name} is changed twice in one step, or never changes")
+            raise TypeError(f"relation {relation.name} is rigid, or is updated twice in one transition")
         relation(*pattern)  # checks the sorts
         free = tuple(term for term in pattern if isinstance(term, Variable) and term not in self.parameters)
         if len(set(free)) < len(free):
-            raise TypeError(f"{relation.name}: a free variable stands for one argument")
+            raise TypeError(f"a free variable occurs twice in the update of relation {relation.name}")
         self.updates[relation] = Update(relation, pattern, value, free)
 
 
@@ -176,13 +176,15 @@ class Mutant:
         transitions = dict(theory.transitions)
         for changed in self.replaced:
             if changed.name not in transitions:
-                raise UsageError(f"mutant {self.name} replaces {changed.name}, which {theory.name} has not")
+                raise UsageError(
+                    f"mutant '{self.name}' replaces the unknown transition '{changed.name}' of {theory.name}"
+                )
             transitions[changed.name] = changed
         for name, guard in self.without_guards:
             old = transitions[name]
             kept = tuple(g for g in old.guards if g.name != guard)
             if kept == old.guards:
-                raise UsageError(f"mutant {self.name} leaves out a guard that {name} has not: {guard}")
+                raise UsageError(f"mutant '{self.name}' removes the unknown guard '{guard}' of {name}")
             transitions[name] = replace(old, guards=kept)
         axioms = tuple(axiom for axiom in theory.axioms if axiom.name not in self.without_axioms)
         return replace(theory, axioms=axioms, transitions=transitions)

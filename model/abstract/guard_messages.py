@@ -5,54 +5,58 @@ The placeholders are the parameters of the transition.
 
 GUARD_MESSAGES = {
     # Discovery.
-    "above all it accepted": "server {n} accepts epoch {e}, though it accepted that or a later one before",
-    "promised to this epoch": "server {n} takes part in epoch {e}, which is not the one it accepted last",
-    "nobody leads it": "server {n} accepts epoch {e} anew, though another server leads it already",
-    "asked once": "server {s} begins to lead epoch {e} a second time",
-    "a quorum promised": "server {s} leads epoch {e}, though no quorum has accepted that epoch from it",
-    "history of one of them": "server {s} begins epoch {e} with a history that no server of its quorum has",
-    "none has a later currentEpoch": (
-        "server {s} begins epoch {e} without the history of a server that was in a later epoch"
+    "epoch is above acceptedEpoch": "server {n} accepts epoch {e}, which is not above its acceptedEpoch",
+    "epoch is acceptedEpoch": "server {n} takes part in epoch {e}, which is not its acceptedEpoch",
+    "epoch has no leader": "server {n} accepts epoch {e} again, although another server already leads it",
+    "leader starts the epoch once": "server {s} starts epoch {e} a second time",
+    "a quorum promised": "server {s} leads epoch {e} without ACKEPOCH from a quorum",
+    "history comes from the quorum": "server {s} starts epoch {e} with a history that no server in its quorum has",
+    "no report has a later currentEpoch": (
+        "server {s} starts epoch {e} without the history of a server that has a later currentEpoch"
     ),
-    "none with this currentEpoch has a later zxid": (
-        "server {s} begins epoch {e} without transactions that a server of its quorum has"
+    "no report with this currentEpoch has a later zxid": (
+        "server {s} starts epoch {e} without transactions that a server in its quorum has"
     ),
-    "EpochHasNoLeader": "server {s} leads epoch {e}, which another server has led",
+    "EpochHasNoLeader": "server {s} leads epoch {e}, which already had a leader",
     # Synchronization.
-    "was sent NEWLEADER": "server {n} enters epoch {e} before anybody leads it",
-    "all of the initial history": (
-        "server {n} enters epoch {e} before it has the epoch's whole initial history on disk"
+    "NEWLEADER was sent": "server {n} enters epoch {e} before that epoch has a leader",
+    "log covers the initial history": (
+        "server {n} enters epoch {e} before the epoch's whole initial history is on its disk"
     ),
-    "the log was written": "server {n} enters epoch {e} before it has the epoch's whole initial history on disk",
+    "the log was written": "server {n} enters epoch {e} before the epoch's whole initial history is on its disk",
     "currentEpoch was written": "server {n} acknowledges NEWLEADER before currentEpoch {e} is on its disk",
-    "nothing of its own epoch is lost": "server {n} drops transactions of epoch {e}, in which it already is",
-    "NoDeliveredIsTruncated": "server {n} takes transactions off its log that clients may have seen there",
-    "a quorum adopted the history": "epoch {e} counts as established before a quorum acknowledged NEWLEADER",
+    "keeps the log of its currentEpoch": "server {n} drops transactions of its current epoch {e}",
+    "NoDeliveredIsTruncated": "server {n} removes delivered transactions from its log",
+    "a quorum adopted the history": "epoch {e} is established before a quorum has acknowledged NEWLEADER",
     # Transactions.
     "the epoch is established": "{t} is proposed or committed before epoch {e} is established",
-    "somebody leads": "{t} is proposed in epoch {e}, which nobody leads",
-    "a zxid of the epoch": "{t} is proposed in epoch {e}, of which its zxid is not",
-    "above all of the history": "{t} is proposed in epoch {e} after a later zxid",
-    "ZxidIsNew": "the zxid {t} is used a second time",
-    "was proposed": "server {n} writes {t} to disk, which does not belong to epoch {e}",
-    "nothing but the history": "server {n} keeps transactions that epoch {e} began without",
-    "without a gap": "server {n} writes {t} to disk without the one before it",
-    "AppendsAtTheEnd": "server {n} writes {t} to disk after a later transaction",
-    "in the epoch": "server {n} acknowledges or delivers {t} before it has entered epoch {e}",
-    "is logged": "server {n} acknowledges {t} before it is on its disk",
-    "of its history": "{t} is committed in epoch {e}, to which it does not belong",
-    "a quorum acknowledged": "{t} is committed though no quorum has acknowledged it",
-    "in order": "{t} is committed before an earlier transaction",
-    "committed and logged": "server {n} delivers {t}, which is not committed or not on its disk",
+    "epoch has a leader": "{t} is proposed in epoch {e}, which has no leader",
+    "zxid belongs to the epoch": "{t} is proposed in epoch {e}, but its zxid belongs to another epoch",
+    "zxid is above the history": "{t} is proposed in epoch {e} after a later zxid",
+    "ZxidIsNew": "zxid {t} is reused",
+    "was proposed": "server {n} logs {t}, which is not in the history of epoch {e}",
+    "log is within the history": "server {n} keeps transactions that epoch {e} discarded",
+    "leaves no gap": "server {n} logs {t} without the preceding transaction",
+    "AppendsAtTheEnd": "server {n} logs {t} after a later transaction",
+    "has entered the epoch": "server {n} acknowledges or delivers {t} before it has entered epoch {e}",
+    "is logged": "server {n} acknowledges {t} before writing it to disk",
+    "is in the history": "{t} is committed in epoch {e}, whose history does not contain it",
+    "a quorum acknowledged": "{t} is committed without ACKs from a quorum",
+    "commits in order": "{t} is committed before an earlier transaction",
+    "is committed and logged": "server {n} delivers {t}, which is not committed or not on its disk",
     "DeliversInOrder": "server {n} delivers a transaction after a later one",
-    "observes": "server {n} delivers {t} as an observer does, and has a vote",
-    "committed": "server {n} delivers {t}, which is not committed",
+    "is an observer": "server {n} delivers {t} like an observer, although it is a voter",
+    "is committed": "server {n} delivers {t}, which is not committed",
     # Truncation and recovery.
-    "initial history still counts": "server {n} is told to cut {t}, which epoch {e} began with",
-    "committed still counts": "server {n} is told to cut {t}, which is committed",
-    "nothing initial is lost": "server {n} cuts its log from {t} on, and loses what epoch {e} began with",
-    "no longer counts": "server {n} cuts {t} off its log, though its acknowledgement of that still counts",
-    "nothing delivered is lost": "server {n} cuts {t} off its log, though clients may have seen it there",
-    "accepted": "server {n} starts in epoch {e}, which it never accepted",
-    "not entered": "server {n} starts in epoch {e}, in which it was before",
+    "keeps ACKs of the initial history": (
+        "the TRUNC to server {n} removes {t}, which is in the initial history of epoch {e}"
+    ),
+    "keeps ACKs of committed transactions": "the TRUNC to server {n} removes committed transaction {t}",
+    "keeps the initial history": (
+        "server {n} truncates its log from {t} on, which removes part of the initial history of epoch {e}"
+    ),
+    "ACK is no longer counted": "server {n} truncates {t} from its log while the leader still counts its ACK",
+    "keeps delivered transactions": "server {n} truncates {t} from its log after delivering it",
+    "has accepted the epoch": "server {n} restarts in epoch {e}, which it never accepted",
+    "has not entered the epoch": "server {n} recovers epoch {e}, which it had already entered",
 }

@@ -52,54 +52,54 @@ EPOCHS = (
         "left-accepted",
         forall((n, a), left(n, a) >> accepted(n, a))
         & forall((n, a, b), (accepted(n, a) & (b < a)) >> left(n, b)),
-        "`accepted` and `left` are about one acceptedEpoch.",
-        "They are ≥ and > of a number that is never named, so that no function leads from servers to epochs.",
+        "`accepted` and `left` encode the same acceptedEpoch.",
+        "They are ≥ and > of an implicit number, which avoids a function from servers to epochs.",
     ),
     NamedFormula(
         "passed-entered",
         forall((n, a), passed(n, a) >> entered(n, a))
         & forall((n, a, b), (entered(n, a) & (b < a)) >> passed(n, b)),
-        "`entered` and `passed` are about one currentEpoch.",
-        "As for acceptedEpoch.",
+        "`entered` and `passed` encode the same currentEpoch.",
+        "The encoding is that of left-accepted.",
     ),
     NamedFormula(
         "reported-epoch",
         forall((n, e, a), reported_passed(n, e, a) >> reported_entered(n, e, a))
         & forall((n, e, a, b), (reported_entered(n, e, a) & (b < a)) >> reported_passed(n, e, b)),
-        "A report is about one currentEpoch.",
-        "As for acceptedEpoch.",
+        "`reported_entered` and `reported_passed` encode the same currentEpoch.",
+        "The encoding is that of left-accepted.",
     ),
     NamedFormula(
         "entered-accepted",
         forall((n, e), entered(n, e) >> accepted(n, e)) & forall((n, e), passed(n, e) >> left(n, e)),
         "currentEpoch is at most acceptedEpoch.",
-        "A server enters only an epoch that it is promised to, and so its promises bound what it did.",
+        "A server enters only the epoch that it accepted last.",
     ),
     NamedFormula(
         "zero-everywhere",
         forall(n, accepted(n, zero) & entered(n, zero)),
         "Every server has accepted and entered epoch zero.",
-        "It is what a new server has on disk.",
+        "Both epochs of a new server are zero.",
     ),
     NamedFormula(
         "entered-started",
         forall((n, e), entered(n, e) >> (equal(e, zero) | started(e) | superseded(e)))
         & forall((n, e), passed(n, e) >> superseded(e))
         & forall((n, e), (entered(n, e) & ~passed(n, e)) >> (equal(e, zero) | started(e))),
-        "A currentEpoch was started, and an epoch up to it was started, or superseded by one that was.",
-        "An epoch that starts late, when servers are past it, is dead from the start.",
+        "A nonzero currentEpoch was started, and every earlier epoch is superseded.",
+        "An epoch that starts after a later one is superseded from the start.",
     ),
     NamedFormula(
         "started-superseded",
         forall((a, b), (started(b) & (a < b)) >> superseded(a)),
-        "An epoch before one that was started is superseded.",
-        "The definition of the ghost.",
+        "Every epoch before a started epoch is superseded.",
+        "This defines the ghost relation `superseded`.",
     ),
     NamedFormula(
         "superseded-left",
         forall((a, q), superseded(a) >> exists(n, member(n, q) & left(n, a))),
-        "Of a superseded epoch, every quorum has a server that left.",
-        "A quorum promised itself to the later epoch, and quorums intersect.",
+        "Every quorum has a server that left a superseded epoch.",
+        "A quorum accepted the later epoch, and quorums intersect.",
     ),
 )
 
@@ -107,14 +107,14 @@ LEADERS = (
     NamedFormula(
         "promise-accepted",
         forall((n, e, s), promised(n, e, s) >> (accepted(n, e) & ~equal(e, zero))),
-        "A server that promised itself to an epoch has accepted it.",
+        "A server that sent ACKEPOCH for an epoch has accepted that epoch.",
         "acceptedEpoch is on disk before ACKEPOCH is sent.",
     ),
     NamedFormula(
         "one-promise",
         forall((n, e, s, m), (promised(n, e, s) & promised(n, e, m)) >> equal(s, m)),
-        "A server promises an epoch to one leader.",
-        "The epoch asked for must be above the accepted one.",
+        "A server promises each epoch to at most one leader.",
+        "A proposed epoch must be above acceptedEpoch.",
     ),
     NamedFormula(
         "leader-quorum",
@@ -128,55 +128,57 @@ LEADERS = (
                 ),
             ),
         ),
-        "A quorum promised itself to the leader of an epoch.",
-        "With one promise for each server and epoch, there is one leader.",
+        "The leader of an epoch has promises from a quorum.",
+        "With one-promise, this gives each epoch at most one leader.",
     ),
     NamedFormula(
         "leads-started",
         forall((e, s), leads(e, s) >> started(e)) & forall(e, started(e) >> exists(s, leads(e, s))),
-        "An epoch is started when somebody leads it.",
-        "What `started` means.",
+        "An epoch is started if and only if it has a leader.",
+        "This defines `started`.",
     ),
-    NamedFormula("not-zero", ~started(zero), "Nobody leads epoch zero.", "Nobody can promise it."),
+    NamedFormula(
+        "not-zero", ~started(zero), "Epoch zero has no leader.", "No server can promise epoch zero."
+    ),
 )
 
 HISTORIES = (
     NamedFormula(
         "history-started",
         forall((e, t), history(e, t) >> (started(e) & (ep(t) <= e))),
-        "Only an epoch that was started has a history, and nothing in it is of a later epoch.",
-        "It starts with what was reported before, and goes on with transactions of its own.",
+        "Only a started epoch has a history, which contains no transaction of a later epoch.",
+        "A history is a log reported earlier, followed by the epoch's own proposals.",
     ),
     NamedFormula(
         "history-matching",
         forall((e, t, u), (history(e, t) & (u <= t)) >> iff(history(e, u), history(ep(t), u))),
-        "Log matching: up to any of its transactions, a history is that of the epoch which proposed it.",
-        "So two histories with a transaction in common are the same up to it.",
+        "Up to any of its transactions, a history equals the history of the epoch that proposed that transaction.",
+        "This is log matching: two histories that share a transaction agree up to it.",
     ),
     NamedFormula(
         "log-matching",
         forall((n, t, u), (log(n, t) & (u <= t)) >> iff(log(n, u), history(ep(t), u))),
-        "Log matching: up to any of its transactions, a log is the history of the epoch which proposed it.",
-        "A log is always the beginning of some history.",
+        "Up to any of its transactions, a log equals the history of the epoch that proposed that transaction.",
+        "A log is always a prefix of some history.",
     ),
     NamedFormula(
         "report-matching",
         forall((n, e, t, u), (reported(n, e, t) & (u <= t)) >> iff(reported(n, e, u), history(ep(t), u))),
-        "Log matching for what was reported.",
-        "It is the log of that moment; histories only grow at their end.",
+        "The log in an ACKEPOCH satisfies log-matching.",
+        "It is a copy of the sender's log, and histories grow only by appending.",
     ),
     NamedFormula(
         "log-accepted",
         forall((n, t), log(n, t) >> accepted(n, ep(t))),
-        "A server has nothing in its log of epochs above the accepted one.",
-        "It logs only what the epoch it is promised to has.",
+        "A log contains no transaction of an epoch above the server's acceptedEpoch.",
+        "A server logs only the history of its accepted epoch.",
     ),
     NamedFormula(
         "report-older",
         forall((n, e, t), reported(n, e, t) >> ((ep(t) < e) & accepted(n, e)))
         & forall((n, e, a), reported_entered(n, e, a) >> ((a < e) & accepted(n, e))),
-        "What is reported for an epoch is older than it.",
-        "The epoch asked for is above all that the server accepted.",
+        "An ACKEPOCH reports only transactions and a currentEpoch of earlier epochs.",
+        "A proposed epoch must be above acceptedEpoch.",
     ),
 )
 
@@ -188,14 +190,14 @@ LOGS = (
             ((written(n, e) | entered(n, e)) & ~left(n, e))
             >> ((log(n, t) >> history(e, t)) & (initial(e, t) >> log(n, t))),
         ),
-        "A server that has written the history of its epoch has its initial history, and nothing but its history.",
-        "Also after a crash, once currentEpoch is written: the log was written first.",
+        "After synchronization, a log contains the epoch's initial history and no transaction outside its history.",
+        "This survives a crash once currentEpoch is written, because the log is written first.",
     ),
     NamedFormula(
         "written-promised",
         forall((n, e), written(n, e) >> (accepted(n, e) & started(e))),
-        "Only the history of an accepted epoch that was started is written.",
-        "It came with NEWLEADER.",
+        "A server writes the history of an epoch only if that epoch is accepted and started.",
+        "The history arrives with NEWLEADER.",
     ),
     NamedFormula(
         "log-back",
@@ -203,14 +205,14 @@ LOGS = (
             (n, a, t),
             (entered(n, a) & started(a) & log(n, t) & (ep(t) < a) & ~history(a, t)) >> void(a),
         ),
-        "A server with something older than an epoch it entered, which that epoch had not, has a log that went back.",
-        "The log may be of a later epoch than currentEpoch: that is the crash between the two writes.",
+        "If a log has an older transaction that an entered epoch omitted, that epoch is void.",
+        "After a crash between the two writes, the log belongs to a later epoch than currentEpoch.",
     ),
     NamedFormula(
         "log-lacks",
         forall((n, a, t), (passed(n, a) & history(a, t) & ~log(n, t)) >> discarded(a, t)),
-        "What a server past an epoch lacks of the history of it, a later epoch left out.",
-        "It has at least the initial history of the later epoch.",
+        "If a server is past an epoch and lacks a transaction of that epoch's history, the transaction is discarded.",
+        "The server has at least the initial history of the later epoch.",
     ),
     NamedFormula(
         "log-gap",
@@ -218,14 +220,14 @@ LOGS = (
             (n, a, t, u),
             (entered(n, a) & history(a, t) & ~log(n, t) & log(n, u) & (t < u)) >> discarded(a, t),
         ),
-        "What is missing before something in the log, a later epoch left out.",
-        "There is no gap in an epoch, so the log is of a later one.",
+        "A transaction that is missing from the middle of a log is discarded.",
+        "A history has no gaps, so the log belongs to a later epoch.",
     ),
     NamedFormula(
         "acked-kept",
         forall((n, a, t), (acked(n, a, t) & ~log(n, t)) >> discarded(a, t)),
-        "What a server has acknowledged and no longer has, a later epoch left out.",
-        "So a lost acknowledgement is never needed. This is what acknowledging first breaks.",
+        "A transaction that a server acknowledged but no longer has is discarded.",
+        "No commit can therefore depend on a lost copy. The mutant acknowledge-first violates this.",
     ),
 )
 
@@ -234,8 +236,8 @@ REPORTS = (
         "report-started",
         forall((n, e, a), reported_entered(n, e, a) >> (equal(a, zero) | started(a) | superseded(a)))
         & forall((n, e, a), reported_passed(n, e, a) >> superseded(a)),
-        "As entered-started, for what was reported.",
-        "It is the currentEpoch of that moment.",
+        "The currentEpoch in an ACKEPOCH satisfies entered-started.",
+        "It is a copy of the sender's currentEpoch.",
     ),
     NamedFormula(
         "report-back",
@@ -244,16 +246,16 @@ REPORTS = (
             (reported_entered(n, e, a) & started(a) & reported(n, e, t) & (ep(t) < a) & ~history(a, t))
             >> void(a),
         ),
-        "As log-back, for what was reported.",
-        "It is the log of that moment.",
+        "The log in an ACKEPOCH satisfies log-back.",
+        "It is a copy of the sender's log.",
     ),
     NamedFormula(
         "report-lacks",
         forall(
             (n, e, a, t), (reported_passed(n, e, a) & history(a, t) & ~reported(n, e, t)) >> discarded(a, t)
         ),
-        "As log-lacks, for what was reported.",
-        "It is the log of that moment; what the epoch still proposes is dead, since it is superseded.",
+        "The log in an ACKEPOCH satisfies log-lacks.",
+        "It is a copy of the sender's log, and later proposals of a superseded epoch are discarded at once.",
     ),
     NamedFormula(
         "report-gap",
@@ -262,8 +264,8 @@ REPORTS = (
             (reported_entered(n, e, a) & history(a, t) & ~reported(n, e, t) & reported(n, e, u) & (t < u))
             >> discarded(a, t),
         ),
-        "As log-gap, for what was reported.",
-        "It is the log of that moment.",
+        "The log in an ACKEPOCH satisfies log-gap.",
+        "It is a copy of the sender's log.",
     ),
     NamedFormula(
         "report-acked",
@@ -271,20 +273,20 @@ REPORTS = (
             (n, e, s, a, t),
             (promised(n, e, s) & (a < e) & acked(n, a, t)) >> (reported(n, e, t) | discarded(a, t)),
         ),
-        "A report has all that its sender ever acknowledged in earlier epochs, but what was left out since.",
-        "The promise ended the acknowledging.",
+        "An ACKEPOCH reports every undiscarded transaction that its sender acknowledged in an earlier epoch.",
+        "After a promise, a server sends no more ACKs in earlier epochs.",
     ),
     NamedFormula(
         "report-adopted",
         forall((n, e, s, a), (promised(n, e, s) & (a < e) & adopted(n, a)) >> reported_entered(n, e, a)),
-        "A report names the latest epoch whose NEWLEADER its sender acknowledged, or a later one.",
-        "currentEpoch is written before that is acknowledged.",
+        "The currentEpoch in an ACKEPOCH is at least every earlier epoch whose NEWLEADER the sender acknowledged.",
+        "currentEpoch is written before NEWLEADER is acknowledged.",
     ),
     NamedFormula(
         "report-acked-epoch",
         forall((n, e, s, a, t), (promised(n, e, s) & (a < e) & acked(n, a, t)) >> reported_entered(n, e, a)),
-        "A report names the latest epoch in which its sender acknowledged anything, or a later one.",
-        "Servers acknowledge in epochs that they have entered.",
+        "The currentEpoch in an ACKEPOCH is at least every earlier epoch in which the sender sent an ACK.",
+        "A server sends ACKs only in an epoch that it has entered.",
     ),
 )
 
@@ -292,20 +294,20 @@ ACKNOWLEDGEMENTS = (
     NamedFormula(
         "acked-entered",
         forall((n, e, t), acked(n, e, t) >> (entered(n, e) & history(e, t))),
-        "A server acknowledges in an epoch only its history, and has entered the epoch.",
-        "currentEpoch is written first, and the log has nothing else.",
+        "A server acknowledges only transactions in the history of an epoch that it has entered.",
+        "currentEpoch is written first, and the log contains no other transactions.",
     ),
     NamedFormula(
         "adopted-entered",
         forall((n, e), adopted(n, e) >> (entered(n, e) & started(e))),
         "A server that acknowledged NEWLEADER has entered the epoch.",
-        "currentEpoch is written before the acknowledgement.",
+        "currentEpoch is written before NEWLEADER is acknowledged.",
     ),
     NamedFormula(
         "adopted-acked",
         forall((n, e, t), (adopted(n, e) & initial(e, t)) >> acked(n, e, t)),
-        "A server that acknowledged NEWLEADER acknowledged the initial history.",
-        "It was in the log.",
+        "A server that acknowledged NEWLEADER has acknowledged the initial history.",
+        "The ACK of NEWLEADER covers the whole log.",
     ),
 )
 
@@ -313,8 +315,8 @@ HISTORY_SELECTION = (
     NamedFormula(
         "left-out",
         forall((a, b, t), ((a < b) & started(b) & history(a, t) & ~history(b, t)) >> discarded(a, t)),
-        "What a later epoch lacks of the history of an earlier one is discarded.",
-        "The definition of the ghost.",
+        "A transaction of one epoch's history that a later epoch omits is discarded.",
+        "This defines the ghost relation `discarded`.",
     ),
     NamedFormula(
         "gone-back",
@@ -322,20 +324,20 @@ HISTORY_SELECTION = (
             (a, b, t),
             ((a < b) & started(a) & history(b, t) & (ep(t) < a) & ~history(a, t)) >> void(a),
         ),
-        "An epoch is void when a later one has something older than it that it had not.",
-        "The definition of the ghost.",
+        "An epoch is void if a later history has an older transaction that the epoch omitted.",
+        "This defines the ghost relation `void`.",
     ),
     NamedFormula(
         "discarded-unchosen",
         forall((a, t, q), discarded(a, t) >> exists(n, member(n, q) & left(n, a) & ~acked(n, a, t))),
-        "Of every quorum, a server has left the epoch without acknowledging what was discarded.",
-        "So it is not committed in that epoch, and never will be: the first guarantee.",
+        "Every quorum has a server that left the epoch without acknowledging a discarded transaction.",
+        "The transaction can therefore never be committed in that epoch, which implies P1s.",
     ),
     NamedFormula(
         "void-unestablished",
         forall((a, q), void(a) >> exists(n, member(n, q) & left(n, a) & ~adopted(n, a))),
-        "Of every quorum, a server has left a void epoch without acknowledging NEWLEADER.",
-        "So it is not established, and never will be: the second guarantee.",
+        "Every quorum has a server that left a void epoch without acknowledging NEWLEADER.",
+        "The epoch can therefore never be established, which implies P2.",
     ),
 )
 
@@ -344,32 +346,32 @@ COMMITS = (
         "established-adopted",
         forall(e, established(e) >> exists(q, forall(n, member(n, q) >> adopted(n, e))))
         & forall(e, established(e) >> started(e)),
-        "A quorum acknowledged NEWLEADER of an established epoch.",
-        "What establishment means; nothing takes that back.",
+        "A quorum acknowledged the NEWLEADER of every established epoch.",
+        "This is the guard of `establish`, and `adopted` only grows.",
     ),
     NamedFormula(
         "committed-acked",
         forall((e, t), committed(e, t) >> exists(q, forall(n, member(n, q) >> acked(n, e, t)))),
-        "A quorum acknowledged what is committed.",
-        "What a commit means; acknowledgements are forgotten only of what is not committed.",
+        "A quorum acknowledged every committed transaction.",
+        "This is the guard of `commit`, and `forget` removes only ACKs of uncommitted transactions.",
     ),
     NamedFormula(
         "committed-in-order",
         forall((e, t), committed(e, t) >> history(e, t))
         & forall((e, t, u), (committed(e, t) & history(e, u) & (u < t)) >> committed(e, u)),
-        "What is committed in an epoch is a beginning of its history.",
+        "The committed transactions of an epoch are a prefix of its history.",
         "Leaders commit in order.",
     ),
     NamedFormula(
         "delivered-committed",
         forall((n, e, t), delivered(n, e, t) >> (committed(e, t) & log(n, t) & entered(n, e))),
-        "What a server has delivered was committed in an epoch it has entered, and is in its log.",
-        "A follower delivers what it is told to, and the log keeps that.",
+        "A delivered transaction is in the server's log, and was committed in an epoch that the server entered.",
+        "A follower delivers only committed transactions, and never truncates them.",
     ),
     NamedFormula(
         "delivered-in-order",
         forall((n, e, t, u), (delivered(n, e, t) & log(n, u) & (u < t)) >> delivered(n, e, u)),
-        "What a server has delivered is a beginning of its log.",
+        "A server's delivered transactions are a prefix of its log.",
         "A follower delivers in order.",
     ),
 )

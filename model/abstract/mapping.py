@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.abstract.instance import find_latest_epoch
-from zabcheck.model.formatting import format_server_name, join_with_and
+from zabcheck.model.formatting import format_server_name
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator
@@ -48,18 +48,20 @@ def compare_disk(
     yield from describe_mismatch(
         f"currentEpoch of {name}", entered, find_latest_epoch(structure, "entered", number)
     )
-    yield from describe_mismatch(f"log of {name}", log, list_related_zxids(structure, "log", number))
+    yield from describe_mismatch(f"the log of {name}", log, list_related_zxids(structure, "log", number))
 
 
 def describe_mismatch(subject: str, concrete: object, abstract: object) -> Iterator[str]:
     """Yield one message if the concrete and the abstract value differ."""
     if concrete != abstract:
-        yield f"{subject} is {format_value(concrete)}; by the protocol it is {format_value(abstract)}"
+        yield (
+            f"{subject} is {format_value(concrete)} in the model but {format_value(abstract)} in abstract Zab"
+        )
 
 
 def format_value(value: object) -> str:
     """Format an epoch or a tuple of zxids."""
-    return join_with_and(value) or "nothing" if isinstance(value, tuple) else str(value)
+    return f"[{', '.join(value)}]" if isinstance(value, tuple) else str(value)
 
 
 def list_related_zxids(structure: Structure, relation: str, individual: int) -> tuple[str, ...]:

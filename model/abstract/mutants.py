@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.theory import Theory, TheoryTransition
 
 StepSequence = tuple[tuple[str, ...], ...]
-PROMISE_GUARD = "promised to this epoch"
+PROMISE_GUARD = "epoch is acceptedEpoch"
 
 
 def expand_lead(
@@ -74,7 +74,7 @@ def promise_again(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server promises its accepted epoch again, to a different leader."""
     zab.promise(step, n, e, s)
     step.guards.clear()
-    step.require("nothing later accepted", ~zab.left(n, e))
+    step.require("epoch is at least acceptedEpoch", ~zab.left(n, e))
 
 
 def promise_unrecorded(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
@@ -86,16 +86,16 @@ def promise_unrecorded(step: TransitionBuilder, n: Term, e: Term, s: Term) -> No
 def newleader_by_zxid(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
     """The leader selects the history with the highest zxid and ignores currentEpoch."""
     zab.newleader(step, s, e, q, n0, c, z)
-    step.guards[:] = [g for g in step.guards if not g.name.startswith("none ")]
+    step.guards[:] = [g for g in step.guards if not g.name.startswith("no report ")]
     n, t = zab.n, zab.t
     highest = (zab.member(n, q) & zab.reported(n, e, t)) >> (zab.reported(n0, e, z) & (t <= z))
-    step.require("none has a later zxid", forall((n, t), highest))
+    step.require("no report has a later zxid", forall((n, t), highest))
 
 
 def acknowledge_first(step: TransitionBuilder, n: Term, e: Term) -> None:
     """NEWLEADER is acknowledged before anything is written."""
     zab.require_accepted_epoch(step, n, e)
-    step.require("was sent NEWLEADER", zab.started(e))
+    step.require("NEWLEADER was sent", zab.started(e))
     step.insert(zab.adopted, n, e)
     step.assign(zab.acked, n, e, zab.t, value=zab.acked(n, e, zab.t) | zab.initial(e, zab.t))
 
@@ -130,7 +130,7 @@ MUTANTS = {
     for mutant in (
         Mutant(
             "quorums-apart",
-            "Two quorums need have no server in common.",
+            "Two quorums may be disjoint.",
             "LeaderUniqueness",
             without_axioms=("quorums intersect",),
             quorums=(("A",), ("B",)),
@@ -138,33 +138,33 @@ MUTANTS = {
         ),
         Mutant(
             "any-history",
-            "A leader starts with the history of any server that promised.",
+            "A leader starts its epoch with the history of any server in its quorum.",
             "P1s",
             without_guards=(
-                ("newleader", "none has a later currentEpoch"),
-                ("newleader", "none with this currentEpoch has a later zxid"),
+                ("newleader", "no report has a later currentEpoch"),
+                ("newleader", "no report with this currentEpoch has a later zxid"),
             ),
             script=parse_steps(f"{COMMITTED} lead 2 C BC C"),
         ),
         Mutant(
             "epoch-only",
-            "Of the servers with the latest currentEpoch, any will do.",
+            "A leader selects the history by currentEpoch alone and ignores the last zxid.",
             "P1s",
-            without_guards=(("newleader", "none with this currentEpoch has a later zxid"),),
+            without_guards=(("newleader", "no report with this currentEpoch has a later zxid"),),
             script=parse_steps(
                 f"{ESTABLISHED} promise C 1 A; adopt 1 C; {COMMITTED.removeprefix(ESTABLISHED)} lead 2 C BC C 1"
             ),
         ),
         Mutant(
             "zxid-before-epoch",
-            "The highest zxid wins, even of a server that missed a later epoch.",
+            "A leader selects the history by the last zxid alone and ignores currentEpoch.",
             "P2",
             replaced=override_transition("newleader", newleader_by_zxid),
             script=parse_steps(f"{ORPHAN} lead 2 B BC B 1; adopt 2 BC; establish 2 BC; lead 3 A AC A 1 1.1"),
         ),
         Mutant(
             "acknowledge-first",
-            "A follower acknowledges NEWLEADER before it has written log and currentEpoch.",
+            "A follower acknowledges NEWLEADER before it has written its log and currentEpoch.",
             "Durability",
             source="ZOOKEEPER-3911, ZOOKEEPER-4646",
             replaced=override_transition("acknowledge_newleader", acknowledge_first),
@@ -182,47 +182,47 @@ MUTANTS = {
         ),
         Mutant(
             "partial-history",
-            "A follower acknowledges NEWLEADER with less than the initial history.",
+            "A follower acknowledges NEWLEADER with only part of the initial history.",
             "InitialHistoryIntegrity",
-            without_guards=(("write_log", "all of the initial history"),),
+            without_guards=(("write_log", "log covers the initial history"),),
             script=parse_steps(f"{RESUMED} adopt 2 A 1.1; adopt 2 C; establish 2 AC; lead 3 C BC C 2"),
         ),
         Mutant(
             "stale-history",
-            "A follower that joins its own epoch again is given an older history than it has.",
+            "A follower that rejoins its current epoch replaces its log with an older history.",
             "Durability",
-            without_guards=(("write_log", "nothing of its own epoch is lost"),),
+            without_guards=(("write_log", "keeps the log of its currentEpoch"),),
             script=parse_steps(f"{ACCEPTED} write_log B 1 0.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "truncated-still-counts",
-            "A leader truncates a follower that rejoins, and still counts what it had acknowledged.",
+            "A leader truncates the log of a rejoining follower, but still counts its ACKs.",
             "Durability",
-            without_guards=(("truncate", "no longer counts"),),
+            without_guards=(("truncate", "ACK is no longer counted"),),
             script=parse_steps(f"{ACCEPTED} truncate B 1 1.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "truncate-committed",
-            "A leader truncates a follower that rejoins behind what is committed.",
+            "A leader truncates committed transactions from the log of a rejoining follower.",
             "Durability",
-            without_guards=(("forget", "committed still counts"),),
+            without_guards=(("forget", "keeps ACKs of committed transactions"),),
             script=parse_steps(f"{COMMITTED} forget B 1 1.1; truncate B 1 1.1"),
         ),
         Mutant(
             "recovered-unread",
-            "A server that starts takes the epoch that it accepted for its currentEpoch, whatever its log.",
+            "A restarting server sets currentEpoch to acceptedEpoch without checking its log.",
             "P1s",
             without_guards=(
-                ("recover", "all of the initial history"),
-                ("recover", "nothing but the history"),
+                ("recover", "log covers the initial history"),
+                ("recover", "log is within the history"),
             ),
             script=parse_steps(f"{COMMITTED} lead 2 A AC A 1 1.1; recover C 2; lead 3 C BC C 2"),
         ),
         Mutant(
             "append-with-gap",
-            "A follower logs a proposal without the one before it.",
+            "A follower logs a proposal without the preceding one.",
             "Agreement",
-            without_guards=(("append", "without a gap"),),
+            without_guards=(("append", "leaves no gap"),),
             script=parse_steps(
                 f"{PROPOSED} promise C 1 A; adopt 1 C; propose 1 1.2; accept 1 1.1 AC; accept 1 1.2 AB;"
                 "commit 1 1.1 AC; commit 1 1.2 AB; deliver A 1 1.2; deliver B 1 1.2"
@@ -230,35 +230,35 @@ MUTANTS = {
         ),
         Mutant(
             "promise-unrecorded",
-            "A follower answers an epoch that it does not write down.",
+            "A follower sends ACKEPOCH without writing acceptedEpoch.",
             "LeaderUniqueness",
             replaced=override_transition("promise", promise_unrecorded),
             script=parse_steps("lead 1 A AB A; lead 1 C BC C"),
         ),
         Mutant(
             "promise-again",
-            "A follower accepts its accepted epoch again, from another leader.",
+            "A follower accepts the same epoch again from a different leader.",
             "LeaderUniqueness",
             replaced=override_transition("promise", promise_again),
             script=parse_steps("lead 1 A AB A; lead 1 C BC C"),
         ),
         Mutant(
             "deposed-leader-heard",
-            "A follower logs and acknowledges proposals of a leader that it has left.",
+            "A follower logs and acknowledges proposals of an old leader after accepting a later epoch.",
             "P1s",
             without_guards=(("append", PROMISE_GUARD), ("acknowledge", PROMISE_GUARD)),
             script=parse_steps(f"{PROPOSED} lead 2 C BC B 1; accept 1 1.1 AB; commit 1 1.1 AB"),
         ),
         Mutant(
             "acknowledge-unlogged",
-            "A follower acknowledges a proposal before it is in the log.",
+            "A follower acknowledges a proposal before logging it.",
             "Durability",
             replaced=override_transition("acknowledge", acknowledge_unlogged),
             script=parse_steps(f"{ORPHAN} acknowledge B 1 1.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "crash-loses-log",
-            "What was acknowledged was not on the disk.",
+            "A crash loses acknowledged log entries, as if there had been no fsync.",
             "Durability",
             replaced=override_transition("crash", crash_loses_log),
             script=parse_steps(f"{COMMITTED} crash B"),
@@ -271,7 +271,7 @@ MUTANTS = {
         ),
         Mutant(
             "early-commits",
-            "A leader commits what a quorum acknowledged before its epoch is established.",
+            "A leader commits a proposal that a quorum acknowledged before its epoch is established.",
             "",
             without_guards=(("commit", "the epoch is established"),),
         ),

@@ -48,43 +48,47 @@ def ep(txn: Term) -> Term:
     return _ep(txn)
 
 
-member = Relation("member", (Server, Quorum), "a server is in a quorum", rigid=True)
-observer = Relation("observer", (Server,), "a server has no vote", rigid=True)
+member = Relation("member", (Server, Quorum), "the server is in the quorum", rigid=True)
+observer = Relation("observer", (Server,), "the server does not vote", rigid=True)
 
 # Durable server state. Each epoch number is encoded as two relations, ≥ and >, to stay in a decidable fragment.
-accepted = Relation("accepted", (Server, Epoch), "acceptedEpoch is this epoch or a later one")
-left = Relation("left", (Server, Epoch), "acceptedEpoch is later: the epoch will hear no more of the server")
-entered = Relation("entered", (Server, Epoch), "currentEpoch is this epoch or a later one")
-passed = Relation("passed", (Server, Epoch), "currentEpoch is later than this epoch")
-log = Relation("log", (Server, Txn), "a transaction is in the log")
+accepted = Relation("accepted", (Server, Epoch), "the server's acceptedEpoch is at least the epoch")
+left = Relation("left", (Server, Epoch), "the server's acceptedEpoch is above the epoch")
+entered = Relation("entered", (Server, Epoch), "the server's currentEpoch is at least the epoch")
+passed = Relation("passed", (Server, Epoch), "the server's currentEpoch is above the epoch")
+log = Relation("log", (Server, Txn), "the transaction is in the server's log")
 
 # Volatile server state.
-written = Relation("written", (Server, Epoch), "the history of an epoch was written since the last start")
-delivered = Relation("delivered", (Server, Epoch, Txn), "delivered since the last start, as told in an epoch")
+written = Relation("written", (Server, Epoch), "the server wrote the epoch's history since its last restart")
+delivered = Relation(
+    "delivered",
+    (Server, Epoch, Txn),
+    "the server delivered the transaction in the epoch, since its last restart",
+)
 
 # Messages and leader state.
-promised = Relation("promised", (Server, Epoch, Server), "ACKEPOCH for an epoch went to a server who asked")
-reported = Relation("reported", (Server, Epoch, Txn), "the log that ACKEPOCH for an epoch reported")
+promised = Relation(
+    "promised", (Server, Epoch, Server), "the first server sent ACKEPOCH for the epoch to the second"
+)
+reported = Relation("reported", (Server, Epoch, Txn), "the log in the server's ACKEPOCH has the transaction")
 reported_entered = Relation(
-    "reported_entered", (Server, Epoch, Epoch), "the currentEpoch it reported, as `entered`"
+    "reported_entered", (Server, Epoch, Epoch), "`entered` for the currentEpoch in the server's ACKEPOCH"
 )
 reported_passed = Relation(
-    "reported_passed", (Server, Epoch, Epoch), "the currentEpoch it reported, as `passed`"
+    "reported_passed", (Server, Epoch, Epoch), "`passed` for the currentEpoch in the server's ACKEPOCH"
 )
-leads = Relation(
-    "leads", (Epoch, Server), "a server chose the initial history of an epoch and sent NEWLEADER"
-)
-started = Relation("started", (Epoch,), "somebody leads the epoch")
-history = Relation("history", (Epoch, Txn), "the history of an epoch: the initial one, and what was proposed")
-adopted = Relation("adopted", (Server, Epoch), "NEWLEADER was acknowledged")
-acked = Relation("acked", (Server, Epoch, Txn), "a transaction was acknowledged to the leader of an epoch")
-established = Relation("established", (Epoch,), "a quorum acknowledged NEWLEADER")
-committed = Relation("committed", (Epoch, Txn), "the leader of an epoch committed a transaction")
+leads = Relation("leads", (Epoch, Server), "the server chose the epoch's initial history and sent NEWLEADER")
+started = Relation("started", (Epoch,), "the epoch has a leader")
+history = Relation("history", (Epoch, Txn), "the transaction is in the epoch's initial history or proposals")
+adopted = Relation("adopted", (Server, Epoch), "the server acknowledged the epoch's NEWLEADER")
+acked = Relation("acked", (Server, Epoch, Txn), "the server acknowledged the transaction in the epoch")
+established = Relation("established", (Epoch,), "a quorum acknowledged the epoch's NEWLEADER")
+committed = Relation("committed", (Epoch, Txn), "the epoch's leader committed the transaction")
 
 # Ghost relations, which only the invariant reads.
 superseded = Relation("superseded", (Epoch,), "a later epoch was started")
-discarded = Relation("discarded", (Epoch, Txn), "of the history of an epoch, left out by a later one")
-void = Relation("void", (Epoch,), "a later epoch goes back behind the initial history of this one")
+discarded = Relation("discarded", (Epoch, Txn), "a later epoch omits this transaction of the epoch's history")
+void = Relation("void", (Epoch,), "a later epoch contradicts the epoch's initial history")
 
 
 def initial(epoch: Term, txn: Term) -> Formula:
@@ -94,7 +98,7 @@ def initial(epoch: Term, txn: Term) -> Formula:
 
 def promise(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server accepts the epoch that a prospective leader proposes, and reports its currentEpoch and log."""
-    step.require("above all it accepted", ~accepted(n, e))
+    step.require("epoch is above acceptedEpoch", ~accepted(n, e))
     step.assign(accepted, n, a, value=a <= e)
     step.assign(left, n, a, value=a < e)
     step.insert(promised, n, e, s)
@@ -110,24 +114,25 @@ def renew(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     the promise. ZooKeeper answers an already accepted epoch with currentEpoch -1, which no leader counts
     (``Learner.registerWithLeader``).
     """
-    step.require("promised to this epoch", accepted(n, e) & ~left(n, e) & exists(m, promised(n, e, m)))
-    step.require("nobody leads it", ~started(e))
+    step.require("epoch is acceptedEpoch", accepted(n, e) & ~left(n, e) & exists(m, promised(n, e, m)))
+    step.require("epoch has no leader", ~started(e))
     step.assign(promised, n, e, m, value=equal(m, s))
 
 
 def newleader(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
-    """With a quorum's promises, a leader starts its epoch with the most recent history, that of ``n0``.
+    """With ACKEPOCH from a quorum, a leader starts its epoch with the quorum's most recent history.
 
-    ``c`` is the currentEpoch that ``n0`` reported, and ``z`` its last zxid (arbitrary if its log is empty).
+    ``n0`` reported that history, with currentEpoch ``c`` and last zxid ``z`` (arbitrary if its log is empty).
     """
-    step.require("asked once", ~leads(e, s))
+    step.require("leader starts the epoch once", ~leads(e, s))
     step.require("a quorum promised", forall(n, member(n, q) >> promised(n, e, s)))
     step.require(
-        "history of one of them", member(n0, q) & reported_entered(n0, e, c) & ~reported_passed(n0, e, c)
+        "history comes from the quorum",
+        member(n0, q) & reported_entered(n0, e, c) & ~reported_passed(n0, e, c),
     )
-    step.require("none has a later currentEpoch", forall(n, member(n, q) >> ~reported_passed(n, e, c)))
+    step.require("no report has a later currentEpoch", forall(n, member(n, q) >> ~reported_passed(n, e, c)))
     step.require(
-        "none with this currentEpoch has a later zxid",
+        "no report with this currentEpoch has a later zxid",
         forall(
             (n, t),
             (member(n, q) & reported_entered(n, e, c) & reported(n, e, t)) >> (reported(n0, e, z) & (t <= z)),
@@ -136,7 +141,7 @@ def newleader(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: T
     step.ensure(
         "EpochHasNoLeader",
         ~started(e) & forall(m, ~leads(e, m)),
-        "An epoch is led by one server at most: nobody led it before.",
+        "An epoch has no leader before it is started.",
     )
     start_epoch(step, s, e, n0)
 
@@ -161,7 +166,7 @@ def start_epoch(step: TransitionBuilder, s: Term, e: Term, n0: Term) -> None:
 
 def require_accepted_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
     """Add the guard that ``e`` is exactly the acceptedEpoch of server ``n``."""
-    step.require("promised to this epoch", accepted(n, e) & ~left(n, e))
+    step.require("epoch is acceptedEpoch", accepted(n, e) & ~left(n, e))
 
 
 def write_log(step: TransitionBuilder, n: Term, e: Term, z: Term) -> None:
@@ -170,14 +175,14 @@ def write_log(step: TransitionBuilder, n: Term, e: Term, z: Term) -> None:
     After an incremental synchronization the log does not change; the step only marks the log as complete.
     """
     require_accepted_epoch(step, n, e)
-    step.require("was sent NEWLEADER", started(e))
-    step.require("all of the initial history", forall(t, initial(e, t) >> (t <= z)))
-    step.require("nothing of its own epoch is lost", forall(t, (entered(n, e) & log(n, t)) >> (t <= z)))
+    step.require("NEWLEADER was sent", started(e))
+    step.require("log covers the initial history", forall(t, initial(e, t) >> (t <= z)))
+    step.require("keeps the log of its currentEpoch", forall(t, (entered(n, e) & log(n, t)) >> (t <= z)))
     after = history(e, t) & (t <= z)
     step.ensure(
         "NoDeliveredIsTruncated",
         forall((a, t), (delivered(n, a, t) & log(n, t)) >> after),
-        "Nothing that a server has delivered is taken off its log.",
+        "No delivered transaction is removed from the server's log.",
     )
     step.assign(log, n, t, value=after)
     step.insert(written, n, e)
@@ -186,7 +191,7 @@ def write_log(step: TransitionBuilder, n: Term, e: Term, z: Term) -> None:
 def enter_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A follower that wrote the leader's history writes currentEpoch."""
     require_accepted_epoch(step, n, e)
-    step.require("was sent NEWLEADER", started(e))
+    step.require("NEWLEADER was sent", started(e))
     step.require("the log was written", written(n, e))
     step.assign(entered, n, a, value=a <= e)
     step.assign(passed, n, a, value=a < e)
@@ -215,24 +220,22 @@ def propose(step: TransitionBuilder, e: Term, t: Term) -> None:
 
 def extend_history(step: TransitionBuilder, e: Term, t: Term) -> None:
     """Append a new transaction of epoch ``e`` to that epoch's history."""
-    step.require("somebody leads", started(e))
-    step.require("a zxid of the epoch", equal(ep(t), e))
-    step.require("above all of the history", forall(u, history(e, u) >> (u < t)))
+    step.require("epoch has a leader", started(e))
+    step.require("zxid belongs to the epoch", equal(ep(t), e))
+    step.require("zxid is above the history", forall(u, history(e, u) >> (u < t)))
     unused = forall(n, ~log(n, t)) & forall(a, ~history(a, t)) & forall((n, a), ~acked(n, a, t))
-    step.ensure(
-        "ZxidIsNew", unused, "A zxid is used once: it is in no log, no history and no acknowledgement."
-    )
+    step.ensure("ZxidIsNew", unused, "A new zxid is not yet in any log, history or ACK.")
     step.insert(history, e, t)
     step.assign(discarded, e, t, value=discarded(e, t) | superseded(e))
 
 
 def log_next(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """Append the next transaction of epoch ``e``'s history to the log of server ``n``."""
-    step.require("without a gap", forall(u, (history(e, u) & (u < t)) >> log(n, u)))
+    step.require("leaves no gap", forall(u, (history(e, u) & (u < t)) >> log(n, u)))
     step.ensure(
         "AppendsAtTheEnd",
         log(n, t) | forall(u, log(n, u) >> (u < t)),
-        "A transaction goes to the end of the log.",
+        "A transaction is appended at the end of the log.",
     )
     step.insert(log, n, t)
 
@@ -241,14 +244,14 @@ def append(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower logs the next transaction of the history, either from a DIFF or from a proposal."""
     require_accepted_epoch(step, n, e)
     step.require("was proposed", history(e, t))
-    step.require("nothing but the history", forall(u, log(n, u) >> history(e, u)))
+    step.require("log is within the history", forall(u, log(n, u) >> history(e, u)))
     log_next(step, n, e, t)
 
 
 def acknowledge(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower acknowledges a proposal that is in its log."""
     require_accepted_epoch(step, n, e)
-    step.require("in the epoch", entered(n, e) & written(n, e))
+    step.require("has entered the epoch", entered(n, e) & written(n, e))
     step.require("is logged", log(n, t))
     step.insert(acked, n, e, t)
 
@@ -256,55 +259,56 @@ def acknowledge(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
 def commit(step: TransitionBuilder, e: Term, t: Term, q: Term) -> None:
     """The leader commits a transaction that a quorum acknowledged, in order."""
     step.require("the epoch is established", established(e))
-    step.require("of its history", history(e, t))
+    step.require("is in the history", history(e, t))
     step.require("a quorum acknowledged", forall(n, member(n, q) >> acked(n, e, t)))
-    step.require("in order", forall(u, (history(e, u) & (u < t)) >> committed(e, u)))
+    step.require("commits in order", forall(u, (history(e, u) & (u < t)) >> committed(e, u)))
     step.insert(committed, e, t)
 
 
 def deliver(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower delivers its log up to a committed transaction."""
     require_accepted_epoch(step, n, e)
-    step.require("in the epoch", entered(n, e) & written(n, e))
-    step.require("committed and logged", committed(e, t) & log(n, t))
+    step.require("has entered the epoch", entered(n, e) & written(n, e))
+    step.require("is committed and logged", committed(e, t) & log(n, t))
     earlier = forall((a, u), (delivered(n, a, u) & (z < u) & log(n, z) & (z <= t)) >> delivered(n, a, z))
     step.ensure(
-        "DeliversInOrder", forall(z, earlier), "What is delivered now comes after all that was delivered."
+        "DeliversInOrder", forall(z, earlier), "A delivered transaction follows all earlier deliveries."
     )
     step.assign(delivered, n, e, u, value=delivered(n, e, u) | (log(n, u) & (u <= t)))
 
 
 def inform(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """An observer logs and delivers a committed transaction, without acknowledging it."""
-    step.require("observes", observer(n))
+    step.require("is an observer", observer(n))
     require_accepted_epoch(step, n, e)
-    step.require("in the epoch", entered(n, e) & written(n, e))
-    step.require("committed", committed(e, t))
+    step.require("has entered the epoch", entered(n, e) & written(n, e))
+    step.require("is committed", committed(e, t))
     log_next(step, n, e, t)
     step.assign(delivered, n, e, u, value=delivered(n, e, u) | equal(u, t) | (log(n, u) & (u < t)))
 
 
 def forget(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A leader stops counting a rejoining follower's acknowledgements from ``t`` on, to truncate its log there."""
-    step.require("initial history still counts", forall(u, initial(e, u) >> (u < t)))
-    step.require("committed still counts", forall(u, committed(e, u) >> (u < t)))
+    """Before it sends TRUNC to a rejoining follower, a leader stops counting the ACKs of the truncated suffix."""
+    step.require("keeps ACKs of the initial history", forall(u, initial(e, u) >> (u < t)))
+    step.require("keeps ACKs of committed transactions", forall(u, committed(e, u) >> (u < t)))
     step.assign(acked, n, e, u, value=acked(n, e, u) & (u < t))
 
 
 def truncate(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A follower truncates its log from ``t`` on; the epoch lacks these transactions or will resend them.
+    """A follower truncates a suffix of its log that the epoch's history lacks or that the leader will resend.
 
-    They may have been committed since the leader sent TRUNC, but this follower has not delivered them.
+    The suffix starts at ``t``. It may have been committed since the leader sent TRUNC, but this follower has not
+    delivered it.
     """
     require_accepted_epoch(step, n, e)
-    step.require("was sent NEWLEADER", started(e))
-    step.require("nothing initial is lost", forall(u, (log(n, u) & (t <= u)) >> ~initial(e, u)))
-    step.require("no longer counts", forall(u, acked(n, e, u) >> (u < t)))
-    step.require("nothing delivered is lost", forall(u, delivered(n, e, u) >> (u < t)))
+    step.require("NEWLEADER was sent", started(e))
+    step.require("keeps the initial history", forall(u, (log(n, u) & (t <= u)) >> ~initial(e, u)))
+    step.require("ACK is no longer counted", forall(u, acked(n, e, u) >> (u < t)))
+    step.require("keeps delivered transactions", forall(u, delivered(n, e, u) >> (u < t)))
     step.ensure(
         "NoDeliveredIsTruncated",
         forall((a, u), (delivered(n, a, u) & log(n, u)) >> (u < t)),
-        "Nothing that a server has delivered is taken off its log.",
+        "No delivered transaction is removed from the server's log.",
     )
     step.assign(log, n, u, value=log(n, u) & (u < t))
 
@@ -315,11 +319,11 @@ def recover(step: TransitionBuilder, n: Term, e: Term) -> None:
     The server crashed between the two writes (``QuorumPeer.loadDataBase``, ZOOKEEPER-1653), and may have accepted a
     still later epoch.
     """
-    step.require("accepted", accepted(n, e))
-    step.require("not entered", ~entered(n, e))
-    step.require("was sent NEWLEADER", started(e))
-    step.require("all of the initial history", forall(t, initial(e, t) >> log(n, t)))
-    step.require("nothing but the history", forall(t, log(n, t) >> history(e, t)))
+    step.require("has accepted the epoch", accepted(n, e))
+    step.require("has not entered the epoch", ~entered(n, e))
+    step.require("NEWLEADER was sent", started(e))
+    step.require("log covers the initial history", forall(t, initial(e, t) >> log(n, t)))
+    step.require("log is within the history", forall(t, log(n, t) >> history(e, t)))
     step.assign(entered, n, a, value=a <= e)
     step.assign(passed, n, a, value=a < e)
 
@@ -352,15 +356,15 @@ TRANSITIONS = (
 )
 
 AXIOMS = (
-    NamedFormula("zero comes first", forall(e, zero <= e)),
-    NamedFormula("zxids go with epochs", forall((t, u), (t <= u) >> (ep(t) <= ep(u)))),
+    NamedFormula("zero is the least epoch", forall(e, zero <= e)),
+    NamedFormula("zxid order follows epoch order", forall((t, u), (t <= u) >> (ep(t) <= ep(u)))),
     NamedFormula("quorums intersect", forall((p, q), exists(n, member(n, p) & member(n, q)))),
     NamedFormula("observers have no vote", forall((n, q), observer(n) >> ~member(n, q))),
 )
 
 PROTOCOL = Theory(
     name="zab",
-    sentence="Zab for any number of servers, epochs and transactions",
+    sentence="safety of abstract Zab for any number of servers, epochs and transactions",
     sorts=(Server, Quorum, Epoch, Txn),
     functions=(_ep, zero.function),
     relations=(

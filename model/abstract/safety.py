@@ -40,12 +40,12 @@ SAFETY = (
     NamedFormula(
         "P1s",
         forall((a, b, t), (committed(a, t) & (a < b) & started(b)) >> initial(b, t)),
-        "What was ever committed is in the initial history of every later epoch.",
+        "Every committed transaction is in the initial history of every later epoch.",
     ),
     NamedFormula(
         "Durability",
         forall((a, t, q), committed(a, t) >> exists(n, member(n, q) & log(n, t))),
-        "Every quorum has a server with what was committed in its log.",
+        "Every committed transaction is in the log of at least one server of every quorum.",
     ),
     NamedFormula(
         "P2",
@@ -58,7 +58,7 @@ SAFETY = (
                 & forall(d, (b <= d) >> ~committed(d, t))
             ),
         ),
-        "What an established epoch started without is in no later history and no log of a server that entered it.",
+        "A transaction that an established epoch omits is in no later history or log, and is never committed.",
     ),
     NamedFormula(
         "InitialHistoryIntegrity",
@@ -67,14 +67,14 @@ SAFETY = (
             (a, b, t, u),
             (established(a) & (a < b) & initial(a, t) & initial(b, u) & (u < t)) >> initial(a, u),
         ),
-        "Every later initial history begins with that of each established epoch.",
+        "The initial history of an established epoch is a prefix of every later initial history.",
     ),
     NamedFormula(
         "Agreement",
         forall(
             (n, m, a, b, t, u), (delivered(n, a, t) & delivered(m, b, u) & (t <= u)) >> delivered(m, b, t)
         ),
-        "Of what two servers have delivered, one is a beginning of the other.",
+        "Of any two servers' delivered sequences, one is a prefix of the other.",
     ),
     NamedFormula(
         "LocalPrimaryOrder",
@@ -83,7 +83,7 @@ SAFETY = (
             (history(e, t) & history(e, u) & equal(ep(t), e) & equal(ep(u), e) & (t < u) & delivered(n, a, u))
             >> delivered(n, a, t),
         ),
-        "A server that delivers a transaction delivers all that its primary broadcast before it.",
+        "A server that delivers a transaction also delivers all earlier transactions of the same primary.",
     ),
     NamedFormula(
         "GlobalPrimaryOrder",
@@ -96,16 +96,16 @@ SAFETY = (
     NamedFormula(
         "PrimaryIntegrity",
         forall((n, a, e, t), (delivered(n, a, t) & (ep(t) < e) & established(e)) >> history(e, t)),
-        "What anyone delivers of earlier epochs, the primary of an established epoch started with.",
+        "The initial history of an established epoch contains every delivered transaction of an earlier epoch.",
     ),
     NamedFormula(
         "Integrity",
         forall((n, a, t), delivered(n, a, t) >> history(ep(t), t)),
-        "What is delivered was broadcast by the primary of its epoch.",
+        "Every delivered transaction was broadcast by the primary of its epoch.",
     ),
     NamedFormula(
         "DeliveredFromLog",
         forall((n, a, t, u), (delivered(n, a, t) & log(n, u) & (u <= t)) >> delivered(n, a, u)),
-        "A server has delivered a beginning of its log.",
+        "A server's delivered transactions are a prefix of its log.",
     ),
 )

@@ -205,7 +205,7 @@ class ZabRefinement:
             for difference in (
                 *compare_disk(structure, number, name, _read_disk(server)),
                 *describe_mismatch(
-                    f"what {format_server_name(name)} has delivered",
+                    f"the delivered sequence of {format_server_name(name)}",
                     format_zxids(get_delivered(server)),
                     list_related_zxids(structure, "delivered", number),
                 ),

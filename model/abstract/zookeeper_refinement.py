@@ -49,7 +49,8 @@ NEWLEADER_TRANSITIONS = frozenset({"learner_process_newleader", "learner_continu
 def list_minimal_quorums(scope: Scope) -> list[tuple[int, ...]]:
     if scope.reconfigurations:
         raise UsageError(
-            "the proof is of quorums that never change (docs/models/proof.md): leave out --reconfigurations"
+            "abstract Zab has a fixed quorum system, so membership changes cannot be mapped to it",
+            hint="omit --reconfigurations",
         )
     minimal: list[tuple[int, ...]] = []
     for subset in nonempty_subsets(scope.voters):
@@ -224,7 +225,7 @@ class ZooKeeperRefinement:
         """Return the abstract state of a cold start: all servers restarted after committing epoch 1's history."""
         if scope.start == "divergent":
             raise UsageError(
-                "divergent disks are not mapped to the proved protocol: use --start cold or serving"
+                "--start divergent has no mapping to abstract Zab", hint="use --start cold or --start serving"
             )
         empty = ensemble(
             theory,
@@ -309,14 +310,14 @@ def _compare_server(me: Server, number: int, structure: Structure) -> Iterator[s
     )
     if me.phase is Phase.BROADCAST:
         yield from describe_mismatch(
-            f"what server {sid} has delivered",
+            f"the delivered sequence of server {sid}",
             format_zxids(list_delivered(me)),
             list_related_zxids(structure, "delivered", number),
         )
     if me.is_leading and me.phase in EPOCH_STARTED_PHASES:
         txns = (*me.tree.log, *me.to_apply.value, *(proposal.txn for proposal in me.outstanding.value))
         yield from describe_mismatch(
-            f"history of epoch {me.epoch}",
+            f"the history of epoch {me.epoch}",
             format_zxids(txns),
             list_related_zxids(structure, "history", me.epoch),
         )
@@ -328,12 +329,12 @@ def _find_miscounted_acks(me: Server, structure: Structure) -> Iterator[str]:
     names = structure.domain.names
     for sid in me.supporting:
         if (names["server"].index(str(sid)), me.epoch) not in structure.relations["adopted"]:
-            yield f"server {me.sid} counts an ACK of NEWLEADER that server {sid} did not give"
+            yield f"server {me.sid} counts an ACK of NEWLEADER that server {sid} did not send"
     for proposal in me.outstanding.value:
         zxid = names["txn"].index(str(proposal.txn.zxid))
         for sid in proposal.acks:
             if (names["server"].index(str(sid)), me.epoch, zxid) not in structure.relations["acked"]:
                 yield (
-                    f"server {me.sid} counts the ACK of {proposal.txn.zxid} by server {sid}, "
-                    "which was told to cut that"
+                    f"server {me.sid} still counts server {sid}'s ACK of {proposal.txn.zxid}, "
+                    "although it sent that server a TRUNC that removes the transaction"
                 )

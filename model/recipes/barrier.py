@@ -79,7 +79,11 @@ def wait_for_all(scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "barrier", "A barrier for all clients", meet, lambda _scope: [Node(FOLDER)], history=True
+    "barrier",
+    "Barrier: clients proceed once all have registered",
+    meet,
+    lambda _scope: [Node(FOLDER)],
+    history=True,
 )
 must_end(model)
 
@@ -90,14 +94,14 @@ def nobody_passes_early(s: State, c: Id) -> bool | because:
     if said(s, c, PASSED) is None:
         return True
     missing = [str(d) for d in s.clients if not s.leader.has_had(Child(FOLDER, d))]
-    return because(f"{c} has passed without {' and '.join(missing)}") if missing else True
+    return because(f"{c} passed the barrier before {' and '.join(missing)} registered") if missing else True
 
 
-flaw(model, "as-taught", "the children are counted, and those who have passed leave", "Deadlock")
+flaw(model, "as-taught", "clients only count the children, so an early leaver blocks the others", "Deadlock")
 flaw(
     model,
     "any-event-opens",
-    "a lost connection is taken for the event that was waited for",
+    "a client treats a connection loss as the watch event that opens the barrier",
     "NobodyPassesEarly",
     "Curator 1290",
     losses=1,

@@ -32,7 +32,17 @@ from zabcheck.model.recipes.requests import (
     SetData,
     Unsay,
 )
-from zabcheck.model.recipes.service import Scope, State, believes, clients, coordination, flaw, not_both
+from zabcheck.model.recipes.service import (
+    EXPIRIES_HELP,
+    LOSSES_HELP,
+    Scope,
+    State,
+    believes,
+    clients,
+    coordination,
+    flaw,
+    not_both,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Generator
@@ -44,14 +54,16 @@ if TYPE_CHECKING:
 class Collectors(Scope):
     """The scope of the collectors recipe."""
 
-    clients: int = option(3, "the one that divides, and collectors", minimum=2)
-    losses: int = option(0, "connections that break", minimum=0)
-    expiries: int = option(0, "sessions that end while their client is alive", minimum=0)
-    sources: int = option(2, "sources of logs", minimum=1)
+    clients: int = option(3, "number of clients: one coordinator, and the collectors", minimum=2)
+    losses: int = option(0, LOSSES_HELP, minimum=0)
+    expiries: int = option(0, EXPIRIES_HELP, minimum=0)
+    sources: int = option(2, "number of log sources", minimum=1)
     division: str = option(
-        "global", "what is divided anew when collectors change", choices=("global", "local")
+        "global",
+        "when the collectors change, reassign all sources (global) or as few as possible (local)",
+        choices=("global", "local"),
     )
-    polls: int = option(0, "1: the one that divides looks now and then, in place of watching", minimum=0)
+    polls: int = option(0, "1 makes the coordinator poll instead of setting watches", minimum=0)
 
 
 def list_sources(scope: Any) -> str:
@@ -174,7 +186,7 @@ def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
 
 model = coordination(
     "collectors",
-    "Cluster management: who collects which logs",
+    "Cluster management: a coordinator assigns log sources to live collectors",
     take_part,
     lambda scope: [Node(f"/{c}") for c in list_collectors(scope)],
     scope=Collectors,
@@ -205,4 +217,10 @@ def all_collected(s: State, source: str) -> bool:
     return any(believes(s, c, make_claim(source)) for c in s.clients)
 
 
-flaw(model, "as-taught", "the list alone says who collects a source", "OneCollector", clients=3)
+flaw(
+    model,
+    "as-taught",
+    "a collector trusts its assignment list and does not lock the source",
+    "OneCollector",
+    clients=3,
+)

@@ -39,7 +39,7 @@ USES = Belief("uses the configuration", DATABASE, "LastValue")
 class Changes(Scope):
     """The scope of the configuration recipe."""
 
-    changes: int = option(2, "changes that are published", minimum=1)
+    changes: int = option(2, "number of configuration changes to publish", minimum=1)
 
 
 def take_part(me: Id, scope: Changes) -> Generator[Any, Any, None]:
@@ -85,7 +85,7 @@ def follow(scope: Changes) -> Generator[Any, Any, None]:
 
 model = coordination(
     "configuration",
-    "Publish and subscribe: a database is switched, and everybody follows",
+    "Publish/subscribe: clients track a changing configuration value",
     take_part,
     lambda _scope: [Node(DATABASE, 0)],
     scope=Changes,
@@ -101,7 +101,7 @@ def is_current(s: State, c: Id) -> bool | because:
     """Every subscriber eventually uses the last published value."""
     last = s.leader.data(DATABASE)
     used = said(s, c, USES)
-    return used == last or because(f"{c} uses database {used} for ever, and {last} was published")
+    return used == last or because(f"{c} keeps using configuration {used}, but the latest is {last}")
 
 
 @model.final
@@ -120,11 +120,17 @@ def never_regresses(before: State, after: State, c: Id) -> bool:
     return old is None or (new is not None and new >= old)
 
 
-flaw(model, "watches-after-reading", "the watch is set by a second request", "Deadlock", "watchconf 5")
+flaw(
+    model,
+    "watches-after-reading",
+    "a subscriber reads the znode and sets the watch in separate requests",
+    "Deadlock",
+    "watchconf 5",
+)
 flaw(
     model,
     "forgets-watches",
-    "the watch is not set again after a lost connection or session",
+    "a subscriber does not set its watch again after a connection loss or session expiry",
     "Deadlock",
     "kazoo 29, kazoo 257",
     losses=1,
@@ -132,7 +138,7 @@ flaw(
 flaw(
     model,
     "compares-versions",
-    "what has an older version is taken for old, also of a node that was deleted and made again",
+    "a subscriber ignores lower versions, although a recreated znode restarts at version 0",
     "Deadlock",
     "CURATOR-391",
 )

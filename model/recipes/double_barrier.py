@@ -83,7 +83,7 @@ def leave(mine: Child) -> Generator[Any, Any, None]:
 
 model = coordination(
     "double-barrier",
-    "A barrier that clients enter and leave together",
+    "Double barrier: clients enter together and leave together",
     meet,
     lambda _scope: [Node(FOLDER)],
     history=True,
@@ -97,7 +97,7 @@ def begin_together(s: State, c: Id) -> bool | because:
     if said(s, c, ENTERED) is None:
         return True
     missing = [str(d) for d in s.clients if not s.leader.has_had(Child(FOLDER, d))]
-    return because(f"{c} has entered without {' and '.join(missing)}") if missing else True
+    return because(f"{c} entered before {' and '.join(missing)} registered") if missing else True
 
 
 @model.invariant(over=clients, name="LeaveTogether")
@@ -106,7 +106,7 @@ def leave_together(s: State, c: Id) -> bool | because:
     if said(s, c, LEFT) is None or not is_in_first_session(s, c):
         return True
     inside = [str(d) for d in s.clients if said(s, d, ENTERED) is None and is_in_first_session(s, d)]
-    return because(f"{c} has left before {' and '.join(inside)} entered") if inside else True
+    return because(f"{c} left before {' and '.join(inside)} entered") if inside else True
 
 
 def is_in_first_session(s: State, c: Id) -> bool:
@@ -114,4 +114,4 @@ def is_in_first_session(s: State, c: Id) -> bool:
     return s.clients[c].open and s.clients[c].session.number == 1
 
 
-flaw(model, "watches-too-late", "the watch for /ready is set after the others may have gone on", "Deadlock")
+flaw(model, "watches-too-late", "a client watches /ready only after it has counted the children", "Deadlock")

@@ -114,7 +114,12 @@ def is_left(mine: Any) -> Generator[Any, Any, bool]:
     return bool(node.data == mine)
 
 
-model = coordination("election", "Master election by one ephemeral node", serve, lambda _scope: [Node(EPOCH)])
+model = coordination(
+    "election",
+    "Master election among clients, with one ephemeral znode",
+    serve,
+    lambda _scope: [Node(EPOCH)],
+)
 must_end(model)
 model.assertion(FENCING.name)
 
@@ -128,14 +133,14 @@ def one_master(s: State, a: Id, b: Id) -> bool | because:
 flaw(
     model,
     "does-not-know-itself",
-    "the node of a write whose answer was lost is taken for another's",
+    "after a lost response, a client does not recognize the znode that it created",
     "Deadlock",
     losses=1,
 )
 flaw(
     model,
     "knows-its-name",
-    "the node of the session before is taken for one's own",
+    "a client treats the znode of its previous session as its own",
     "MutualExclusion",
     "Kafka before KAFKA-6082",
     resets=1,
@@ -143,7 +148,7 @@ flaw(
 flaw(
     model,
     "no-fencing",
-    "what masters write to does not look at the epoch",
+    "the protected resource does not check the master's epoch",
     "Fencing",
     "KAFKA-6082",
     expiries=1,
@@ -151,7 +156,7 @@ flaw(
 flaw(
     model,
     "resigns-blindly",
-    "a deletion whose answer was lost is repeated, and hits the next master's node",
+    "a client retries a delete after a lost response, and removes the next master's znode",
     "MutualExclusion",
     losses=1,
     expiries=1,

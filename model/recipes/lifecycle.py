@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Standing
+from zabcheck.model.recipes.narration import describe_ending
 from zabcheck.model.recipes.requests import NextEvent
 
 if TYPE_CHECKING:
@@ -18,24 +19,21 @@ def summarize_client(s: State, c: Id) -> Standing:
     nodes = " and ".join(
         sorted(str(node.path) for node in s.leader.value.nodes if node.owner and node.owner.client == c)
     )
-    role = (
-        " with ".join(filter(None, (_describe_role(client), nodes)))
-        if _describe_role(client)
-        else nodes and f"has {nodes}"
-    )
-    lost = "" if client.open or not role else ", but its session is over"
+    activity, owned = _describe_role(client), nodes and f"owns {nodes}"
+    role = f"{activity} ({owned})" if activity and owned else activity or owned
+    lost = "" if client.open or not role else ", but its session has expired"
     return Standing(role + lost, active=bool(client.beliefs))
 
 
 def _describe_role(client: Client) -> str:
     """Describe whether a client has finished, holds claims or waits for an event."""
     if client.ended:
-        return "is done" if client.ended == "returned" else f"has failed: {client.ended}"
+        return describe_ending(client.ended)
     if client.beliefs:
         return " and ".join(sorted(_describe_claim(claim) for claim, _ in client.beliefs))
-    return "waits for an event" if isinstance(client.task.request, NextEvent) else ""
+    return "waits for a watch event" if isinstance(client.task.request, NextEvent) else ""
 
 
 def _describe_claim(claim: Any) -> str:
     """Describe a recipe's `Belief`, or the name of a resource that user code holds exclusively."""
-    return f"has {claim}" if isinstance(claim, str) else str(claim)
+    return f"holds {claim}" if isinstance(claim, str) else str(claim)

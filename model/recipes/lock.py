@@ -143,7 +143,7 @@ def release(mine: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 
 model = coordination(
     "lock",
-    "A distributed lock: each client waits for the one before it",
+    "Distributed lock: each client watches its predecessor",
     lock,
     lambda _scope: [Node(FOLDER)],
 )
@@ -159,15 +159,29 @@ def exclusive(s: State, a: Id, b: Id) -> bool | because:
 
 
 flaw(
-    model, "as-taught", "nobody looks whether the one before is still there when the watch is set", "Deadlock"
+    model, "as-taught", "a client waits for its predecessor without checking that it still exists", "Deadlock"
 )
-flaw(model, "herd", "every client watches the folder, and all wake up for each release", "NoHerd", clients=3)
-flaw(model, "gives-up", "an error ends the attempt, and the node stays", "Deadlock", "CURATOR-45", losses=1)
-flaw(model, "creates-again", "after a lost connection, a second node", "Deadlock", "zk-ruby 54", losses=1)
+flaw(model, "herd", "every client watches the parent znode, so each release wakes all", "NoHerd", clients=3)
+flaw(
+    model,
+    "gives-up",
+    "a client gives up after a connection loss and leaves its znode behind",
+    "Deadlock",
+    "CURATOR-45",
+    losses=1,
+)
+flaw(
+    model,
+    "creates-again",
+    "a client creates a second znode after a connection loss",
+    "Deadlock",
+    "zk-ruby 54",
+    losses=1,
+)
 flaw(
     model,
     "finds-without-sync",
-    "the node of a write that is still under way is not found, and another is made",
+    "after a connection loss, a client looks for its znode without sync, misses it, and creates another",
     "Deadlock",
     "CURATOR-264; kazoo 2.11",
     losses=1,
@@ -175,7 +189,7 @@ flaw(
 flaw(
     model,
     "no-fencing",
-    "what is protected takes writes without a token",
+    "the protected resource accepts writes without a fencing token",
     "Fencing",
     FENCING.source,
     expiries=1,
@@ -183,16 +197,22 @@ flaw(
 flaw(
     model,
     "counter-at-limit",
-    "the folder is never made anew, and after 2147483647 nodes all get the same number",
+    "the parent's sequence counter reaches 2147483647, so all further znodes get the same number",
     "MutualExclusion",
     "ZOOKEEPER-3249",
     earlier=LAST,
 )
-flaw(model, "orders-by-name", "nodes are ordered by their whole name", "MutualExclusion", "ZOOKEEPER-2931")
+flaw(
+    model,
+    "orders-by-name",
+    "znodes are sorted by name instead of by sequence number",
+    "MutualExclusion",
+    "ZOOKEEPER-2931",
+)
 flaw(
     model,
     "adopts-old-node",
-    "a client relies on the node of its old session, which ends with that session",
+    "a client adopts the znode of its previous session, which is deleted when that session expires",
     "MutualExclusion",
     "CURATOR-498",
     losses=1,

@@ -63,7 +63,7 @@ def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "naming", "Unique names from sequential nodes", name_a_job, lambda _scope: [Node(FOLDER)]
+    "naming", "Unique names from sequential znodes", name_a_job, lambda _scope: [Node(FOLDER)]
 )
 must_end(model)
 
@@ -78,13 +78,13 @@ def unique(s: State, a: Id, b: Id) -> bool | because:
 flaw(
     model,
     "tidies-up",
-    "the folder is deleted when it is empty, and the next one counts from 0",
+    "the empty parent znode is deleted, which resets its sequence counter",
     "UniqueNames",
 )
 flaw(
     model,
     "counter-at-limit",
-    "a node is deleted when its name is taken, and after 2147483647 nodes the next one has the same",
+    "the parent's sequence counter reaches 2147483647, so a deleted znode's name is reused",
     "UniqueNames",
     "ZOOKEEPER-3249",
     earlier=LAST,

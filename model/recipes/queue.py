@@ -30,7 +30,7 @@ def line_up(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "queue", "A queue in which clients wait for their turn", line_up, lambda _scope: [Node(FOLDER)]
+    "queue", "FIFO queue: clients are served in order of arrival", line_up, lambda _scope: [Node(FOLDER)]
 )
 must_end(model)
 
@@ -42,10 +42,16 @@ def in_order(before: State, after: State, c: Id) -> bool | because:
     if mine is None or said(before, c, SERVED) is not None or not after.clients[c].open:
         return True
     later = [str(d) for d in after.clients if d != c and (said(before, d, SERVED) or -1) > mine]
-    return because(f"{c} is served after {' and '.join(later)}, which came later") if later else True
+    return because(f"{c} is served after {' and '.join(later)}, which joined later") if later else True
 
 
 flaw(
-    model, "as-taught", "nobody looks whether the one before is still there when the watch is set", "Deadlock"
+    model, "as-taught", "a client waits for its predecessor without checking that it still exists", "Deadlock"
 )
-flaw(model, "orders-by-name", "nodes are ordered by their whole name", "FirstInFirstOut", "ZOOKEEPER-2931")
+flaw(
+    model,
+    "orders-by-name",
+    "znodes are sorted by name instead of by sequence number",
+    "FirstInFirstOut",
+    "ZOOKEEPER-2931",
+)

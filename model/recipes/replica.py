@@ -121,7 +121,7 @@ def _list_missed_changes(replica: Replica, request: Any) -> tuple[str, ...]:
     """Describe the unapplied transactions that affect the requested node or its children."""
     path = request.path
     return tuple(
-        str(change)
+        ", ".join(f"{touched} {kind}" for touched, kind in change.kinds)
         for change in replica.unapplied
         if any(path in (touched, parent(touched)) for touched, _ in change.kinds)
     )
@@ -218,7 +218,7 @@ class Server(Cell[Replica]):
     def describe_lag(self, request: Any) -> str:
         """Describe the unapplied transactions that affect a read, as a suffix for the step's narration."""
         changes = self.view(_list_missed_changes, request)
-        return f" (its server does not know yet: {', '.join(changes)})" if changes else ""
+        return f" (stale read; not yet applied: {', '.join(changes)})" if changes else ""
 
     def answer_write(self) -> Response:
         """Apply transactions up to the client's pending write, and return its response."""

@@ -250,12 +250,12 @@ OTHERS = (NextEvent, Rest, Use)
 def fault_of(request: Any) -> str:
     """Return why a yielded value is not a valid request, or "" if it is valid."""
     if not isinstance(request, (*READS, *WRITES, *LOCAL, *OTHERS)):
-        return "it is none of the requests in zabcheck.model.recipes.requests"
+        return "this is not one of the requests in zabcheck.model.recipes.requests"
     parts = request.requests if isinstance(request, Multi) else (request,)
     paths = [part.path for part in parts if hasattr(part, "path")]
     folders = [path.folder if isinstance(path, Child) else path for path in paths]
     if any(folder and (folder[0] != "/" or folder[-1] == "/") for folder in folders):
-        return 'a path begins with "/" and does not end with it, and that of the root is ""'
+        return 'a path must start with "/" and must not end with "/"; the root is ""'
     return ""
 
 

@@ -36,10 +36,13 @@ from zabcheck.checker import (
 from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES
 from zabcheck.model.recipes.lifecycle import summarize_client
 from zabcheck.model.recipes.narration import (
+    describe_connection_loss,
+    describe_reply,
     describe_request,
     describe_response,
     describe_wait,
     describe_write,
+    format_event,
 )
 from zabcheck.model.recipes.replica import Replica, Server
 from zabcheck.model.recipes.requests import (
@@ -67,16 +70,19 @@ if TYPE_CHECKING:
 
 LOST = "connection lost"  # queued among a client's watch events
 
+LOSSES_HELP = "maximum number of connection losses"
+EXPIRIES_HELP = "maximum number of session expiries of running clients"
+
 
 @dataclass(frozen=True)
 class Bounds:
     """The number of clients and the fault budgets."""
 
-    clients: int = option(2, "clients", minimum=1)
-    losses: int = option(1, "connections that break", minimum=0)
-    expiries: int = option(1, "sessions that end while their client is alive", minimum=0)
+    clients: int = option(2, "number of clients", minimum=1)
+    losses: int = option(1, LOSSES_HELP, minimum=0)
+    expiries: int = option(1, EXPIRIES_HELP, minimum=0)
     resets: int = option(
-        0, "sessions that a client gives up for a new one while the old one goes on", minimum=0
+        0, "maximum number of times that a client abandons a live session and opens a new one", minimum=0
     )
 
 
@@ -84,7 +90,7 @@ class Bounds:
 class Scope(Bounds):
     """A recipe's bounds and enabled flaws."""
 
-    earlier: int = option(0, "nodes that each folder has had before", minimum=0)
+    earlier: int = option(0, "initial value of each parent znode's sequence counter", minimum=0)
     flaws: frozenset[str] = frozenset()
     """The names of the enabled variants, each of which makes the recipe misbehave."""
 
@@ -179,9 +185,9 @@ def coordination(
     """
     if not isgeneratorfunction(recipe) or len(signature(recipe).parameters) != 2:
         raise ContractError(
-            f"{recipe.__name__} is no generator function of (me, scope)",
+            f"recipe '{recipe.__name__}' is not a generator function with two parameters",
             where=f"{recipe.__code__.co_filename}:{recipe.__code__.co_firstlineno}",
-            remedy="let it take both, and yield what it asks for",
+            remedy=f"define it as `def {recipe.__name__}(me, scope)` and yield its requests",
         )
     model = Coordination(name, sentence, scope, MODEL_GLOSSARY)
     model.recipe, model.nodes = recipe, nodes
@@ -241,7 +247,7 @@ def settle(s: State, client: Client) -> None:
                 beliefs[belief] = token
                 narrate(partial("now {} {}".format, client.name, belief))
             case Unsay(belief) if beliefs.pop(belief, None) is not None:
-                narrate(partial("{} {} no longer".format, client.name, belief))
+                narrate(partial("{} no longer {}".format, client.name, belief))
         value = client.session if isinstance(task.request, MySession) else None
         task = s.process.resume(task, Answer(value), client.name)
     client.task, client.beliefs = task, frozenset(beliefs.items())
@@ -306,7 +312,7 @@ def answer(s: State, c: Id) -> None:
     require(client.asked)
     response, events = client.server.answer_write()
     client.asked = False
-    narrate(lambda: f"{c} gets the answer: {describe_response(response, client.task.request)}")
+    narrate(lambda: describe_reply(c, client.task.request, response))
     hear(client, events)
     tell(s, client, response)
 
@@ -318,7 +324,13 @@ def wake(s: State, c: Id) -> None:
     if client.events.is_empty:
         hear(client, client.server.take_events(client.session))
     event = client.events.receive()
-    narrate(lambda: f"{c} is told: {event}")
+    narrate(
+        lambda: (
+            f"{c} receives {format_event(event)}"
+            if isinstance(event, Event)
+            else f"{c} is notified of the connection loss"
+        )
+    )
     tell(s, client, Answer(error="ConnectionLoss") if event is LOST else Answer(event))
 
 
@@ -326,7 +338,7 @@ def rest(s: State, c: Id) -> None:
     """A polling client sleeps while its server applies one more transaction."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, Rest))
-    narrate(lambda: f"{c} waits a while")
+    narrate(lambda: describe_request(c, client.task.request))
     client.server.catch_up()
     tell(s, client, Answer())
 
@@ -340,14 +352,10 @@ def use(s: State, c: Id) -> None:
     accepted = presented < 0 or presented >= s.token
     FENCING.check(
         not accepted or granted >= s.token,
-        lambda: f"{c} uses what is protected after a client that was granted the right later",
+        lambda: f"{c} uses the protected resource after a client with a newer fencing token",
     )
     s.token = max(s.token, granted)
-    narrate(
-        lambda: (
-            f"{describe_request(c, client.task.request)}, which is {'accepted' if accepted else 'refused'}"
-        )
-    )
+    narrate(lambda: f"{describe_request(c, client.task.request)} ({'accepted' if accepted else 'rejected'})")
     tell(s, client, Answer(accepted))
 
 
@@ -355,7 +363,7 @@ def notice(s: State, c: Id) -> None:
     """A client learns that its session has expired, and opens a new one."""
     client = s.clients[c]
     require(not client.open and not client.ended and not isinstance(client.task.request, Use))
-    narrate(lambda: f"{c} hears that its session {client.session} is over, and begins a new one")
+    narrate(lambda: f"{c} learns that session {client.session} has expired, and opens a new session")
     begin_session(s, client)
 
 
@@ -374,7 +382,7 @@ def reap(s: State, c: Id) -> None:
     client = s.clients[c]
     require(client.old is not None)
     change = s.leader.end(client.old)
-    narrate(lambda: f"the leader ends the session that {c} gave up{change.loss}")
+    narrate(lambda: f"the leader expires the abandoned session of {c}{change.loss}")
     commit(s, change)
     client.old = None
 
@@ -387,9 +395,7 @@ def arrive(s: State, c: Id) -> None:
     client.late = None
     require(client.open if session == client.session else session == client.old)
     change = s.leader.decide(session, request)
-    narrate(
-        lambda: f"what {c} had asked for gets to the leader after all: {describe_write(c, request, change)}"
-    )
+    narrate(lambda: f"a delayed write reaches the leader: {describe_write(c, request, change)}")
     commit(s, replace(change, answer=None))
 
 
@@ -405,13 +411,9 @@ def lose(s: State, c: Id) -> None:
     client.events.clear()
     if not asked and choose((False, True)):
         client.events.send(LOST)
-        narrate(
-            lambda: f"{c} loses its connection, with all watches, and is back before it asks for anything"
-        )
+        narrate(lambda: f"{c} loses its connection and its watches, and reconnects before its next request")
     else:
-        narrate(
-            lambda: f"{c} loses its connection, and does not know what became of its request to {request}"
-        )
+        narrate(lambda: describe_connection_loss(c, request))
         if isinstance(request, WRITES) and not asked and not isinstance(request, Sync):
             client.late = (client.session, request)
         tell(s, client, Answer(error="ConnectionLoss"))
@@ -425,7 +427,7 @@ def expire(s: State, c: Id) -> None:
     s.expiries -= 1
     client.open = False
     change = s.leader.end(client.session)
-    narrate(lambda: f"the leader ends the session of {c}, which does not know yet{change.loss}")
+    narrate(lambda: f"the leader expires the session of {c}{change.loss}; {c} is not yet notified")
     commit(s, change)
 
 
@@ -437,7 +439,7 @@ def reset(s: State, c: Id) -> None:
     require(not client.ended and not isinstance(client.task.request, Use))
     s.resets -= 1
     client.old = client.session
-    narrate(lambda: f"{c} gives up its session {client.old}, which goes on, and begins a new one")
+    narrate(lambda: f"{c} abandons its live session {client.old} and opens a new session")
     begin_session(s, client)
 
 
@@ -454,14 +456,14 @@ def believes(s: State, c: Id, belief: Belief) -> bool:
 def not_both(s: State, a: Id, b: Id, belief: Belief) -> bool | because:
     """Check that two clients with open sessions do not both hold an exclusive claim."""
     return not (believes(s, a, belief) and believes(s, b, belief)) or because(
-        f"{a} {belief}, and {b} {belief} too"
+        f"{a} {belief} while {b} {belief}"
     )
 
 
 def nobody_waits(s: State) -> bool | because:
     """In a terminal state, every client has finished its recipe."""
     waiting = [describe_wait(c, client.task.request) for c, client in s.clients.items() if not client.ended]
-    return because(f"{' and '.join(waiting)}, and nothing happens any more") if waiting else True
+    return because(f"{' and '.join(waiting)}, and no step is enabled") if waiting else True
 
 
 def ends(s: State, c: Id) -> bool:

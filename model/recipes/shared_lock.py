@@ -32,7 +32,7 @@ WRITES = Belief("writes", FOLDER)
 class Readers(Scope):
     """The scope of the read/write lock recipe."""
 
-    readers: int = option(1, "clients that only read; the others write", minimum=0)
+    readers: int = option(1, "number of clients that read; the others write", minimum=0)
 
 
 def list_readers(scope: Any) -> tuple[Id, ...]:
@@ -65,7 +65,7 @@ def is_ahead(other: Numbered, mine: Numbered, scope: Readers) -> bool:
 
 model = coordination(
     "shared-lock",
-    "A lock that readers share: a reader waits for writers only",
+    "Read/write lock: a reader waits only for earlier writers",
     work,
     lambda _scope: [Node(FOLDER)],
     scope=Readers,
@@ -85,7 +85,7 @@ def exclusive(s: State, writer: Id, other: Id) -> bool | because:
     if not believes(s, writer, WRITES):
         return True
     conflict = next((claim for claim in (READS, WRITES) if believes(s, other, claim)), None)
-    return conflict is None or because(f"{writer} {WRITES}, and {other} {conflict} too")
+    return conflict is None or because(f"{writer} {WRITES} while {other} {conflict}")
 
 
 @model.goal(over=pairs, name="ReadersShare", needs={"readers": 2})
@@ -95,5 +95,9 @@ def readers_share(s: State, a: Id, b: Id) -> bool:
 
 
 flaw(
-    model, "waits-for-later-writers", "a reader waits for writers that came after it", "Deadlock", "kazoo 649"
+    model,
+    "waits-for-later-writers",
+    "a reader also waits for writers that arrived later",
+    "Deadlock",
+    "kazoo 649",
 )

@@ -71,7 +71,7 @@ class Change:
     @property
     def loss(self) -> str:
         """A narration suffix that lists the ephemeral nodes deleted with a session."""
-        return f"; with it goes {', '.join(map(str, self.gone))}" if self.effects else ""
+        return f" and deletes {', '.join(map(str, self.gone))}" if self.effects else ""
 
     def __str__(self) -> str:
         effects = [f"{path} {kind}" for path, kind in self.kinds]

@@ -12,17 +12,11 @@ from zabcheck.checker.proof.result import INTERRUPTED, RESOURCE_LIMIT, TIMEOUT
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, format_duration
-from zabcheck.reports.tty.console import (
-    VERDICT_STYLES,
-    print_heading,
-    print_inline_list,
-    print_with_prefix,
-    print_wrapped,
-)
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.console import VERDICT_STYLES, print_heading, print_with_prefix, print_wrapped
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from rich.console import Console
 
@@ -35,14 +29,15 @@ if TYPE_CHECKING:
     )
 
 _STAGE_COLUMN_WIDTH = 24
+_MAX_LISTED_OBLIGATIONS = 3
 # Keyed by the reason for an unknown result.
 _ADVICE_BY_REASON = {
-    RESOURCE_LIMIT: "Retry with another --seed, or replace the resource limit with a long time limit, "
-    "such as --obligation-seconds 600.",
-    TIMEOUT: "Raise --obligation-seconds, or omit the option: the default budget does not depend on machine load.",
-    INTERRUPTED: "Run the command again and let it finish.",
+    RESOURCE_LIMIT: "retry with another --seed, or replace the resource limit with a long time limit, "
+    "such as --obligation-seconds 600",
+    TIMEOUT: "raise --obligation-seconds, or omit it to use the default budget, which is independent of load",
+    INTERRUPTED: "run the command again and let it finish",
 }
-_DEFAULT_ADVICE = "Retry with another --seed, or export the obligations for another solver with --smtlib DIR."
+_DEFAULT_ADVICE = "retry with another --seed, or export the obligations for another solver with --smtlib DIR"
 
 
 class StagePrinter:
@@ -81,16 +76,13 @@ def _print_stage(console: Console, obligations: list[ObligationResult]) -> None:
 
 def summarize_proof(result: ProofResult) -> Summary:
     """Summarize a proof: the verdict, any counterexample, and the number of proved obligations."""
-    unselected = result.total - len(result.judged)
     return Summary(
         result.verdict,
         _format_headline(result),
-        print_body=lambda console: _print_failures(console, result),
-        caveats=(f"not asked: {format_count(unselected, 'obligation')} (leave out --obligation)",)
-        if unselected
-        else (),
-        statistics=f"{result.counts['proved']:,} of {format_count(len(result.judged), 'obligation')} proved, "
-        f"{format_duration(result.seconds)}",
+        details=(Field("Mutant", result.mutant_sentence),) if result.mutant else (),
+        print_body=lambda console: _print_counterexample(console, result),
+        caveats=tuple(_list_caveats(result)),
+        statistics=_format_statistics(result),
     )
 
 
@@ -102,17 +94,40 @@ def _format_headline(result: ProofResult) -> str:
         else ""
     )
     selected = f"{len(result.judged):,} of {format_count(result.total, 'obligation')}"
-    mutated = f"{result.theory} with {result.mutant}"
+    mutated = f"{result.theory} with mutant {result.mutant}"
     if result.is_subset and result.verdict == "proved":
         subject = f" of {mutated}" if result.mutant else ""
         return f"{selected}{subject}{bound} (a subset; this does not prove the theorem)"
-    claim = f"{mutated}{bound}: {result.mutant_sentence}" if result.mutant else f"{result.sentence}{bound}"
-    return f"{claim} (a subset: {selected} selected)" if result.is_subset else claim
+    claim = f"safety of {mutated}{bound}" if result.mutant else f"{result.sentence}{bound}"
+    return f"{claim} (a subset; {selected} selected)" if result.is_subset else claim
 
 
-def _print_failures(console: Console, result: ProofResult) -> None:
-    """Print the unknown obligations, then the mutant's violating trace or else the counterexample to induction."""
-    _print_unknown_obligations(console, result)
+def _format_statistics(result: ProofResult) -> Field:
+    counts = result.counts
+    failures = [f"{counts[verdict]:,} {verdict}" for verdict in ("refuted", "unknown") if counts[verdict]]
+    proved = f"{counts['proved']:,} of {len(result.judged):,} proved"
+    return Field("Obligations", ", ".join([proved, *failures, format_duration(result.seconds)]))
+
+
+def _list_caveats(result: ProofResult) -> Iterator[Field]:
+    """Yield the unknown obligations by reason, with advice unless one was refuted, then the unselected ones."""
+    unknown = [obligation for obligation in result.judged if obligation.verdict == "unknown"]
+    for reason, group in groupby(
+        sorted(unknown, key=lambda obligation: obligation.reason), key=lambda obligation: obligation.reason
+    ):
+        names = [f"{obligation.stage}/{obligation.claim}" for obligation in group]
+        omitted = len(names) - _MAX_LISTED_OBLIGATIONS
+        rest = f" and {omitted:,} more" if omitted > 0 else ""
+        yield Field("Undecided", f"{', '.join(names[:_MAX_LISTED_OBLIGATIONS])}{rest} ({reason})")
+        if result.verdict == "unknown":
+            yield Field("Action", _ADVICE_BY_REASON.get(reason, _DEFAULT_ADVICE))
+    if result.is_subset:
+        unselected = format_count(result.total - len(result.judged), "other obligation")
+        yield Field("Not covered", f"{unselected} (omit --obligation to check all)")
+
+
+def _print_counterexample(console: Console, result: ProofResult) -> None:
+    """Print the mutant's violating trace, or else the counterexample to induction."""
     if result.replay:
         _print_mutant_trace(console, result.replay)
     elif result.refutation:
@@ -122,48 +137,22 @@ def _print_failures(console: Console, result: ProofResult) -> None:
 def print_proof(console: Console, result: ProofResult) -> None:
     """Print the verdict, the obligation counts, and all counterexamples."""
     console.print()
-    print_verdict(console, summarize_proof(result))
-    counts = result.counts
-    selected = len(result.judged)
-    print_inline_list(
-        console,
-        f"{counts['proved']:,} of {format_count(selected, 'obligation')} proved",
-        f"{counts['refuted']:,} refuted" if counts["refuted"] else "",
-        f"{counts['unknown']:,} unknown" if counts["unknown"] else "",
-        f"not asked for: {result.total - selected:,}" if selected < result.total else "",
-        format_duration(result.seconds),
-    )
-    _print_unknown_obligations(console, result)
+    summary = summarize_proof(result)
+    print_verdict(console, summary)
+    print_fields(console, (*summary.details, *summary.caveats, _format_statistics(result)))
     if result.refutation:
         _print_refutation(console, result.refutation)
     if result.replay:
         _print_mutant_trace(console, result.replay)
 
 
-def _print_unknown_obligations(console: Console, result: ProofResult) -> None:
-    """Print the unknown obligations by reason, with advice unless another obligation was refuted."""
-    unknown = [obligation for obligation in result.judged if obligation.verdict == "unknown"]
-    for reason, group in groupby(
-        sorted(unknown, key=lambda obligation: obligation.reason), key=lambda obligation: obligation.reason
-    ):
-        names = [f"{obligation.stage}/{obligation.claim}" for obligation in group]
-        rest = f" and {len(names) - 3:,} more" if len(names) > 3 else ""
-        print_wrapped(
-            console, Text(f"unknown ({reason}): {', '.join(names[:3])}{rest}", style="yellow"), hanging=2
-        )
-        if result.verdict == "unknown":
-            print_wrapped(console, Text(_ADVICE_BY_REASON.get(reason, _DEFAULT_ADVICE)), hanging=2)
-
-
 def _print_refutation(console: Console, refutation: Refutation) -> None:
     """Print the finite state in which an obligation fails, usually a counterexample to induction."""
     claim = refutation.judged.claim
-    print_heading(console, f"Counterexample: {claim}", "a state in which it fails; it need not be reachable")
-    print_wrapped(console, Text(refutation.judged.sentence), hanging=2)
+    print_heading(console, f"Counterexample to {claim}", "(this state need not be reachable)")
     sizes = ", ".join(format_count(size, sort) for sort, size in refutation.size.items())
-    print_wrapped(console, Text(f"the smallest that was found: {sizes}"))
-    if refutation.step:
-        print_wrapped(console, Text("step: ").append(refutation.step, style="bold"))
+    step = [Field("Step", f"{refutation.step}; + and - mark its changes")] if refutation.step else []
+    print_fields(console, [Field("Claim", refutation.judged.sentence), Field("Size", sizes), *step])
     for sort in refutation.individuals:
         _print_relations(console, refutation, sort)
     if refutation.false_for:
@@ -205,13 +194,13 @@ def _format_relation_changes(
 
 
 def _print_mutant_trace(console: Console, replay: MutantRun) -> None:
-    print_heading(console, "A run of the mutant", f"violates {', '.join(replay.violated)}")
+    print_heading(console, "Counterexample trace", f"({format_count(len(replay.steps), 'step')})")
     width = len(str(len(replay.steps)))
     for number, step in enumerate(replay.steps, start=1):
         print_with_prefix(console, Text(f"{number:>{width}}  "), Text(step))
     print_wrapped(
         console,
-        Text(f"{' and '.join(replay.violated)}: violated after step {len(replay.steps)}", style="bold red"),
+        Text(f"step {len(replay.steps)} violates {' and '.join(replay.violated)}", style="bold red"),
     )
 
 

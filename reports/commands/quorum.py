@@ -14,7 +14,7 @@ from rich.text import Text
 from zabcheck.model.quorums import Hierarchical
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.console import print_heading, print_inline_list, print_with_prefix, print_wrapped
-from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,23 +32,24 @@ def summarize_quorums(ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> Sum
     return Summary(
         analysis.verdict,
         f"{' + '.join(ensemble.files)}: {_explain_verdict(analysis)}",
-        details=(f"a quorum is {describe_quorum_rule(ensemble)}",),
+        details=(Field("Quorum", describe_quorum_rule(ensemble)), *_describe_tolerance(analysis)),
         print_body=(lambda console: _print_blocking_sets(console, analysis)) if analysis.smallest else None,
-        caveats=tuple(f"warning: {warning}" for warning in ensemble.warnings),
-        statistics=f"{format_count(len(ensemble.voters), 'voter')}, {format_duration(analysis.seconds)}",
+        caveats=tuple(Field("Warning", warning) for warning in ensemble.warnings),
+        statistics=Field(
+            "Solver", f"{format_count(len(ensemble.voters), 'voter')}, {format_duration(analysis.seconds)}"
+        ),
     )
 
 
 def print_quorums(console: Console, ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> None:
     """Print the verdict, the quorum rule, the members and the blocking sets."""
-    print_verdict(console, summarize_quorums(ensemble, analysis))
-    print_wrapped(console, Text(f"a quorum is {describe_quorum_rule(ensemble)}"))
+    summary = summarize_quorums(ensemble, analysis)
+    print_verdict(console, summary)
+    fields = list(summary.details)
     if analysis.smallest:
         size, example = format_count(len(analysis.smallest), "server"), _format_server_set(analysis.smallest)
-        smallest = f"the smallest has {size}, such as {example}"
-        print_inline_list(console, smallest, f"z3 took {format_duration(analysis.seconds)}")
-    for warning in ensemble.warnings:
-        print_wrapped(console, Text(f"warning: {warning}", style="yellow"), hanging=2)
+        fields.append(Field("Smallest", f"a quorum of {size}, such as {example}"))
+    print_fields(console, (*fields, *summary.caveats, Field("Solver", format_duration(analysis.seconds))))
     _print_membership(console, ensemble)
     if analysis.smallest:
         console.print()
@@ -58,12 +59,21 @@ def print_quorums(console: Console, ensemble: EnsembleConfig, analysis: QuorumAn
 def _explain_verdict(analysis: QuorumAnalysis) -> str:
     if analysis.disjoint:
         one, other = map(_format_server_set, analysis.disjoint)
-        return f"two quorums have no server in common: {one} and {other}"
+        return f"quorums {one} and {other} are disjoint"
     if analysis.verdict == "violated":
-        return "there is no quorum: all servers together are none, so no leader is ever elected"
+        return "no set of servers is a quorum, so no leader can be elected"
     if analysis.verdict == "incomplete":
-        return f"not decided, because {analysis.reason}"
-    return "any two quorums have a server in common"
+        return f"quorum intersection is undecided because {analysis.reason}"
+    return "any two quorums intersect"
+
+
+def _describe_tolerance(analysis: QuorumAnalysis) -> tuple[Field, ...]:
+    """Return the number of arbitrary failures that always leave a quorum, if it is known and positive."""
+    tolerated = len(analysis.losses[0]) - 1 if analysis.losses else 0  # the smallest sets are found first
+    if tolerated < 1:
+        return ()
+    servers = "one server" if tolerated == 1 else f"{tolerated} servers"
+    return (Field("Tolerates", f"the failure of any {servers}"),)
 
 
 def describe_quorum_rule(ensemble: EnsembleConfig) -> str:
@@ -82,8 +92,8 @@ def _print_membership(console: Console, ensemble: EnsembleConfig) -> None:
     if isinstance(quorums, Hierarchical):
         for group in quorums.groups:
             total_weight = quorums.group_weight(group)
-            effect = "more than half of it decides" if total_weight else "it does not count"
-            print_heading(console, f"Group {group.number}", f"weight {total_weight}; {effect}")
+            effect = "needs more than half" if total_weight else "ignored"
+            print_heading(console, f"Group {group.number}", f"(total weight {total_weight}; {effect})")
             _print_servers(
                 console, (server for server in ensemble.voters if server.sid in group.sids), ensemble
             )
@@ -91,7 +101,7 @@ def _print_membership(console: Console, ensemble: EnsembleConfig) -> None:
         print_heading(console, "Voters")
         _print_servers(console, ensemble.voters, ensemble)
     if ensemble.observers:
-        print_heading(console, "Observers", "in no quorum")
+        print_heading(console, "Observers", "(do not vote)")
         _print_servers(console, ensemble.observers, None)
 
 
@@ -113,17 +123,11 @@ def _print_servers(
 
 def _print_blocking_sets(console: Console, analysis: QuorumAnalysis) -> None:
     """Print the minimal sets of servers whose failure leaves no quorum, single servers first."""
-    print_wrapped(console, Text("Losses that stop the ensemble:"), indent=0)
+    print_wrapped(console, Text("Server failures that leave no quorum:"), indent=0)
     single = [loss for loss in analysis.losses if len(loss) == 1]
     for sid in sorted(frozenset().union(*single)):
-        print_wrapped(console, Text(f"server {sid} alone", style="bold red"))
+        print_wrapped(console, Text(f"server {sid} (single point of failure)", style="bold red"))
     larger = analysis.losses[len(single) :]
-    if larger and not single:
-        survived = len(larger[0]) - 1
-        print_wrapped(
-            console,
-            Text("no server alone" + (f", nor any {survived} together" if survived > 1 else ""), "green"),
-        )
     if analysis.losses_complete and (threshold := _describe_as_threshold(larger)):
         print_wrapped(console, Text(threshold), hanging=2)
         return
@@ -133,7 +137,7 @@ def _print_blocking_sets(console: Console, analysis: QuorumAnalysis) -> None:
 
 
 def _describe_as_threshold(losses: tuple[frozenset[int], ...]) -> str:
-    """Return text like ``any 2 of 1, 2, 3`` if ``losses`` are exactly the k-subsets of a set, otherwise ``""``."""
+    """Return text like ``any 2 of servers 1, 2, 3`` if ``losses`` are exactly the k-subsets of a set, else ``""``."""
     if len(losses) < 2:
         return ""
     servers, size = sorted(frozenset().union(*losses)), len(losses[0])
@@ -141,16 +145,18 @@ def _describe_as_threshold(losses: tuple[frozenset[int], ...]) -> str:
         map(frozenset, combinations(servers, size))
     ):
         return ""
-    return f"any {size} of {', '.join(map(str, servers))}"
+    return f"any {size} of servers {', '.join(map(str, servers))}"
 
 
 def _print_omitted_sets(console: Console, analysis: QuorumAnalysis, hidden: int) -> None:
     """Print how many blocking sets were omitted, or why the list is incomplete."""
     if analysis.losses_complete and hidden > 0:
-        print_wrapped(console, Text(f"… and {hidden} more, which --json FILE lists", style="dim"))
+        print_wrapped(console, Text(f"… and {hidden} more (--json FILE lists all)", style="dim"))
+    elif analysis.reason:
+        print_wrapped(console, Text(f"… and possibly more ({analysis.reason})", style="dim"))
     elif not analysis.losses_complete:
-        reason = analysis.reason or f"the first {len(analysis.losses)} are in --json FILE"
-        print_wrapped(console, Text(f"… and more: {reason}", style="dim"))
+        listed = f"--json FILE lists the first {len(analysis.losses)}"
+        print_wrapped(console, Text(f"… and more ({listed})", style="dim"))
 
 
 def _format_server_set(sids: frozenset[int]) -> str:

@@ -1,4 +1,4 @@
-"""Output of ``zabcheck quorum`` for a membership change: whether it is safe, and which servers must be running."""
+"""Output of ``zabcheck quorum`` for a membership change: quorum intersection, and which servers must be running."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, summarize_quorums
-from zabcheck.reports.tty.summary import Summary, print_summary
+from zabcheck.reports.tty.summary import Field, Summary, print_summary
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -17,7 +17,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import QuorumAnalysis
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
-METHOD_DESCRIPTIONS = {"reconfig": "by reconfig", "restart": "by a rolling restart"}
+METHOD_DESCRIPTIONS = {"reconfig": "reconfig", "restart": "rolling restart"}
+_NOT_COVERED = Field(
+    "Not covered",
+    "ZooKeeper's implementation of the change, and crashes during it; only quorums are compared",
+)
 
 
 @dataclass(frozen=True)
@@ -39,51 +43,63 @@ class QuorumChange:
 
 
 def summarize_quorum_change(change: QuorumChange) -> Summary:
-    """Summarize whether the change is safe. A defect of either configuration alone takes precedence."""
+    """Summarize the quorums of the change. A defect of either configuration alone takes precedence."""
     for ensemble, analysis in ((change.new, change.after), (change.old, change.before)):
         if analysis.verdict != "holds":
             return summarize_quorums(ensemble, analysis)
     joint = change.joint
-    subject = f"from {change.old.files[0]} to {change.new.files[0]} {METHOD_DESCRIPTIONS[change.method]}"
+    subject = f"{METHOD_DESCRIPTIONS[change.method]} from {change.old.files[0]} to {change.new.files[0]}"
     if joint.reason:
-        return Summary("incomplete", f"{subject}: not decided, because {joint.reason}")
+        return Summary("incomplete", f"{subject} is undecided because {joint.reason}")
     if not joint.smallest:
-        advice = "observers do not count for that: remove them first, and add them as voters then"
         return Summary(
-            "violated", f"{subject} is refused: no new quorum can follow the leader", details=(advice,)
+            "violated",
+            f"{subject} cannot form a quorum of the new configuration",
+            details=(
+                Field("Cause", "an observer does not count toward the new quorum while it is being promoted"),
+                Field("Action", "remove the observers first, then add them as voters"),
+            ),
         )
-    proviso = ", unless a server restarts twice meanwhile" if joint.disjoint else ""
-    is_safe = change.method == "reconfig" or not joint.disjoint
+    if not joint.disjoint:
+        verdict, headline = "holds", f"old and new quorums intersect in a {subject}"
+    elif change.method == "reconfig":
+        verdict = "holds"
+        headline = f"{subject} has a joint quorum, but can leave two leaders if a server restarts twice"
+    else:
+        verdict, headline = "violated", f"{subject} can leave two leaders"
+    warnings = tuple(Field("Warning", warning) for warning in change.new.warnings)
     return Summary(
-        "holds" if is_safe else "violated",
-        f"{subject} {f'is safe{proviso}' if is_safe else 'can leave two leaders'}",
-        details=(*_describe_intersection(change), *_describe_availability(change)),
-        caveats=tuple(f"warning: {warning}" for warning in change.new.warnings),
+        verdict,
+        headline,
+        details=(*_describe_disjoint_quorums(change), *_describe_availability(change)),
+        caveats=(*warnings, _NOT_COVERED) if verdict == "holds" else warnings,
     )
 
 
-def _describe_intersection(change: QuorumChange) -> Iterator[str]:
-    """Yield whether old and new quorums intersect and, if not, the risk and how to avoid it."""
+def _describe_disjoint_quorums(change: QuorumChange) -> Iterator[Field]:
+    """Yield an old and a new quorum that are disjoint, if any, with the risk and how to avoid it."""
     if not change.joint.disjoint:
-        yield "every old quorum has a server of every new one"
         return
     old, new = map(_format_servers, change.joint.disjoint)
-    yield f"an old quorum ({old}) and a new one ({new}) have no server in common"
+    yield Field("Cause", f"an old quorum ({old}) and a new quorum ({new}) are disjoint")
     if change.method == "reconfig":
-        yield "after two restarts both could have a leader: zabcheck bugs reconfig-forgotten"
-    yield "adding or removing one voter at a time avoids that"
+        yield Field(
+            "Known bug", "a restarted server can forget the change; see `zabcheck bugs reconfig-forgotten`"
+        )
+    yield Field("Action", "add or remove one voter at a time")
 
 
-def _describe_availability(change: QuorumChange) -> Iterator[str]:
+def _describe_availability(change: QuorumChange) -> Iterator[Field]:
     """Yield which servers must be running during the change."""
-    yield f"a quorum of each must be up, such as {_format_servers(change.joint.smallest or ())}"
-    yield (
-        f"it cannot do without {_format_servers(change.required_servers)}"
-        if change.required_servers
-        else "any one server may be down"
-    )
+    example = _format_servers(change.joint.smallest or ())
+    yield Field("Needs", f"a running quorum of each configuration, such as {example}")
+    if change.required_servers:
+        yield Field("Warning", f"{_format_servers(change.required_servers)} must stay up during the change")
+    else:
+        yield Field("Tolerates", "the failure of any one server")
     if change.method == "reconfig" and (joiners := change.new.quorums.voters - change.old.endpoints.keys()):
-        yield f"start {_format_servers(joiners)} first: a new server counts once it follows the leader"
+        advice = "a new server counts only after it has connected to the leader"
+        yield Field("Action", f"start {_format_servers(joiners)} before the change; {advice}")
 
 
 def _format_servers(sids: Iterable[int]) -> str:

@@ -9,8 +9,8 @@ from rich.text import Text
 from zabcheck.reports.json import serialize_trace
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.tty.console import print_heading, print_inline_list, print_wrapped
-from zabcheck.reports.tty.summary import Summary, describe_incomplete, print_verdict
+from zabcheck.reports.tty.console import print_heading, print_wrapped
+from zabcheck.reports.tty.summary import Field, Summary, describe_incomplete, print_fields, print_verdict
 from zabcheck.reports.tty.trace import print_trace_steps, print_trace_summary
 
 if TYPE_CHECKING:
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 def summarize_refinement(result: RefinementResult) -> Summary:
     """Summarize whether the abstract protocol allows every step of the model."""
     violation, subject = result.misstep, sanitize_line(result.subject or result.model)
-    headline = f"{subject} takes only steps that the proved protocol allows"
+    headline = f"{subject} refines abstract Zab within the bounds"
     if violation:
         step = sanitize_line(violation.trace.steps[-1].words)
-        headline = f"{subject} takes a step that the proved protocol does not allow: {step}"
+        headline = f"{subject} takes a step that abstract Zab forbids: {step}"
     elif result.verdict == "incomplete":
         headline = describe_incomplete(
             subject, "no forbidden step found", result.stop_reason or result.reason
@@ -36,26 +36,34 @@ def summarize_refinement(result: RefinementResult) -> Summary:
         print_body=(lambda console: print_trace_summary(console, violation.trace, violation.plain))
         if violation
         else None,
-        statistics=f"{format_count(result.edges, 'step')}, {format_duration(result.seconds)}",
+        statistics=Field(
+            "Search", f"{format_count(result.edges, 'step')} checked, {format_duration(result.seconds)}"
+        ),
     )
 
 
 def print_refinement(console: Console, result: RefinementResult) -> None:
     """Print the verdict, the search statistics, and the trace to the forbidden step if there is one."""
     print_verdict(console, summarize_refinement(result))
-    print_inline_list(
-        console,
-        format_count(result.edges, "step"),
-        f"{format_count(result.pairs, 'state')} with what the protocol remembers" if result.pairs else "",
-        f"{format_count(result.structures, 'state')} of the protocol",
+    statistics = (
+        f"{format_count(result.edges, 'step')} checked",
+        format_count(result.structures, "abstract state"),
+        f"{format_count(result.pairs, 'pair')} of a model state and an abstract state"
+        if result.pairs
+        else "",
         format_duration(result.seconds),
     )
-    counts = (f"{name} {times:,}" for name, times in sorted(result.taken.items()))
-    print_wrapped(console, Text(f"steps of the protocol: {', '.join(counts)}", style="dim"), hanging=2)
+    counts = ", ".join(f"{name} {times:,}" for name, times in sorted(result.taken.items()))
+    print_fields(
+        console,
+        (
+            Field("Search", ", ".join(filter(None, statistics))),
+            Field("Mapped to", counts or "no abstract step"),
+        ),
+    )
     if result.misstep:
-        print_heading(
-            console, "The way to the wrong step", format_count(len(result.misstep.trace.steps), "step")
-        )
+        length = format_count(len(result.misstep.trace.steps), "step")
+        print_heading(console, "Trace to the forbidden step", f"({length})")
         print_trace_steps(console, result.misstep.trace, with_changes=True)
         for reason in result.misstep.reasons:
             print_wrapped(console, Text(reason, style="bold red"), hanging=2)

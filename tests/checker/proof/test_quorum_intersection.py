@@ -112,5 +112,5 @@ def test_quorums_from_z3_are_confirmed_concretely() -> None:
     def inconsistent(inside: Mapping[int, Any]) -> Any:
         return not all(isinstance(term, int) for term in inside.values())
 
-    with pytest.raises(AssertionError, match="z3 takes"):
+    with pytest.raises(AssertionError, match="z3 returned"):
         analyse_quorum_system(range(2), inconsistent)

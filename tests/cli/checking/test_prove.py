@@ -106,8 +106,8 @@ def test_an_interrupted_proof_is_unknown(start: Callable[..., Any]) -> None:
     process.send_signal(signal.SIGINT)
     out, err = process.communicate()
     assert process.returncode == 3
-    assert "\nunknown: Zab for any number of " in out
-    assert "unknown (interrupted)" in out
+    assert "\nunknown: safety of abstract Zab for any number of " in out
+    assert re.search(r"Undecided: .* more \(interrupted\)", " ".join(out.split()))
     assert "Traceback" not in err
 
 

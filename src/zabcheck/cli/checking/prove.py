@@ -22,33 +22,37 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.theory import Mutant, Theory
 
 DESCRIPTION = """\
-Have z3 prove that an invariant of abstract Zab holds initially, is kept by every transition, and
-implies the guarantees, without bounds on servers, quorums, epochs or transactions."""
+Prove abstract Zab safe for any number of servers, quorums, epochs and
+transactions. z3 checks that an invariant holds initially, is preserved by every
+transition, and implies the safety properties. Each such condition is one proof
+obligation. The proof covers an abstract protocol, not ZooKeeper's Java code."""
 
 EPILOG = """\
-exit status: 0 all that was asked for is proved, 1 something is refuted, 2 wrong usage,
-             3 something is unknown: z3 gave up or was interrupted"""
+Exit codes: 0 all selected obligations are proved, 1 an obligation is refuted,
+            2 usage error, 3 inconclusive (z3 gave up or was interrupted)"""
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("prove", DESCRIPTION, EPILOG)
-    add_option(parser, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
-    add_option(parser, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
-    add_option(parser, "--mutants", "list the mistakes there are, and prove nothing")
+    help_text = (
+        "check only this STAGE (a transition, initial-state or safety), CLAIM or STAGE/CLAIM; repeatable. "
+        "A subset does not prove the theorem"
+    )
+    add_option(parser, "--obligation NAME...", help_text)
+    add_option(parser, "--mutant NAME", "inject a bug into the protocol, to see the proof fail")
+    add_option(parser, "--mutants", "list the mutants and exit")
     add_option(
         parser,
         "--servers N",
-        "only ensembles of at most N servers; by default any number",
+        "consider only ensembles of at most N servers (default: any number)",
         type=IntegerParser(1, 9),
     )
     help_text = "wall-clock limit per obligation; replaces the default budget, which is independent of load"
     add_option(parser, "--obligation-seconds S", help_text, type=parse_seconds)
-    add_option(parser, "--seed S", "the first seed of z3 (0)", type=IntegerParser(0, 2**31), default=0)
-    add_option(
-        parser,
-        "--smtlib DIR",
-        "write each obligation as SMT-LIB into this new or empty folder; prove nothing",
-    )
+    help_text = "z3's random seed for the first attempt; each retry adds one (default 0)"
+    add_option(parser, "--seed S", help_text, type=IntegerParser(0, 2**31), default=0)
+    help_text = "write the obligations as SMT-LIB files to a new or empty directory instead of proving them"
+    add_option(parser, "--smtlib DIR", help_text)
     add_json_option(parser)
     add_verbose_option(parser)
     return parser
@@ -82,7 +86,7 @@ def _list_mutants(mutants: Iterable[Mutant]) -> None:
             [
                 (
                     entry.name,
-                    f"violates {entry.refutes}" if entry.refutes else "harmless: proved",
+                    f"violates {entry.refutes}" if entry.refutes else "harmless (the proof still holds)",
                     (entry.sentence, entry.source),
                 )
                 for entry in mutants
@@ -125,7 +129,7 @@ def _prove(args: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> E
         serialize_proof(result),
         lambda console: print_proof(console, result),
         brief=replace(
-            summarize_proof(result), next_commands=(("each step", format_command(args, "--verbose")),)
+            summarize_proof(result), next_commands=(("Details", format_command(args, "--verbose")),)
         ),
     )
     return STATUS_BY_VERDICT[result.verdict]
@@ -153,5 +157,5 @@ def _export_smtlib(theory: Theory, names: tuple[str, ...], directory: str) -> Ex
         else f"{total:,} obligations"
     )
     with open_stdout() as stream:
-        stream.write(f"{description} in {folder}; each is proved if a solver answers unsat\n")
+        stream.write(f"wrote {description} to {folder}; 'unsat' from a solver proves an obligation\n")
     return ExitStatus.HOLDS

@@ -16,21 +16,26 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 DESCRIPTION = """\
-Read the servers, groups and weights of a zoo.cfg as ZooKeeper does. Have z3 prove that any two
-quorums have a server in common, or show two that do not, and list the losses that leave none.
-With two files: is the change from the first to the second safe, and which servers must be up for it?"""
+Prove with z3 that any two quorums of a zoo.cfg intersect, or show two disjoint
+quorums. Also list the server failures that leave no quorum. Observers, groups and
+weights are read as ZooKeeper reads them.
+
+With two files, check a membership change: whether old and new quorums intersect,
+and which servers must be running. This compares quorum systems only. It does not
+check ZooKeeper's implementation of the change."""
 
 EPILOG = """\
-exit status: 0 any two quorums intersect, or the change is safe, 1 not so, or there is no quorum,
-             2 wrong usage, or a configuration that ZooKeeper refuses, 3 z3 did not decide"""
+Exit codes: 0 quorums intersect (for reconfig, a joint quorum exists), 1 disjoint
+            quorums or no quorum, 2 usage error or invalid configuration,
+            3 inconclusive (time limit reached or interrupted)"""
 
 
 def build_parser() -> CommandParser:
     parser = CommandParser("quorum", DESCRIPTION, EPILOG)
-    add_option(parser, "FILE", "a zoo.cfg, or the dynamic part of one")
-    add_option(parser, "NEW", "the configuration that the ensemble is to have instead", nargs="?")
-    help_text = "reconfig (default), or restart: one server after the other with the new file"
-    add_option(parser, "--change-by WAY", help_text, choices=("reconfig", "restart"))
+    add_option(parser, "FILE", "a zoo.cfg or a dynamic configuration file")
+    add_option(parser, "NEW", "the configuration after a membership change", nargs="?")
+    help_text = "how the change is made: reconfig (default), or restart for a rolling restart"
+    add_option(parser, "--change-by METHOD", help_text, choices=("reconfig", "restart"))
     add_time_limit(parser.add_argument_group("limits"))
     add_json_option(parser)
     add_verbose_option(parser)
@@ -65,14 +70,17 @@ def run(arguments: Sequence[str]) -> int:
         )
         return STATUS_BY_VERDICT[summary.verdict]
     if args.change_by:
-        raise UsageError("--change-by needs two configurations: zabcheck quorum OLD NEW")
+        raise UsageError(
+            "--change-by needs two configuration files",
+            hint="run `zabcheck quorum OLD NEW --change-by METHOD`",
+        )
     analysis = analyse_quorum_system(ensemble.quorums.voters, ensemble.quorums.is_quorum, args.max_seconds)
     writer.write_and_show(
         serialize_quorums(ensemble, analysis),
         lambda console: print_quorums(console, ensemble, analysis),
         brief=replace(
             summarize_quorums(ensemble, analysis),
-            next_commands=(("each server", format_command(args, "--verbose")),),
+            next_commands=(("Details", format_command(args, "--verbose")),),
         ),
     )
     return STATUS_BY_VERDICT[analysis.verdict]

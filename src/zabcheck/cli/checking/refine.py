@@ -26,30 +26,31 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Progress
 
 DESCRIPTION = """\
-Follow a model step by step with the abstract protocol that `zabcheck prove` proves safe: each step
-must be one that the protocol allows, or several, and both must agree afterwards. The invariant and
-the guarantees are evaluated in every state of the protocol that is met.
+Check that the model 'zab' or 'zookeeper' refines abstract Zab, the protocol that
+`zabcheck prove` proves safe. Every model step within the bounds must map to zero
+or more abstract steps, and the two resulting states must agree. The invariant and
+the safety properties are evaluated in every abstract state.
 
-A model of your own is compared with the one that it names in `@model.refines`."""
+Any other model is checked against the specification named in its @model.refines."""
 
 EPILOG = """\
-exit status: 0 every step within the bounds is allowed, 1 a step is not, 2 wrong usage,
-             3 not decided: a limit was reached, a single run was followed, or it was interrupted"""
+Exit codes: 0 every step within the bounds is allowed, 1 a step is forbidden,
+            2 usage error, 3 inconclusive (limit reached, interrupted, or
+            --counterexample found no forbidden step)"""
 
 
 def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck refine``, without the model's scope options."""
     parser = CommandParser("refine", DESCRIPTION, EPILOG)
     add_query_options(parser)
-    add_option(
-        parser, "--counterexample", "follow a shortest run that violates a property, rather than every run"
-    )
-    limits = parser.add_argument_group("limits (reaching one makes the verdict incomplete)")
-    add_option(limits, "--max-steps N", "steps of the model", type=IntegerParser(1))
+    help_text = "check only a shortest counterexample to the selected properties, instead of every step"
+    add_option(parser, "--counterexample", help_text)
+    limits = parser.add_argument_group("limits (reaching one makes the result inconclusive)")
+    add_option(limits, "--max-steps N", "stop after checking N model steps", type=IntegerParser(1))
     add_time_limit(limits)
     output = parser.add_argument_group("output")
     add_json_option(output)
-    add_diagram_options(output, "the run that leads to the wrong step")
+    add_diagram_options(output, "the trace to the forbidden step")
     add_verbose_option(output)
     return parser
 
@@ -66,10 +67,11 @@ def run(arguments: Sequence[str]) -> int:
     with show_progress(query, quiet=args.quiet) as listener:
         result = _check_against_abstract_zab(query, args, listener)
     if result is None:
-        print_stderr("zabcheck: no property was seen violated, so there is no run to follow")
+        print_stderr("zabcheck: note: no property is violated, so there is no counterexample to check")
         return ExitStatus.UNDECIDED
     from zabcheck.reports.commands.refine import print_refinement, serialize_refinement, summarize_refinement
     from zabcheck.reports.html import build_refinement_page
+    from zabcheck.reports.tty.summary import Field
 
     result = replace(result, subject=query.subject)
     writer.write_and_show(
@@ -78,8 +80,8 @@ def run(arguments: Sequence[str]) -> int:
         page=lambda: build_refinement_page(result),
         brief=replace(
             summarize_refinement(result),
-            caveats=query.remarks,
-            next_commands=(("more", format_command(args, "--verbose")),),
+            caveats=tuple(Field("Note", remark) for remark in query.remarks),
+            next_commands=(("Details", format_command(args, "--verbose")),),
         ),
     )
     return STATUS_BY_VERDICT[result.verdict]
@@ -91,9 +93,15 @@ def _check_declared_refinements(model: Model[Any], args: argparse.Namespace, arg
 
     names = [prop.name for prop in model.properties.values() if isinstance(prop, RefinementProperty)]
     if not names:
-        raise UsageError(f"model {model.name} refines nothing: name its specification with @model.refines(…)")
+        raise UsageError(
+            f"model '{model.name}' declares no refinement mapping",
+            hint="declare one with @model.refines(SPECIFICATION)",
+        )
     if args.counterexample or args.max_steps:
-        raise UsageError(f"--counterexample and --max-steps are for zab and zookeeper, not for {model.name}")
+        raise UsageError(
+            f"model '{model.name}' does not support --counterexample or --max-steps",
+            hint="these options apply only to the models 'zab' and 'zookeeper'",
+        )
     return check.run([*arguments, *(word for name in names for word in ("--property", name))])
 
 

@@ -1,4 +1,4 @@
-"""Model checking of unmodified, blocking kazoo code, as clients of the ZooKeeper service model.
+"""Model checking of blocking kazoo code against the ZooKeeper service model (limits: docs/guides/kazoo.md).
 
 Each client runs the real `KazooClient` over a `ModelConnection`, with its threads on a cooperative `Scheduler`. Python
 cannot copy a running function, so every state is reached by replaying the client from the start, as in stateless model

@@ -173,25 +173,21 @@ class Stat(ZnodeStat):  # type: ignore[misc] # as above
 
     @property
     def ctime(self) -> int:
-        raise UnexplorableCode(
-            "the time at which a node was made differs from run to run", "compare versions"
-        )
+        raise UnexplorableCode("Stat.ctime is not modeled", "compare znode versions instead")
 
     @property
     def mtime(self) -> int:
-        raise UnexplorableCode(
-            "the time at which a node was changed differs from run to run", "compare versions"
-        )
+        raise UnexplorableCode("Stat.mtime is not modeled", "compare znode versions instead")
 
     @property
     def czxid(self) -> int:
-        raise UnexplorableCode(
-            "the model does not number transactions", "use the number of a sequential node"
-        )
+        raise UnexplorableCode("Stat.czxid is not modeled", "use the number of a sequential znode instead")
 
     @property
     def numChildren(self) -> int:  # noqa: N802 - kazoo's name
-        raise UnexplorableCode("the model's servers do not count children", "use get_children()")
+        raise UnexplorableCode(
+            "Stat.numChildren is not modeled", "use len(client.get_children(path)) instead"
+        )
 
 
 def build_stat(node: Node) -> Stat:
@@ -259,9 +255,7 @@ def translate_request(request: Any) -> Translation:
             return Multi(
                 tuple(model_request for model_request, _ in parts)
             ), lambda answer: _convert_multi_results(parts, answer)
-    raise UnexplorableCode(
-        f"the model does not know the request {request}", "leave it out of what is checked"
-    )
+    raise UnexplorableCode(f"the request {request} is not modeled", "remove the call from the checked code")
 
 
 def _convert_multi_results(parts: list[Translation], answer: Answer) -> list[Any]:

@@ -17,12 +17,21 @@ from zabcheck.checker.errors import locate_function
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.recipes import service
 from zabcheck.model.recipes.lifecycle import summarize_client
-from zabcheck.model.recipes.narration import describe_request, describe_response
+from zabcheck.model.recipes.narration import (
+    FAILURE_PREFIX,
+    describe_connection_loss,
+    describe_ending,
+    describe_reply,
+    describe_request,
+    describe_response,
+    format_event,
+    format_request,
+)
 from zabcheck.model.recipes.replica import Replica, Server, answer_read
 from zabcheck.model.recipes.requests import READS, WRITES, Event, Node, Use
 from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients, pairs
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.process import FAILURE_PREFIX, TIMEOUT_ERROR, Idle, KazooProcess, Turn
+from zabcheck.testing.kazoo.process import TIMEOUT_ERROR, Idle, KazooProcess, Turn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,8 +39,8 @@ if TYPE_CHECKING:
     Function = Callable[..., object]
 
 
-NEVER_EXCLUSIVE = "no client ever gets into a block that is exclusive()"
-SETUP_REMEDY = "it has ZooKeeper for itself, and nothing to wait for"
+NEVER_EXCLUSIVE = "no client ever enters an exclusive() block"
+SETUP_REMEDY = "before() runs alone on an empty data tree, and must return without waiting for another client"
 
 
 def build_kazoo_model(
@@ -47,9 +56,9 @@ def build_kazoo_model(
     """
     if work.__code__.co_flags & (inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
         raise ContractError(
-            f"{work.__name__} is async or yields, and would not run",
+            f"'{work.__name__}' is a coroutine or generator function, which cannot be checked",
             where=locate_function(work),
-            remedy="make it an ordinary function",
+            remedy="use an ordinary blocking function",
         )
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, Bounds, MODEL_GLOSSARY)
@@ -59,7 +68,7 @@ def build_kazoo_model(
         tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client)), Id("c0"), tree)
         if task.place != "returned":
             raise ContractError(
-                f"before does not come to its end: {task}", where=locate_function(before), remedy=SETUP_REMEDY
+                f"before() {_describe_stop(task)}", where=locate_function(before), remedy=SETUP_REMEDY
             )
 
     @model.initial
@@ -73,9 +82,9 @@ def build_kazoo_model(
             set_task(client, client.task)
         if all(client.ended == "returned" for client in s.clients.values()):
             raise ContractError(
-                f"{work.__name__} asks ZooKeeper for nothing",
+                f"'{work.__name__}' sends no request to ZooKeeper",
                 where=locate_function(work),
-                remedy="use the client that it is given",
+                remedy="use the client that is passed as its first argument",
             )
         return s
 
@@ -92,16 +101,21 @@ def build_kazoo_model(
 
         @model.invariant(name="AsExpected")
         def as_expected(s: State) -> bool | because:
-            """When all have ended, ``after`` finds what it expects."""
+            """Once all clients have finished, the assertions in after() pass."""
             if not all(client.ended for client in s.clients.values()):
                 return True
             ends = {c.name: client.task.answers for c, client in s.clients.items()}
             results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
             final_check = KazooProcess(lambda client, _: after(client, results))
             _, task = run_in_isolation(final_check, Id("c0"), s.leader.value)
-            return task.place == "returned" or because(str(task).removeprefix(FAILURE_PREFIX).strip())
+            return task.place == "returned" or because(f"after() {_describe_stop(task)}")
 
     return model
+
+
+def _describe_stop(task: Task) -> str:
+    """Return a predicate that says why a function that ran alone did not return."""
+    return describe_ending(task.place) if task.ended else f"blocks forever ({format_request(task.request)})"
 
 
 def references_exclusive(work: Function) -> bool:
@@ -161,7 +175,7 @@ def resume_client(s: State, client: Client, *messages: Answer) -> None:
 
 
 def listen(s: State, c: Id, *then: Answer) -> None:
-    """A client is answered, or told of an event; perhaps of the next one too before it goes on."""
+    """A client receives a response or a watch event, and possibly a further event before its threads run."""
     client = s.clients[c]
     request, server = client.task.request, client.server
     require(not client.ended)
@@ -172,7 +186,7 @@ def listen(s: State, c: Id, *then: Answer) -> None:
     if client.asked:
         reply, events = server.answer_write()
         client.asked = False
-        narrate(partial(_describe_reply, c, request, reply))
+        narrate(partial(describe_reply, c, request, reply))
         messages = (*map(Answer, events), reply)
     elif isinstance(request, READS):
         reply, events = server.read(client.session, request)
@@ -184,12 +198,8 @@ def listen(s: State, c: Id, *then: Answer) -> None:
     if not messages or (not then and choose((False, True))):
         messages += tuple(map(Answer, server.take_events(client.session)))
     for event in (message.value for message in messages if isinstance(message.value, Event)):
-        narrate(partial("{} is told: {}".format, c, event))
+        narrate(partial("{} receives {}".format, c, format_event(event)))
     resume_client(s, client, *messages, *then)
-
-
-def _describe_reply(c: Id, request: Any, reply: Answer) -> str:
-    return f"{c} gets the answer: {describe_response(reply, request)}"
 
 
 def _describe_read(c: Id, request: Any, reply: Answer, server: Server) -> str:
@@ -199,7 +209,7 @@ def _describe_read(c: Id, request: Any, reply: Answer, server: Server) -> str:
 
 
 def use(s: State, c: Id) -> None:
-    """A client has done with what it had for itself."""
+    """A client continues inside an exclusive() block."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, Use))
     narrate(lambda: describe_request(c, client.task.request))
@@ -207,16 +217,16 @@ def use(s: State, c: Id) -> None:
 
 
 def time_out(s: State, c: Id) -> None:
-    """A client has waited for long enough."""
+    """A client's wait times out."""
     client = s.clients[c]
     require(isinstance(client.task.request, Idle))
     thread = choose(client.task.request.timed)
-    narrate(lambda: f"{c} has waited for long enough")
+    narrate(lambda: f"a wait of {c} times out")
     resume_client(s, client, Answer(thread, TIMEOUT_ERROR))
 
 
 def lose(s: State, c: Id) -> None:
-    """A connection breaks; perhaps after an answer, before the client has gone on with it."""
+    """A client loses its connection, possibly after a response that its threads have not yet processed."""
     require(s.losses)
     client = s.clients[c]
     require(not client.ended and not isinstance(client.task.request, (Use, Turn)))
@@ -225,12 +235,11 @@ def lose(s: State, c: Id) -> None:
     if choose((False, True)):
         listen(s, c, loss)
         client.server.disconnect()
-        narrate(lambda: f"{c} loses its connection, with all watches, before it goes on")
+        narrate(lambda: f"{c} loses its connection and its watches before its threads run")
         return
     task: Any = client.task
     request = task.request
-    unknown = f", and does not know what became of its request to {request}"
-    narrate(lambda: f"{c} loses its connection{' and its watches' if isinstance(request, Idle) else unknown}")
+    narrate(lambda: describe_connection_loss(c, request))
     writes = [pending for pending in task.under_way[client.asked :] if isinstance(pending, WRITES)]
     client.late = (client.session, *writes) if writes else None
     client.asked = False
@@ -239,7 +248,7 @@ def lose(s: State, c: Id) -> None:
 
 
 def arrive(s: State, c: Id) -> None:
-    """The first of the writes that were under way when a connection broke gets to the leader after all."""
+    """The oldest write that was in flight during a connection loss reaches the leader."""
     client = s.clients[c]
     require(client.late is not None)
     session, first, *more = client.late
@@ -249,7 +258,7 @@ def arrive(s: State, c: Id) -> None:
 
 
 def notice(s: State, c: Id) -> None:
-    """A client hears that its session is over, and begins a new one."""
+    """A client learns that its session has expired, and opens a new one."""
     client = s.clients[c]
     require(not isinstance(client.task.request, Turn))
     service.notice(s, c)
@@ -257,7 +266,7 @@ def notice(s: State, c: Id) -> None:
 
 
 def reset(s: State, c: Id) -> None:
-    """A client gives up its session by its own clock and begins a new one; for the leader the old one goes on."""
+    """A client abandons its session on a local timeout and opens a new one, while the old session stays alive."""
     client = s.clients[c]
     require(not isinstance(client.task.request, Turn))
     service.reset(s, c)
@@ -265,18 +274,18 @@ def reset(s: State, c: Id) -> None:
 
 
 def is_mutually_exclusive(s: State, a: Id, b: Id) -> bool | because:
-    """No two clients have for themselves what only one may, in sessions that are open."""
+    """No two clients with open sessions are in conflicting exclusive() blocks."""
     first, second = s.clients[a], s.clients[b]
     if not (first.beliefs and second.beliefs and first.open and second.open):
         return True
     for resource, shared in first.beliefs:
         for other_resource, also_shared in second.beliefs:
             if resource == other_resource and not (shared and also_shared):
-                return because(f"{a} and {b} both have {resource}")
+                return because(f"{a} and {b} both hold {resource}")
     return True
 
 
 def has_not_failed(s: State, c: Id) -> bool | because:
-    """No client ends with an error, but for one that its connection or a time-out explains."""
+    """No client raises an exception, other than a connection loss, session expiry or timeout."""
     ended = s.clients[c].ended
-    return not ended.startswith(FAILURE_PREFIX) or because(f"{c} {ended}")
+    return not ended.startswith(FAILURE_PREFIX) or because(f"{c} {describe_ending(ended)}")

@@ -85,7 +85,8 @@ def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
         if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - the caller
             return for_kazoo
         raise UnexplorableCode(
-            f"{name}() differs from run to run", "leave clocks and chance out of what is checked"
+            f"{name}() is nondeterministic",
+            "replace clocks and random numbers with fixed values in the checked code",
         )
 
     return stub
@@ -106,7 +107,8 @@ def _start_client(client: Any, _start: Any = KazooClient.start_async) -> Any:
     if client.connected:
         return _start(client)
     raise UnexplorableCode(
-        "a client of its own would look for real servers", "use the client that the function is given"
+        "the checked code starts its own KazooClient, which is not supported",
+        "use the client that is passed to the function, for example by replacing the application's client factory",
     )
 
 
@@ -140,24 +142,22 @@ _PATCHES: list[tuple[Any, str, Any]] = [
     (
         builtins,
         "input",
-        _make_forbidden_stub("input() waits for a person", "call what is checked with a value"),
+        _make_forbidden_stub("input() cannot be called during a check", "pass a fixed value instead"),
     ),
     (
         sys,
         "exit",
-        _make_forbidden_stub(
-            "sys.exit() ends the process, and the checker with it", "return, or raise an error"
-        ),
+        _make_forbidden_stub("sys.exit() cannot be called during a check", "return, or raise an exception"),
     ),
     (
         socket,
         "socket",
-        _make_forbidden_stub("a socket reaches outside of the model", "leave it out of what is checked"),
+        _make_forbidden_stub("a socket cannot be opened during a check", "replace network I/O with a stub"),
     ),
     (
         subprocess,
         "Popen",
-        _make_forbidden_stub("a process would be started in every run", "leave it out of what is checked"),
+        _make_forbidden_stub("a subprocess cannot be started during a check", "replace the call with a stub"),
     ),
     (sys, "stdout", NullStream()),
     (sys, "stderr", NullStream()),
@@ -178,9 +178,11 @@ def limit_run_time() -> Iterator[None]:
     """
 
     def on_timeout(_number: int, frame: FrameType | None) -> None:
-        message = f"nothing is asked or waited for within {RUN_TIMEOUT:.0f} seconds"
         raise UnexplorableCode(
-            message, "let loops wait, and make locks and events inside the function", frame
+            f"the client ran for {RUN_TIMEOUT:.0f} seconds without a request or a wait",
+            "wait on a watch or an event instead of polling a flag, create locks and events inside the function, "
+            "and avoid thread pools",
+            frame,
         )
 
     if threading.current_thread() is not threading.main_thread() or any(signal.getitimer(signal.ITIMER_REAL)):

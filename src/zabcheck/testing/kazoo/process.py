@@ -18,6 +18,7 @@ from zabcheck import testing
 from zabcheck.checker import Answer, Process, Task
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import locate_function
+from zabcheck.model.recipes.narration import FAILURE_PREFIX, format_request
 from zabcheck.model.recipes.requests import Event, Use
 from zabcheck.testing.kazoo.connection import ModelConnection
 from zabcheck.testing.kazoo.patches import EXPECTED_ERRORS, apply_patches
@@ -38,9 +39,6 @@ if TYPE_CHECKING:
 
 # The error name in an answer that makes a thread's timed wait expire.
 TIMEOUT_ERROR = "time is up"
-
-# Starts the final state of a client that raised an unexpected exception.
-FAILURE_PREFIX = "failed:"
 
 # A client that needs more messages to reach a state is assumed not to terminate.
 MAX_MESSAGES = 200
@@ -77,6 +75,22 @@ class Idle:
     def __str__(self) -> str:
         called = self.called.removesuffix(".__enter__")
         return f"go on{' with ' * bool(called)}{called} at {self.where}"
+
+
+@format_request.register
+def _format_turn(turn: Turn) -> str:
+    return f"schedule {' or '.join(turn.threads)}"
+
+
+@format_request.register
+def _format_inside(inside: Inside) -> str:
+    return f"use {inside.place}"
+
+
+@format_request.register
+def _format_idle(idle: Idle) -> str:
+    called = idle.called.removesuffix(".__enter__")
+    return f"wait{' in ' * bool(called)}{called} at {idle.where}"
 
 
 @dataclass(frozen=True)
@@ -163,8 +177,8 @@ class _ClientRun(StateHashable):
             return self._final_task
         if len(self._answers) > MAX_MESSAGES:
             raise self._make_error(
-                f"still does new things after {MAX_MESSAGES} messages",
-                "let it end: ask for one round of what a program repeats",
+                f"still reaches new states after {MAX_MESSAGES} responses and events",
+                "make the function terminate, for example by checking one iteration of its main loop",
             )
         state_hash = hash_state(self)
         outstanding = tuple(self._connection.requests)
@@ -178,16 +192,21 @@ class _ClientRun(StateHashable):
 
     def _make_nondeterminism_error(self, request: Any, expected: Any) -> UnexplorableCode:
         """Return the error for a replay that made ``request`` where an earlier replay made ``expected``."""
-        actual, earlier = str(request), str(expected)
-        change = f"wanted to {earlier} before" if actual != earlier else "had other data before"
+        actual, earlier = format_request(request), format_request(expected)
+        change = (
+            f"its next step was '{earlier}' in one replay and '{actual}' in another"
+            if actual != earlier
+            else f"its request '{actual}' had different data in two replays"
+        )
         return self._make_error(
-            f"does not do the same when it is told the same: it wants to {actual}, and {change}",
-            "leave out what differs from run to run, and variables outside of the function",
+            f"is nondeterministic: after the same responses, {change}",
+            "remove clocks, random numbers and mutable state outside the function",
         )
 
     def _make_error(self, message: str, remedy: str) -> UnexplorableCode:
         """Return an error located at the line where the client's main thread is blocked."""
-        return UnexplorableCode(f"{self._function.__name__} {message}", remedy, self._main.greenlet.gr_frame)
+        frame = self._main.greenlet.gr_frame
+        return UnexplorableCode(f"'{self._function.__name__}' {message}", remedy, frame)
 
     def _run_main_thread(self, client: Any, me: str) -> None:
         """Call the user's function and record how it ended."""
@@ -207,8 +226,8 @@ class _ClientRun(StateHashable):
             return pickle.dumps(value)
         except Exception:  # noqa: BLE001 - pickling can raise any exception
             where = locate_function(self._function)
-            message = f"{self._function.__name__} returns a {type(value).__name__}, which cannot be kept"
-            raise UnexplorableCode(message, "return data", where=where) from None
+            message = f"'{self._function.__name__}' returns a {type(value).__name__}, which cannot be pickled"
+            raise UnexplorableCode(message, "return plain data, or None", where=where) from None
 
     def _deliver(self, messages: tuple[Answer, ...]) -> None:
         """Deliver a batch of replies, events, connection errors and timeouts without running any thread."""

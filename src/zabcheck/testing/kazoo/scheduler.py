@@ -157,7 +157,8 @@ class Scheduler(StateHashable):
         thread = self._current
         if thread is None:
             raise UnexplorableCode(
-                "a listener waits, and the connection with it", "start a thread in the listener"
+                "a connection state listener blocks, which would block kazoo's connection thread",
+                "start a thread from the listener, and block there",
             )
         thread.wake_condition, thread.has_timeout = until, timeout is not None and timeout > 0
         self._hub.switch()
@@ -208,7 +209,7 @@ class DeterministicUUID(uuid.UUID):
         return f"c{self.int >> 64}" + f"x{number}" * (number > 1)
 
 
-# Threads that swallowed Over. They are kept alive, since finalizing a greenlet would run it again.
+# Threads that swallowed `ReplayFinished`. They are kept alive, since finalizing a greenlet would run it again.
 _UNKILLABLE_THREADS: list[CooperativeThread] = []
 
 _scheduler_stack: list[Scheduler] = []
