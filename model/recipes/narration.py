@@ -27,6 +27,7 @@ from zabcheck.model.recipes.requests import (
 
 if TYPE_CHECKING:
     from zabcheck.checker import Answer, Id
+    from zabcheck.model.recipes.requests import Belief
     from zabcheck.model.recipes.tree import Change
 
 # Starts the final state of a client that raised an unexpected exception.
@@ -114,6 +115,12 @@ def describe_wait(client: Id, request: Any) -> str:
     """Describe the request or event on which a client is blocked."""
     action = format_request(request)
     return describe_request(client, request) if action.startswith("wait ") else f"{client} waits to {action}"
+
+
+def describe_withdrawal(client: Id, claim: Belief) -> str:
+    """Describe the end of a claim, such as ``c1 no longer holds the lock`` or ``c1 is no longer the master``."""
+    verb, _, rest = claim.text.partition(" ")
+    return f"{client} is no longer {rest}" if verb == "is" else f"{client} no longer {claim}"
 
 
 def describe_ending(ended: str) -> str:

@@ -41,6 +41,7 @@ from zabcheck.model.recipes.narration import (
     describe_request,
     describe_response,
     describe_wait,
+    describe_withdrawal,
     describe_write,
     format_event,
 )
@@ -247,7 +248,7 @@ def settle(s: State, client: Client) -> None:
                 beliefs[belief] = token
                 narrate(partial("now {} {}".format, client.name, belief))
             case Unsay(belief) if beliefs.pop(belief, None) is not None:
-                narrate(partial("{} no longer {}".format, client.name, belief))
+                narrate(partial(describe_withdrawal, client.name, belief))
         value = client.session if isinstance(task.request, MySession) else None
         task = s.process.resume(task, Answer(value), client.name)
     client.task, client.beliefs = task, frozenset(beliefs.items())
@@ -427,7 +428,7 @@ def expire(s: State, c: Id) -> None:
     s.expiries -= 1
     client.open = False
     change = s.leader.end(client.session)
-    narrate(lambda: f"the leader expires the session of {c}{change.loss}; {c} is not yet notified")
+    narrate(lambda: f"the leader expires the session of {c}{change.loss} ({c} does not know yet)")
     commit(s, change)
 
 

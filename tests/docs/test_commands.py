@@ -31,7 +31,6 @@ NOT_RUN = {  # with the reason
     "python3 -m venv *": "as above",
     "python docs/found/*": "real servers, stopped at the worst moment; tests/real does the like",
     ".venv-dev/bin/python -m tests.implementation.campaign *": "a campaign; tests/implementation has a short one",
-    ".venv-dev/bin/python -m tests.implementation.changing *": "as above",
     "mpirun *": "Open MPI; tests/checker/native_engine/test_mpi.py has it",
     "zabcheck check zab * --max-memory 20G*": "billions of states",
     "zabcheck check zab * --epochs 4 * --max-memory 18G --no-cache": "as above",
@@ -50,7 +49,8 @@ NOT_RUN = {  # with the reason
 FILES = {  # the input files that a page shows, identified by their first characters
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
-    "docs/models/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
+    "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
+    "docs/guides/kazoo.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
     "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
     "docs/reference/results.md": {"zoo.cfg": "server.1="},
 }

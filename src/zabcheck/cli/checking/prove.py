@@ -23,9 +23,10 @@ if TYPE_CHECKING:
 
 DESCRIPTION = """\
 Prove abstract Zab safe for any number of servers, quorums, epochs and
-transactions. z3 checks that an invariant holds initially, is preserved by every
-transition, and implies the safety properties. Each such condition is one proof
-obligation. The proof covers an abstract protocol, not ZooKeeper's Java code."""
+transactions. z3 checks that an invariant holds initially, is preserved by
+every transition, and implies the safety properties. Each such condition is one
+proof obligation. The proof covers an abstract protocol, not ZooKeeper's Java
+code."""
 
 EPILOG = """\
 Exit codes: 0 all selected obligations are proved, 1 an obligation is refuted,

@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 DESCRIPTION = """\
 Prove with z3 that any two quorums of a zoo.cfg intersect, or show two disjoint
-quorums. Also list the server failures that leave no quorum. Observers, groups and
-weights are read as ZooKeeper reads them.
+quorums. Also list the server failures that leave no quorum. Observers, groups
+and weights are read as ZooKeeper reads them.
 
-With two files, check a membership change: whether old and new quorums intersect,
-and which servers must be running. This compares quorum systems only. It does not
-check ZooKeeper's implementation of the change."""
+With two files, check a membership change: whether old and new quorums
+intersect, and which servers must be running. This compares quorum systems
+only. It does not check ZooKeeper's implementation of the change."""
 
 EPILOG = """\
-Exit codes: 0 quorums intersect (for reconfig, a joint quorum exists), 1 disjoint
-            quorums or no quorum, 2 usage error or invalid configuration,
+Exit codes: 0 quorums intersect (for reconfig, a joint quorum exists),
+            1 disjoint quorums or no quorum, 2 usage or configuration error,
             3 inconclusive (time limit reached or interrupted)"""
 
 

@@ -26,12 +26,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Progress
 
 DESCRIPTION = """\
-Check that the model 'zab' or 'zookeeper' refines abstract Zab, the protocol that
-`zabcheck prove` proves safe. Every model step within the bounds must map to zero
-or more abstract steps, and the two resulting states must agree. The invariant and
-the safety properties are evaluated in every abstract state.
+Check that the model 'zab' or 'zookeeper' refines abstract Zab, the protocol
+that `zabcheck prove` proves safe. Every model step within the bounds must map
+to zero or more abstract steps, and the two resulting states must agree. The
+invariant and the safety properties are evaluated in every abstract state.
 
-Any other model is checked against the specification named in its @model.refines."""
+Any other model is checked against the specification named in its
+@model.refines."""
 
 EPILOG = """\
 Exit codes: 0 every step within the bounds is allowed, 1 a step is forbidden,
