@@ -43,7 +43,6 @@ NOT_RUN = {  # with the reason
     "python docs/site/servers.py *": "it writes into the docs what a campaign found",
     "zabcheck prove": "a minute; tests/cli/checking/test_prove.py asks for parts of it",
     "zabcheck prove --mutant *": "as above",
-    "zabcheck refine zab": "a minute; tests/cli/checking/test_refine.py has smaller bounds",
     "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",
 }
 FILES = {  # the input files that a page shows, identified by their first characters
