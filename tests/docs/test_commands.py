@@ -40,7 +40,6 @@ NOT_RUN = {  # with the reason
     "zabcheck completion *": "it writes into the home folder; tests/cli/test_completion.py has the shells",
     "zabcheck replay * --on apache": "servers of Apache ZooKeeper; tests/cli/checking/test_replay_apache.py has them",
     "zabcheck conform *": "as above",
-    "python docs/site/servers.py *": "it writes into the docs what a campaign found",
     "zabcheck prove": "a minute; tests/cli/checking/test_prove.py asks for parts of it",
     "zabcheck prove --mutant *": "as above",
     "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",

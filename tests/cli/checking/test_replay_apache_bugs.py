@@ -1,6 +1,7 @@
 """Replays each known bug in docs/guides/replay.md on releases of Apache ZooKeeper with and without the bug.
 
-``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``.
+``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``. PyPI's pyspark 3.3,
+3.5, 4.0 and 4.1 ship the jars of 3.6.2, 3.6.3, 3.9.3 and 3.9.4.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ def parse_rows() -> Iterator[Any]:
     """Yield (bug, search options, affected releases, fixed release, diverging transition) for each table row."""
     for row in PAGE.read_text(encoding="utf-8").splitlines():
         if match := re.fullmatch(
-            r"\| (\S+) \| `(--.*?)` \| ([\d., ]+) \| \d+ \| [^|]+ \| (?:([\d.]+), step \d+, `(\w+)`.*|none yet) \|",
+            r"\| (\S+) \| `(--.*?)` \| ([\d., ]+) \| [^|]+ \| (?:([\d.]+), `(\w+)` )?\|",
             row,
         ):
             yield pytest.param(
@@ -37,7 +38,8 @@ def parse_rows() -> Iterator[Any]:
 
 
 def test_the_page_has_rows() -> None:
-    assert len(list(parse_rows())) > len(QUICK)
+    """A row that the pattern misses would go untested."""
+    assert len(list(parse_rows())) == PAGE.read_text(encoding="utf-8").count(" | `--") > len(QUICK)
 
 
 @pytest.mark.parametrize(("bug", "options", "affected", "fixed", "diverging_step"), [*parse_rows()])
