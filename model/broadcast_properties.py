@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model.formatting import (
+    format_log,
     format_server_name,
     format_transactions,
     format_txn_pair,
@@ -57,8 +58,8 @@ def check_prefix_consistency(one: object, first: Txns, other: object, second: Tx
         if a != b:
             first_text, second_text = format_txn_pair(a, b)
             return because(
-                f"transaction {position} of {format_server_name(one)} is {first_text}, "
-                f"and of {format_server_name(other)} {second_text}"
+                f"delivery {position} is {first_text} on {format_server_name(one)} "
+                f"but {second_text} on {format_server_name(other)}"
             )
     return True
 
@@ -69,7 +70,8 @@ def check_agreement(one: object, first: Txns, other: object, second: Txns) -> Ve
     if only_first and only_second:
         a, b = format_txn_pair(only_first[0], only_second[0])
         return because(
-            f"{format_server_name(one)} delivered {a} and not {b}, {format_server_name(other)} {b} and not {a}"
+            f"{format_server_name(one)} delivered {a} but not {b}, "
+            f"and {format_server_name(other)} delivered {b} but not {a}"
         )
     return True
 
@@ -85,7 +87,7 @@ def check_total_order(one: object, first: Txns, other: object, second: Txns) -> 
                 early, late = format_txn_pair(a, b)
                 return because(
                     f"{format_server_name(one)} delivered {early} before {late}, "
-                    f"{format_server_name(other)} {late} without {early}"
+                    f"but {format_server_name(other)} delivered {late} without {early} before it"
                 )
     return True
 
@@ -107,7 +109,7 @@ def check_local_primary_order(server: object, skipped: Txns) -> Verdict:
         return True
     early, late = format_txn_pair(*skipped)
     return because(
-        f"{format_server_name(server)} delivered {late} without {early}, which was broadcast before it"
+        f"{format_server_name(server)} delivered {late} without first delivering {early}, which was broadcast earlier"
     )
 
 
@@ -116,7 +118,7 @@ def check_global_primary_order(server: object, delivered: Txns) -> Verdict:
     for a, b in pairwise(delivered):
         if a.zxid.epoch > b.zxid.epoch:
             return because(
-                f"{format_server_name(server)} delivered {a.zxid} before {b.zxid}, which is of an earlier epoch"
+                f"{format_server_name(server)} delivered {a.zxid} before {b.zxid}, which is from an earlier epoch"
             )
     return True
 
@@ -129,14 +131,14 @@ def check_primary_integrity(server: object, delivered: Txns, epoch: int, known: 
     late = find_missing(filter_before_epoch(delivered, epoch), known)
     return not late or because(
         f"{format_server_name(server)} delivered {format_zxids(late)}, "
-        f"which the leader of epoch {epoch} lacked when it first broadcast"
+        f"which the leader of epoch {epoch} had not delivered before its first broadcast"
     )
 
 
 def check_p1s(epoch: int, initial: Container[Txn], committed: Iterable[Txn]) -> Verdict:
     """Check P1s: the initial history of ``epoch`` contains every transaction committed before that epoch."""
     lost = find_missing(committed, initial)
-    return not lost or because(f"epoch {epoch} began without {format_transactions(lost, 'committed')}")
+    return not lost or because(f"epoch {epoch} started without committed {format_transactions(lost)}")
 
 
 def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verdict:
@@ -146,16 +148,15 @@ def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verd
     """
     return not orphans or because(
         f"{format_server_name(server)} {'kept' if joined else 'delivered'} "
-        f"{format_transactions(orphans)}, which epoch {epoch} "
-        f"began without"
+        f"{format_transactions(orphans)}, which epoch {epoch} discarded"
     )
 
 
 def check_commit_consistency(server: object, epoch: int, initial: Txns, delivered: Txns) -> Verdict:
     """Check that a server serving in ``epoch`` delivered the epoch's initial history first."""
     return is_prefix(initial, delivered) or because(
-        f"epoch {epoch} began with {format_zxids(initial)}; "
-        f"{format_server_name(server)} serves in it and delivered {format_zxids(delivered)}"
+        f"{format_server_name(server)} serves in epoch {epoch} and has delivered {format_log(delivered)}, "
+        f"but the initial history is {format_log(initial)}"
     )
 
 
@@ -164,13 +165,13 @@ def check_process_consistency(
 ) -> Verdict:
     """Check that a learner's log is a prefix of its leader's log."""
     return is_prefix(learner_log, leader_log) or because(
-        f"{format_server_name(learner)} has {format_zxids(learner_log)} in its log, "
-        f"and its leader, {format_server_name(leader)}, {format_zxids(leader_log)}"
+        f"the log of {format_server_name(learner)} is {format_log(learner_log)}, "
+        f"but the log of its leader, {format_server_name(leader)}, is {format_log(leader_log)}"
     )
 
 
 def check_leader_completeness(leader: object, epoch: int, lost: Txns) -> Verdict:
     """Check that ``lost``, the committed transactions that the leader of ``epoch`` lacks, is empty."""
     return not lost or because(
-        f"{format_server_name(leader)} leads epoch {epoch} without {format_transactions(lost, 'committed')}"
+        f"{format_server_name(leader)} leads epoch {epoch} without committed {format_transactions(lost)}"
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.quorums import Group, Hierarchical, Majority
@@ -41,6 +41,11 @@ class Configuration:
         """Return whether ``leader`` can keep leading: it votes here and in ``before``, at the same address."""
         addresses = {address for sid, address, _ in self.lines + before.lines if sid == leader}
         return leader in self.voters & before.voters and len(addresses) < 2
+
+    def describe(self) -> str:
+        """Return the configuration as prose, such as ``{2, 3, 4} (version 2.1)``. Stored traces use ``str()``."""
+        members = str(replace(self, version=ZERO_ZXID))
+        return members if self.version == ZERO_ZXID else f"{members} (version {self.version})"
 
     def __str__(self) -> str:
         weight = self.quorums.weight
@@ -97,6 +102,17 @@ class Change:
             case _:
                 return None
         return Configuration(Majority(voters), observers) if voters else None
+
+    def describe(self) -> str:
+        """Return the change as an imperative phrase. Stored traces use ``str()``, which replay must match."""
+        match self.kind:
+            case "replace":
+                return f"replace server {self.sid} with server {self.joiner}"
+            case "role":
+                return f"change the role of server {self.sid}"
+            case "weight":
+                return f"give server {self.sid} most of the weight"
+        return f"{self.kind} server {self.sid}"
 
     def __str__(self) -> str:
         return f"{self.kind} {self.sid}" + (f" by {self.joiner}" if self.joiner else "")

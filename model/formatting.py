@@ -26,16 +26,19 @@ def format_zxids(txns: Iterable[Txn]) -> str:
     return join_with_and(txn.zxid for txn in txns) or "nothing"
 
 
+def format_log(txns: Iterable[Txn]) -> str:
+    """Format a log or history as ``[1.1, 2.1]``, or ``[]`` if it is empty."""
+    return f"[{', '.join(str(txn.zxid) for txn in txns)}]"
+
+
 def format_txn_pair(one: Txn, other: Txn) -> tuple[str, str]:
     """Format two transactions as zxids, adding their values if the zxids are equal."""
     return (str(one), str(other)) if one.zxid == other.zxid else (str(one.zxid), str(other.zxid))
 
 
-def format_transactions(txns: Collection[Txn], were: str = "") -> str:
-    """Format as ``transaction 2.1`` or, with ``were="committed"``, ``transactions 2.1 and 2.2, which were ...``."""
-    several = len(txns) > 1
-    clause = f", which {'were' if several else 'was'} {were}" if were else ""
-    return f"transaction{'s' if several else ''} {format_zxids(txns)}{clause}"
+def format_transactions(txns: Collection[Txn]) -> str:
+    """Format as ``transaction 2.1`` or ``transactions 2.1 and 2.2``."""
+    return f"transaction{'s' if len(txns) > 1 else ''} {format_zxids(txns)}"
 
 
 def format_disks(holders: Iterable[int]) -> str:

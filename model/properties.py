@@ -2,6 +2,7 @@
 
 Models check a property on states and steps, and the trace validator checks it on recordings of real servers. Both
 take its description from here. ``fault`` states the consequence of a violation, as a phrase that follows "can".
+docs/models/zookeeper.md lists the publications that ``source`` cites.
 """
 
 from __future__ import annotations
@@ -11,228 +12,222 @@ from zabcheck.checker import Entry, Glossary
 PROPERTIES = {
     # Delivery: the atomic broadcast properties of the Zab paper
     "Integrity": Entry(
-        "A server delivers only what a leader has broadcast.",
-        source="paper, integrity; Remix I-2",
-        fault="deliver what no leader has broadcast",
+        "A server delivers only transactions that a leader broadcast.",
+        source="Zab paper, integrity; Remix I-2",
+        fault="deliver a transaction that no leader broadcast",
     ),
     "Agreement": Entry(
-        "Of any two servers, one has delivered all that the other has delivered.",
-        source="paper, agreement; Remix I-3",
+        "For any two servers, one has delivered every transaction that the other has delivered.",
+        source="Zab paper, agreement; Remix I-3",
         fault="deliver different transactions on two servers",
     ),
     "TotalOrder": Entry(
-        "All servers that deliver a transaction delivered the same ones before it.",
-        source="paper, total order; Remix I-4",
-        fault="deliver two transactions in another order on another server",
+        "All servers that deliver a transaction deliver the same transactions before it.",
+        source="Zab paper, total order; Remix I-4",
+        fault="deliver transactions in different orders on two servers",
     ),
     "LocalPrimaryOrder": Entry(
-        "A transaction is delivered after all that its leader broadcast before it.",
-        source="paper, local primary order; Remix I-5",
-        fault="deliver transactions in another order than their leader broadcast them",
+        "A server delivers each leader's transactions in broadcast order, without gaps.",
+        source="Zab paper, local primary order; Remix I-5",
+        fault="deliver a leader's transactions out of broadcast order",
     ),
     "GlobalPrimaryOrder": Entry(
-        "Transactions of earlier epochs are delivered before those of later ones.",
-        source="paper, global primary order; Remix I-6",
-        fault="deliver a transaction of a later epoch before one of an earlier epoch",
+        "Transactions of earlier epochs are delivered before those of later epochs.",
+        source="Zab paper, global primary order; Remix I-6",
+        fault="deliver transactions out of epoch order",
     ),
     "PrimaryIntegrity": Entry(
-        "A leader has delivered, before it first broadcasts, all that anyone delivers of earlier epochs.",
-        source="paper, primary integrity; Remix I-7",
-        fault="have a leader that lacks what others deliver of earlier epochs",
+        "Before its first broadcast, a leader has delivered every earlier-epoch transaction that any server "
+        "delivers.",
+        source="Zab paper, primary integrity; Remix I-7",
+        fault="let a leader broadcast without an earlier transaction that another server delivers",
     ),
     "PrefixConsistency": Entry(
-        "The sequences that two servers have delivered are equal as far as both go.",
+        "For any two servers, one's delivered sequence is a prefix of the other's.",
         source="Zab.tla PrefixConsistency",
         fault="deliver different histories on two servers",
     ),
     # Client recipes
     "MutualExclusion": Entry(
-        "No two clients hold the same lock, or are master, in sessions that are open.",
+        "No two clients with open sessions hold the same lock or are both master.",
         fault="let two clients hold the same lock",
     ),
     "Fencing": Entry(
-        "Nobody uses what is protected after somebody who got the right later.",
+        "No client uses a protected resource after a later holder has used it.",
         source="Kleppmann 2016",
-        fault="let a client use what is protected after somebody newer has",
+        fault="let a stale holder use a resource after its successor",
     ),
     "NobodyTwice": Entry(
-        "No session has two nodes of one name in the line for a lock.",
-        fault="let a session wait in line behind itself",
+        "No session has two znodes with the same name prefix in a lock's queue.",
+        fault="let a session wait behind its own lock znode",
     ),
     "NoHerd": Entry(
-        "A deletion wakes one client at most.",
-        fault="wake several clients by one deletion",
+        "Deleting a znode wakes at most one client (no herd effect).",
+        fault="wake several clients with one deletion",
     ),
     "FirstInFirstOut": Entry(
-        "Nobody is served after somebody who came later, while the session is open.",
-        fault="serve somebody after one who came later",
+        "Clients whose sessions stay open are served in order of arrival.",
+        fault="serve clients out of arrival order",
     ),
     "UniqueNames": Entry(
         "No two clients get the same name.",
         fault="give two clients the same name",
     ),
     "NoWayBack": Entry(
-        "Nobody goes back to an older configuration.",
-        fault="take a client back to an older configuration",
+        "No client goes back to an older configuration.", fault="revert a client to an older configuration"
     ),
     "LastValue": Entry(
-        "Everybody ends with the configuration that was published last.",
-        fault="leave a client with an older configuration for good",
+        "Every client ends with the most recently published configuration.",
+        fault="leave a client with a stale configuration forever",
     ),
     "NobodyPassesEarly": Entry(
-        "Nobody passes a barrier before everybody has registered.",
-        fault="let a client pass the barrier before everybody has registered",
+        "No client passes a barrier before all clients have registered.",
+        fault="let a client pass the barrier before all clients have registered",
     ),
     "LeaveTogether": Entry(
-        "Nobody has left a double barrier before everybody has entered, but for those whose session has "
-        "ended.",
-        fault="let a client leave the barrier before everybody has entered",
+        "No client leaves a double barrier before all clients whose sessions are open have entered.",
+        fault="let a client leave the barrier before all clients have entered",
     ),
     "OneCollector": Entry(
-        "No source of logs is collected by two clients in sessions that are open.",
-        fault="let two clients collect the same source of logs",
+        "No two clients with open sessions collect the same log source.",
+        fault="let two clients collect the same log source",
     ),
     "AllCollected": Entry(
-        "Every source of logs is collected, when nothing more goes wrong.",
-        fault="leave a source of logs that nobody collects",
+        "Once faults stop, every log source has a collector.", fault="leave a log source without a collector"
     ),
     "EverybodyDone": Entry(
-        "Every client gets what it waits for and ends, when nothing more goes wrong.",
-        fault="leave a client waiting for ever",
+        "Once faults stop, every client finishes.", fault="leave a client waiting forever"
     ),
-    "AllReturn": Entry(
-        "All clients come to their end without an error.",
-        fault="end a client with an error",
-    ),
-    "ReadersShare": Entry("Two clients hold a lock at once to read."),
+    "AllReturn": Entry("All clients finish without an error.", fault="make a client fail with an error"),
+    "ReadersShare": Entry("Two readers hold a shared lock at the same time."),
     # Weaker forms, as stated in Zab.tla
     "PublishedIntegrity": Entry(
-        "Integrity, of followers only.",
+        "Integrity, checked for followers only.",
         source="Zab.tla Integrity",
-        fault="deliver on a follower what no leader has broadcast",
+        fault="let a follower deliver a transaction that no leader broadcast",
     ),
     "PublishedAgreement": Entry(
-        "Agreement, between followers only.",
+        "Agreement, checked between followers only.",
         source="Zab.tla Agreement",
         fault="deliver different transactions on two followers",
     ),
     "PublishedTotalOrder": Entry(
-        "Total order, between servers that have delivered two transactions or more.",
+        "Total order, checked between servers that have delivered at least two transactions.",
         source="Zab.tla TotalOrder",
-        fault="deliver two transactions in another order on another server",
+        fault="deliver transactions in different orders on two servers",
     ),
     "PublishedLocalPrimaryOrder": Entry(
-        "Local primary order for some a and b, possibly the same: vacuously true.",
+        "Local primary order for some pair of transactions, possibly equal, which is vacuously true.",
         source="Zab.tla LocalPrimaryOrder",
-        fault="deliver transactions in another order than their leader broadcast them",
+        fault="deliver a leader's transactions out of broadcast order",
     ),
     "PublishedPrimaryIntegrity": Entry(
-        "Primary integrity, between a leader and its follower that both broadcast.",
+        "Primary integrity, checked between a leader and its follower in the broadcast phase.",
         source="Zab.tla PrimaryIntegrity",
-        fault="have a leader that lacks what a follower delivers",
+        fault="let a follower deliver an earlier transaction that its leader has not delivered",
     ),
     # Durability: committed transactions survive, and discarded proposals never reappear
     "P1s": Entry(
         "A committed transaction is in the initial history of every later epoch.",
-        source="paper, l.1.2; the first guarantee",
+        source="Zab paper, step l.1.2",
         fault="lose a committed transaction",
     ),
     "P2": Entry(
-        "A proposal that a later epoch began without is discarded, never delivered.",
-        source="paper, f.2.1; the second guarantee; ZOOKEEPER-1154",
-        fault="deliver a proposal that a later epoch had discarded",
+        "A proposal that a later epoch's initial history omits is discarded and never delivered.",
+        source="Zab paper, step f.2.1; ZOOKEEPER-1154",
+        fault="keep or deliver a proposal that a later epoch discarded",
     ),
     "InitialHistoryIntegrity": Entry(
-        "The initial history of an epoch begins with that of each earlier epoch.",
-        source="paper, initial history integrity; Remix I-8",
-        fault="establish an epoch without what earlier epochs had",
+        "The initial history of each epoch is a prefix of that of every later epoch.",
+        source="Zab paper, initial history integrity; Remix I-8",
+        fault="establish an epoch that drops part of an earlier epoch's initial history",
     ),
     "CommitConsistency": Entry(
         "A server that serves in an epoch has delivered the epoch's initial history.",
         source="Remix I-9",
-        fault="let a server serve that lacks what its epoch began with",
+        fault="let a server serve clients without its epoch's initial history",
     ),
     "LeaderLogCompleteness": Entry(
-        "A leader that a quorum accepted has all that earlier epochs committed.",
+        "A leader that a quorum has accepted has every transaction committed in earlier epochs.",
         source="ZkV3_7_0.tla; Remix I-8",
         fault="elect a leader that lacks a committed transaction",
     ),
     "CommittedLogMonotonicity": Entry(
-        "A leader that serves has delivered all that was committed, or is about to.",
-        source="MSPEC_2.tla, monotonicRead",
-        fault="let a leader serve without all that is committed",
+        "A serving leader has applied, or queued to apply, every committed transaction.",
+        source="Remix MSPEC_2.tla monotonicRead",
+        fault="let a leader serve clients without a committed transaction",
     ),
     "CommittedLogKept": Entry(
-        "The log of a server never loses a committed transaction.",
-        source="MSPEC_2.tla committedLogDurability",
-        fault="cut a committed transaction from the log of a server",
+        "A server's log never loses a committed transaction.",
+        source="Remix MSPEC_2.tla committedLogDurability",
+        fault="remove a committed transaction from a server's log",
     ),
     "CommittedLogDurability": Entry(
         "A committed transaction is on the disks of a quorum.",
-        source="after MSPEC_2.tla committedLogDurability, which says it of each TRUNC",
+        source="adapted from Remix MSPEC_2.tla committedLogDurability, which constrains each TRUNC",
         fault="lose a committed transaction",
     ),
     # Logs and epochs
     "SameZxid": Entry(
-        "A zxid stands for the same transaction on every server.",
+        "A zxid identifies the same transaction on every server.",
         source="ZOOKEEPER-335",
         fault="give two transactions the same zxid",
     ),
     "LogContiguity": Entry(
-        "The log of a server has no gap within an epoch: zxids there are successive.",
-        source="ZOOKEEPER-4925, 5094",
-        fault="leave a gap in the log of a server",
+        "Within an epoch, the zxids in a server's log are consecutive.",
+        source="ZOOKEEPER-4925, ZOOKEEPER-5094",
+        fault="leave a gap in a server's log",
     ),
     "HistoryConsistency": Entry(
-        "The logs of two participants of the same epoch are equal as far as both go.",
-        source="paper, history consistency; Remix I-10",
-        fault="have different logs on two servers of the same epoch",
+        "For any two servers in the same epoch, one's log is a prefix of the other's.",
+        source="Zab paper, history consistency; Remix I-10",
+        fault="let the logs of two servers in the same epoch diverge",
     ),
     "ProcessConsistency": Entry(
-        "The log of a learner in its leader's epoch is a beginning of the leader's.",
+        "A synchronized learner's log is a prefix of its leader's log.",
         source="ZkV3_7_0.tla processConsistency; Remix I-10",
-        fault="have a follower whose log differs from that of its leader",
+        fault="let a learner's log diverge from its leader's",
     ),
     "EpochFiles": Entry(
         "On every disk, the last zxid's epoch <= currentEpoch <= acceptedEpoch.",
-        source="QuorumPeer.loadDataBase; ZOOKEEPER-2307, 1653",
-        fault="leave epochs on a disk that contradict each other",
+        source="QuorumPeer.loadDataBase; ZOOKEEPER-2307, ZOOKEEPER-1653",
+        fault="leave inconsistent epochs on a server's disk",
     ),
     "EpochsMonotone": Entry(
-        "The accepted and the current epoch of a server never fall.",
-        source="paper, f.1.2 and f.2.1",
-        fault="take a server back to an earlier epoch",
+        "A server's acceptedEpoch and currentEpoch never decrease.",
+        source="Zab paper, steps f.1.2 and f.2.1",
+        fault="move a server back to an earlier epoch",
     ),
     "MemDisk": Entry(
-        "The history with which a server votes is on its disk.",
+        "The history that a server votes with is on its disk.",
         source="ZOOKEEPER-3642, 5094, 4712",
         fault="let a server vote with transactions that are not on its disk",
     ),
     # Elections and leader uniqueness
     "Leadership1": Entry(
         "No two servers lead the same epoch at the same time.",
-        source="Zab.tla Leadership1; paper, primary uniqueness",
-        fault="have two leaders of the same epoch at the same time",
+        source="Zab.tla Leadership1; Zab paper, primary uniqueness",
+        fault="have two simultaneous leaders of the same epoch",
     ),
     "Leadership2": Entry(
-        "No two servers ever lead the same epoch, not even one after the other.",
+        "At most one server ever leads each epoch.",
         source="Zab.tla Leadership2; Remix I-1",
         fault="have two leaders of the same epoch",
     ),
     "NoVoteCircle": Entry(
-        "Of two different votes, exactly one beats the other.",
-        source="FLE F1; SandTable NoVoteCircle; ZOOKEEPER-1419",
-        fault="have votes of which none wins",
+        "Of any two different votes, exactly one beats the other.",
+        source="SandTable NoVoteCircle; ZOOKEEPER-1419",
+        fault="produce a cycle in the order of votes",
     ),
     "DecisionSupport": Entry(
         "An election ends only with a leader that a quorum votes for or follows.",
-        source="FLE F2 and F3",
-        fault="end an election with a leader that no quorum wants",
+        source="FastLeaderElection.lookForLeader",
+        fault="elect a leader without the support of a quorum",
     ),
     "OwnRound": Entry(
-        "A server takes itself for the leader only by votes of its own round.",
-        source="FLE F4; ZOOKEEPER-1514",
-        fault="elect a leader by votes of an older election",
+        "A server becomes leader only on votes from its own election round.",
+        source="FastLeaderElection.checkLeader; ZOOKEEPER-1514",
+        fault="elect a leader with votes from an earlier round",
     ),
     "LeaderUpToDate": Entry(
         "A server is elected only if its current epoch and last zxid are at least as recent as those of a "
@@ -241,193 +236,209 @@ PROPERTIES = {
         fault="elect a leader whose history is older than that of a quorum",
     ),
     "NoFalseElection": Entry(
-        "Beside a serving leader, a new server leads only if a quorum voted for it.",
-        source="FLE F7; ZOOKEEPER-975",
+        "While a leader is serving, a newly started server becomes leader only if a quorum voted for it.",
+        source="ZOOKEEPER-975",
         fault="elect a second leader while a quorum follows the first",
     ),
     # Assertions: exceptions and error logs in the Java code (Remix I-11 to I-14)
     "StateConsistent": Entry(
-        "Each message comes when its sender and receiver are in the phase for it.",
+        "Each message arrives in a protocol phase that expects it.",
         source="Zab.tla stateInconsistent; Remix I-11; ZOOKEEPER-3023",
-        fault="send a message that its receiver is not in the phase for",
+        fault="send a message that its receiver does not expect in that phase",
     ),
     "AckConsistent": Entry(
-        "A learner acknowledges NEWLEADER first, then proposals of its leader.",
+        "A learner acknowledges NEWLEADER first, then its leader's proposals in order.",
         source="Zab.tla ackInconsistent; Remix I-12; Leader.waitForNewLeaderAck, ZOOKEEPER-4685",
-        fault="have a server acknowledge in an order that its leader does not expect",
+        fault="send a leader an ACK out of order",
     ),
     "ProposalConsistent": Entry(
-        "Proposals continue the log of a learner, and a TRUNC goes to an entry of it.",
+        "Each proposal directly follows the learner's log, and each TRUNC names a zxid in that log.",
         source="Zab.tla proposalInconsistent; Remix I-13; Learner.enforceContinuousProposal",
-        fault="send a server proposals that do not continue its log",
+        fault="send a proposal or TRUNC that does not match the learner's log",
     ),
     "CommitConsistent": Entry(
-        "A server commits its proposals in their order: the oldest one is next.",
+        "A server always commits its oldest pending proposal next.",
         source="Zab.tla commitInconsistent; Remix I-14; Learner.syncWithLeader, ZOOKEEPER-4394",
-        fault="tell a server to commit another transaction than its next one",
+        fault="send a COMMIT that does not match the next pending proposal",
     ),
     "MessageLegal": Entry(
-        "No message waits for a server that can never handle it.",
+        "No channel holds a message that its receiver can never handle.",
         source="Zab.tla messageIllegal",
         fault="leave a message that its receiver can never handle",
     ),
     "AckDurability": Entry(
         "A server has the initial history on disk when it acknowledges NEWLEADER.",
-        source="paper, f.2.1; ZOOKEEPER-3911, ZOOKEEPER-4646",
-        fault="have a server acknowledge transactions that are not on its disk",
+        source="Zab paper, step f.2.1; ZOOKEEPER-3911, ZOOKEEPER-4646",
+        fault="let a server acknowledge transactions that are not on its disk",
     ),
     # Quorums behind a leader's decisions, as seen in logs and packets
     "EpochSupport": Entry(
-        "A leader offers a new epoch, and synchronizes once a quorum has accepted it.",
-        source="paper, l.1.1 and l.1.2",
+        "A leader proposes a new epoch, and starts synchronization only after a quorum has accepted it.",
+        source="Zab paper, steps l.1.1 and l.1.2",
     ),
     "ActivationSupport": Entry(
         "A leader serves and proposes only after a quorum has acknowledged NEWLEADER.",
-        source="paper, l.2.2",
+        source="Zab paper, step l.2.2",
     ),
     "CommitSupport": Entry(
-        "A leader commits exactly what a quorum has acknowledged and still has.",
-        source="paper, l.3.2",
+        "A leader commits exactly the proposals that a quorum has acknowledged and not truncated since.",
+        source="Zab paper, step l.3.2",
     ),
     # Messages between two servers
     "VoteOrder": Entry(
-        "A server votes for itself, then only for better candidates it heard of.",
-        source="FLE F1; FastLeaderElection.totalOrderPredicate",
+        "A server votes for itself, and changes its vote only to a better one that it has received.",
+        source="FastLeaderElection.totalOrderPredicate",
     ),
-    "VoteTruth": Entry("A server votes first for itself, with the last zxid that it has."),
-    "VoteDelivery": Entry("A vote that a server receives is one that its sender sent."),
-    "LeaderNamed": Entry("A server that leads names itself, one that follows names another."),
+    "VoteTruth": Entry("A server's first vote is for itself and carries its last zxid."),
+    "VoteDelivery": Entry("Every vote that a server receives was sent by the stated sender."),
+    "LeaderNamed": Entry(
+        "A LEADING server names itself as leader, and a FOLLOWING server names another server."
+    ),
     "PacketOrder": Entry(
-        "Leader and learner send each other packets in the order of the protocol.",
+        "A leader and a learner exchange packets in protocol order.",
         source="LearnerHandler.run, Learner.syncWithLeader",
     ),
     "EpochAnswer": Entry(
-        "A learner accepts an epoch once, answers -1 again, and never goes back.",
+        "A learner accepts each epoch once, replies with -1 to a repeated offer, and never accepts an earlier epoch.",
         source="Learner.registerWithLeader",
     ),
     "SyncDecision": Entry(
-        "A leader synchronizes a learner as the model decides on the same inputs.",
+        "A leader chooses DIFF, TRUNC or SNAP as the model does for the same inputs.",
         source="LearnerHandler.syncFollower",
     ),
-    "SyncAgreement": Entry("A learner tells its last zxid, and gets what its leader decided for that."),
-    "SyncContent": Entry("DIFF and TRUNC fit the learner's log, and after a DIFF comes what it says."),
-    "ProposalOrder": Entry("A leader gives its proposals successive zxids."),
-    "CommitOrder": Entry("Servers commit and apply all transactions in the order of their zxids."),
-    "TreeAgreement": Entry("Two servers that applied the same transaction have the same tree."),
-    "Refinement": Entry("The recorded steps, and those in between, are a run of the model."),
+    "SyncAgreement": Entry(
+        "A learner reports its last zxid, and receives the synchronization that its leader chose for that zxid."
+    ),
+    "SyncContent": Entry(
+        "DIFF and TRUNC match the learner's log, and a DIFF is followed by the transactions that it announces."
+    ),
+    "ProposalOrder": Entry("A leader assigns consecutive zxids to its proposals."),
+    "CommitOrder": Entry("Servers commit and apply all transactions in zxid order."),
+    "TreeAgreement": Entry("Two servers that have applied the same transaction have the same data tree."),
+    "Refinement": Entry("The recorded steps, with unrecorded steps between them, form a trace of the model."),
     # Client histories
-    "MonotonicReads": Entry("No session is shown an older state than it was shown before."),
-    "ClientOrder": Entry("The writes of a session take effect in the order in which it made them."),
-    "AcknowledgedWrites": Entry("An acknowledged write is in the log, with its path and its client's zxid."),
-    "ReadsExplained": Entry("A value that is read is the one that the last change of the node wrote."),
+    "MonotonicReads": Entry("A session never observes an older state than it has already observed."),
+    "ClientOrder": Entry("A session's writes take effect in the order in which it sent them."),
+    "AcknowledgedWrites": Entry(
+        "Every acknowledged write is in the log, with the path and zxid that its client saw."
+    ),
+    "ReadsExplained": Entry("A read returns the value written by the znode's last modification."),
     # Reconfiguration
     "QuorumsIntersect": Entry(
-        "Any two sets of servers that take themselves for a quorum have a server in common.",
+        "Any two sets of servers that consider themselves a quorum intersect.",
         source="Shraer et al. 2012",
-        fault="split into two parts that each elect a leader",
+        fault="split into two groups that each elect a leader",
     ),
     "OnePendingChange": Entry(
-        "A leader proposes a change of the ensemble only when the one before is committed.",
+        "A leader proposes a reconfig only after the previous reconfig is committed.",
         source="PrepRequestProcessor",
-        fault="have two changes of the ensemble under way",
+        fault="have two reconfigs pending at the same time",
     ),
     "ConfigurationCommitted": Entry(
-        "A server uses a new configuration alone only when quorums of the old and the new one have "
+        "A server activates a configuration only after quorums of the old and the new configuration have "
         "acknowledged it.",
         source="Shraer et al. 2012",
-        fault="use a configuration that was never committed",
+        fault="activate a configuration that was never committed",
     ),
     "CutChangeForgotten": Entry(
-        "A server that serves has no vote and no file of a change that its epoch began without.",
-        fault="keep a change of the ensemble that was discarded",
+        "A serving server has no pending configuration from a reconfig that its epoch discarded.",
+        fault="keep a discarded reconfig pending",
     ),
     "ConfigurationCurrent": Entry(
-        "A server that serves uses the last configuration that it has applied, or a later one.",
+        "A serving server uses the last configuration that it applied, or a later one.",
         source="ZOOKEEPER-2172",
-        fault="serve with other members in mind than the ensemble has",
+        fault="let a server serve clients with a stale configuration",
     ),
     "ChangeEnds": Entry(
-        "After any change that was accepted, a leader can serve and commit, with no change pending.",
-        fault="be left without a working leader by a change of the ensemble",
+        "After any accepted membership change, a leader can serve and commit with no change pending.",
+        fault="be left without a working leader after a membership change",
     ),
     # Liveness, once faults stop
     "Deadlock": Entry(
-        "A run ends only where all is done, or waits for a bound of the scope.",
-        fault="come to a state in which nothing can happen any more",
+        "Every state has a successor, unless all work is done or a bound blocks the remaining work.",
+        fault="deadlock",
     ),
     "Recovery": Entry(
-        "A leader can come to serve with a quorum, without further faults.",
-        source="Z-L1",
-        fault="come to a state in which no leader can ever serve again",
+        "Once faults stop, a leader can always start serving with a quorum.",
+        fault="reach a state from which no leader can ever serve",
     ),
     "Progress": Entry(
-        "What the serving leader proposed can be committed, without further faults.",
-        source="Z-L2",
-        fault="come to a state in which proposals can never be committed",
+        "Once faults stop, the serving leader's proposals can always be committed.",
+        fault="reach a state from which proposals can never be committed",
     ),
     "CatchUp": Entry(
-        "Every server can catch up with the leader, without further faults.",
-        source="Z-L3",
-        fault="come to a state in which a server can never catch up",
+        "Once faults stop, every running server can always catch up with the leader.",
+        fault="reach a state from which a server can never catch up",
     ),
     "ElectionTerminates": Entry(
-        "An election can end with a leader that all follow, without further faults.",
-        source="FLE F-L1; ZOOKEEPER-1419",
-        fault="come to a state in which no election can ever end",
+        "Once faults stop, the election can always end with one leader that all servers follow.",
+        source="ZOOKEEPER-1419",
+        fault="reach a state from which the election can never end",
     ),
     "Join": Entry(
-        "Every server can come to have a leader, without further faults.",
-        source="FLE F-L2; ZOOKEEPER-1732, 1818",
-        fault="come to a state in which a server can never find a leader",
+        "Once faults stop, every server can always become a leader or a learner.",
+        source="ZOOKEEPER-1732, ZOOKEEPER-1818",
+        fault="reach a state from which a server can never find a leader",
     ),
     "ElectionEndsEventually": Entry(
-        "Once faults stop, all servers agree on one leader in every fair run.",
-        source="FLE F-L1",
-        fault="stay in the election for ever, though nothing fails any more",
+        "Once faults stop, all servers agree on one leader in every fair execution.",
+        fault="stay in the election forever after faults stop",
     ),
     "RecoversEventually": Entry(
-        "Once faults stop, a leader comes to serve with a quorum in every fair run.",
-        source="Z-L1",
-        fault="stay without a leader for ever, though nothing fails any more",
+        "Once faults stop, a leader starts serving with a quorum in every fair execution.",
+        fault="stay without a serving leader forever after faults stop",
     ),
     # Reachability goals, which show that the other properties do not hold vacuously
-    "LeaderElected": Entry("A server leads, and so many follow it that they are a quorum."),
-    "LeaderInBroadcast": Entry("A leader broadcasts, and so do followers that make a quorum with it."),
-    "CommittedEverywhere": Entry("Every server has delivered a transaction that was proposed in this run."),
+    "LeaderElected": Entry("A leader and its followers form a quorum."),
+    "LeaderInBroadcast": Entry("A leader and enough followers for a quorum are in the broadcast phase."),
+    "CommittedEverywhere": Entry("Every server has delivered a transaction that a client requested."),
     "CommitSeenByLeaderOnly": Entry(
-        "A leader has delivered a transaction of its own epoch that nobody else has."
+        "A leader has delivered a transaction of its own epoch that no other server has delivered."
     ),
     "LaterEpochDelivers": Entry(
-        "A leader of epoch 2 or later has delivered a transaction of an earlier one."
+        "A leader of epoch 2 or later has delivered a transaction from an earlier epoch."
     ),
-    "DeposedLeaderStays": Entry("A server still takes itself for the leader while another one broadcasts."),
-    "JoinsDuringBroadcast": Entry("A learner synchronizes with a leader that serves and has open proposals."),
+    "DeposedLeaderStays": Entry(
+        "A deposed leader is still LEADING while another leader is in the broadcast phase."
+    ),
+    "JoinsDuringBroadcast": Entry(
+        "A learner synchronizes with a serving leader that has outstanding proposals."
+    ),
     "RedundantProposal": Entry(
-        "A follower is about to be proposed a transaction that came with NEWLEADER.",
-        source="issue 2 of the specification",
+        "A follower is about to receive a proposal that it already received in NEWLEADER.",
+        source="zookeeper-specifications/protocol-spec/issues.md, issue 2",
     ),
-    "OrphanDiscarded": Entry("A follower serves in an epoch that began without an earlier proposal (P2)."),
+    "OrphanDiscarded": Entry(
+        "A follower serves in an epoch whose initial history omits an earlier proposal."
+    ),
     "UnannouncedCommitSurvives": Entry(
-        "The leader crashed after a commit that no follower had heard of, "
-        "and a later epoch began with that transaction."
+        "The leader crashed before any follower received a COMMIT, and a later epoch started with that transaction."
     ),
     "LeaderOnlyProposalTruncated": Entry(
-        "The leader crashed with a proposal that no other server had, and removed it from its log when it rejoined."
+        "The leader crashed with a proposal that no other server had, and removed it from its log on rejoining."
     ),
     "ElectionEnded": Entry("One server leads, and all other running servers follow it."),
-    "LongerLogLoses": Entry("A server with a later zxid follows a leader with a later epoch."),
-    "OldLeaderCommits": Entry("A leader fails, is the first to lead again, and commits its old proposal."),
-    "OldProposalCommitted": Entry("A proposal that its own leader never committed is part of a later epoch."),
-    "TwoEpochsEstablished": Entry("Two epochs were established."),
-    "EmptyDiff": Entry("A learner that has everything is sent an empty DIFF."),
-    "Diff": Entry("A learner that lags behind is sent what it lacks."),
-    "Trunc": Entry("A learner is told to cut what only it has."),
-    "TruncAndDiff": Entry("A learner is told to cut what only it has, and is sent what it lacks."),
-    "Snap": Entry("A learner is sent a snapshot."),
-    "CommitBeforeOwnLog": Entry("A leader has committed what its own log thread has not written."),
-    "ApplyBeforeOwnLog": Entry("A follower has applied what its own log thread has not written."),
-    "Reconfigured": Entry("A leader serves with another configuration than the first."),
-    "ObserverServes": Entry("An observer has delivered a transaction that was proposed in this run."),
+    "LongerLogLoses": Entry("A server with a higher zxid follows a leader with a higher epoch."),
+    "OldLeaderCommits": Entry(
+        "A former leader is re-elected before any other epoch is established, and commits its old proposal."
+    ),
+    "OldProposalCommitted": Entry(
+        "A proposal from an earlier epoch ends the initial history of a later epoch."
+    ),
+    "TwoEpochsEstablished": Entry("Two epochs have been established."),
+    "EmptyDiff": Entry("An up-to-date learner is sent an empty DIFF."),
+    "Diff": Entry("A lagging learner is sent a DIFF with its missing transactions."),
+    "Trunc": Entry("A learner that is ahead of its leader is sent TRUNC."),
+    "TruncAndDiff": Entry("A learner is sent TRUNC, followed by its missing transactions."),
+    "Snap": Entry("A learner is sent a snapshot (SNAP)."),
+    "CommitBeforeOwnLog": Entry(
+        "A leader has committed a transaction that its own log thread has not yet written."
+    ),
+    "ApplyBeforeOwnLog": Entry(
+        "A follower has applied a transaction that its own log thread has not yet written."
+    ),
+    "Reconfigured": Entry("A leader serves with a configuration other than the initial one."),
+    "ObserverServes": Entry("An observer has delivered a transaction that a client requested."),
 }
 
 # The property names that a model check accepts, including former names.

@@ -31,7 +31,7 @@ def describe_commit_status(state: State, txn: Txn) -> str:
 
 def explain_zxid(txn: Txn) -> str:
     """Explain the ``epoch.counter`` notation of the transaction's zxid."""
-    return f"{txn.zxid} is number {txn.zxid.counter} of epoch {txn.zxid.epoch}"
+    return f"epoch {txn.zxid.epoch}, counter {txn.zxid.counter}"
 
 
 @model.follow("transaction", among=list_transactions, status=describe_commit_status, meaning=explain_zxid)
@@ -50,11 +50,11 @@ def describe_server(state: State, server: Id, txn: Txn | None = None) -> Standin
 def _describe_role(me: Server) -> str:
     match me.role:
         case Role.LEADING if me.phase is Phase.DISCOVERY:
-            return "was elected"
+            return "is elected"
         case Role.LEADING:
             return f"leads epoch {me.accepted_epoch}"
         case Role.FOLLOWING:
             if me.leader is None:
-                return "looks for its leader"
+                return "is connecting to a leader"
             return f"follows {format_server_name(me.leader)}, epoch {me.current_epoch}"
-    return f"looks for a leader, epoch {me.current_epoch}"
+    return f"is LOOKING, epoch {me.current_epoch}"

@@ -16,20 +16,20 @@ PUBLISHED_RULES = Rules()
 class Scope:
     """The bounds of a search. Each bound is a guard on a transition, so no state is pruned or merged."""
 
-    servers: int = option(3, "the number of servers", minimum=1, maximum=9)
-    timeouts: int = option(1, "the number of connections that may break; a restart counts as one too")
-    transactions: int = option(1, "the transactions in the longest log; then no request is taken")
-    epochs: int = option(2, "the highest epoch that is accepted; then no CEPOCH is processed")
-    restarts: int = option(0, "the number of times that a server may crash and restart")
+    servers: int = option(3, "number of servers", minimum=1, maximum=9)
+    timeouts: int = option(1, "maximum number of broken connections; each restart also counts as one")
+    transactions: int = option(1, "maximum log length, at which leaders stop accepting requests")
+    epochs: int = option(2, "highest epoch, at which leaders stop processing CEPOCH")
+    restarts: int = option(0, "maximum number of crashes, each followed by a restart")
     ghosts: int = option(
-        1, "0 leaves out the past, and with it P1s, P2 and more properties that speak of it", maximum=1
+        1, "0 disables history variables and the properties that need them, including P1s and P2", maximum=1
     )
     rules: Rules = field(default=PUBLISHED_RULES, kw_only=True)
 
 
 model = Model(
     "zab",
-    "ZooKeeper's atomic broadcast as published, with an election oracle (Zab.tla)",
+    "ZooKeeper's atomic broadcast as specified in Zab.tla, with a leader oracle",
     Scope,
     MODEL_GLOSSARY,
 )

@@ -63,7 +63,7 @@ def register_variant(
     "propose-to-established-only", ("ProposalConsistent",), source=f"{SPEC_ISSUES}, issue 1", transactions=2
 )
 class ProposeToEstablishedOnly(Rules):
-    """Proposals go only to followers that acknowledged NEWLEADER, so a late joiner misses those made meanwhile."""
+    """Proposals go only to followers that acknowledged NEWLEADER, so a follower misses those sent while it joins."""
 
     def hears_proposals(self, peer: Peer) -> bool:
         return peer.ackld.connected
@@ -81,7 +81,7 @@ class RedundantProposalIllegal(Rules):
     "latecomer-delivers-acknowledged", ("CommitConsistent",), source=f"{SPEC_ISSUES}, issue 3", transactions=2
 )
 class LatecomerDeliversAcknowledged(Rules):
-    """COMMITLD tells a late joiner to deliver everything it acknowledged, even uncommitted transactions."""
+    """COMMITLD makes a late joiner deliver its whole acknowledged history, including uncommitted transactions."""
 
     def latecomer_delivers_up_to(self, acknowledged: Zxid, committed: Zxid) -> Zxid:
         return acknowledged
@@ -92,7 +92,7 @@ class LatecomerDeliversAcknowledged(Rules):
 
 @register_variant("half-is-a-quorum", ("Leadership1", "Leadership2"), servers=4)
 class HalfIsAQuorum(Rules):
-    """Half of the servers are a quorum."""
+    """Exactly half of the servers count as a quorum."""
 
     def is_quorum(self, members: int, servers: int) -> bool:
         return 2 * members >= servers
@@ -108,7 +108,7 @@ class EpochReused(Rules):
 
 @register_variant("earlier-epoch-accepted", ("EpochsMonotone",), timeouts=2, epochs=3)
 class EarlierEpochAccepted(Rules):
-    """A follower accepts any epoch it is offered."""
+    """A follower accepts a new epoch even if it has accepted a later one."""
 
     def may_accept(self, offered: int, accepted: int) -> bool:
         return True
@@ -147,7 +147,7 @@ class LeaderKeepsItsHistory(Rules):
 
 @register_variant("zxid-before-epoch", ("P2",), timeouts=2, epochs=3)
 class ZxidBeforeEpoch(Rules):
-    """The log with the highest zxid wins, even one whose owner missed a later epoch."""
+    """A leader selects the log with the highest zxid, even from a server that missed a later epoch."""
 
     def initial_history(self, leader: Id, reports: Mapping[Id, Report]) -> tuple[Txn, ...]:
         best = max(report.summary[1] for report in reports.values())
@@ -223,7 +223,7 @@ class FollowerIgnoresCommitld(Rules):
 
 @register_variant("commitld-forgotten", ("Deadlock", "LeaderInBroadcast"))
 class CommitldForgotten(Rules):
-    """The leader does not tell followers that the epoch is established."""
+    """The leader does not send COMMITLD when the epoch is established."""
 
     def announces_establishment(self) -> bool:
         return False
@@ -234,7 +234,7 @@ class CommitldForgotten(Rules):
 
 @register_variant("epoch-falls", ("GlobalPrimaryOrder",), transactions=2)
 class EpochFalls(Rules):
-    """A leader stamps its second and later transactions with the epoch before its own."""
+    """A leader assigns the previous epoch to the zxids of its second and later transactions."""
 
     def next_zxid(self, last: Zxid, epoch: int) -> Zxid:
         return Zxid(epoch - 1, last.counter + 1) if last.epoch == epoch else Zxid(epoch, 1)
@@ -266,7 +266,7 @@ class ValueMangled(Rules):
 
 @register_variant("committed-out-of-order", ("CommitConsistent",), transactions=2)
 class CommittedOutOfOrder(Rules):
-    """A leader commits any transaction that has a quorum, even before an earlier one."""
+    """A leader commits a transaction as soon as it has a quorum, even if an earlier one is outstanding."""
 
     def may_commit(self, index: int, committed: int, acks: int, servers: int) -> bool:
         return self.is_quorum(acks, servers)
@@ -274,7 +274,7 @@ class CommittedOutOfOrder(Rules):
 
 @register_variant("never-committed", ("Deadlock", "CommittedEverywhere", "CommitSeenByLeaderOnly"))
 class NeverCommitted(Rules):
-    """A leader commits nothing but initial histories."""
+    """A leader commits its initial history but no new transactions."""
 
     def may_commit(self, index: int, committed: int, acks: int, servers: int) -> bool:
         return False

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
-from zabcheck.model.formatting import format_zxids
+from zabcheck.model.formatting import format_log
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
@@ -199,7 +199,7 @@ class EnsembleOutbox:
             case EpochLed(sid, epoch):
                 leadership.check(
                     epoch not in ghosts.led,
-                    lambda: f"server {sid} leads epoch {epoch}, which had a leader before",
+                    lambda: f"server {sid} leads epoch {epoch}, which already had a leader",
                 )
                 ghosts.led.add(epoch)
             case EpochEstablished(_, epoch, history):
@@ -211,7 +211,8 @@ class EnsembleOutbox:
                 initial_history_integrity.check(
                     previous.is_prefix_of(current) if is_latest else current.is_prefix_of(previous),
                     lambda: (
-                        f"epoch {epoch} begins with {format_zxids(history)}, another one with {format_zxids(previous)}"
+                        f"epoch {epoch} starts with {format_log(history)}, "
+                        f"but another epoch started with {format_log(previous)}"
                     ),
                 )
                 if is_latest:
@@ -226,7 +227,7 @@ class EnsembleOutbox:
                 changes = self._state.changed
                 changes.activated.add(new)
                 if new.version > changes.latest.version:
-                    narrate(lambda: f"the ensemble is {new}")
+                    narrate(lambda: f"configuration {new.describe()} is active")
                     changes.latest = new
 
 
@@ -288,14 +289,15 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
     """
     if not scope.is_quorum(frozenset(scope.voters) - frozenset(scope.missing)):
         voters = f"{scope.servers} servers"
-        raise UsageError(
-            f"--absent {scope.absent} leaves no quorum of {voters}"
-            if scope.absent
-            else f"{voters} have no quorum"
-        )
+        if scope.absent:
+            raise UsageError(
+                f"--absent {scope.absent} leaves no quorum of {voters}", hint="lower --absent, or add servers"
+            )
+        raise UsageError(f"{voters} have no quorum", hint="check the groups and weights of the configuration")
     if scope.reconfig_enabled and scope.release != FIXED and not is_in_ranges(scope.release, "since 3.5.0"):
         raise UsageError(
-            f"ZooKeeper {scope.release} has no reconfig, which came with 3.5.0: try --change-by restart"
+            f"ZooKeeper {scope.release} does not support reconfig, which was added in 3.5.0",
+            hint="use --change-by restart, or a later --release",
         )
     proposed, first, sids = make_initial_log(scope), scope.configuration, scope.sids
     holders = {txn: frozenset(sid for sid in scope.voters if txn in disks[sid].log) for txn in proposed}

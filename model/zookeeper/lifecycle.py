@@ -36,7 +36,7 @@ def describe_commit_status(state: State, txn: Txn) -> str:
 def explain_zxid(txn: Txn) -> str:
     """Explain the ``epoch.counter`` notation of a zxid, and give ZooKeeper's hexadecimal form."""
     epoch, counter = txn.zxid
-    return f"{txn.zxid} is number {counter} of epoch {epoch}, zxid 0x{epoch:x}{counter:08x}"
+    return f"epoch {epoch}, counter {counter}, zxid 0x{epoch:x}{counter:08x}"
 
 
 @model.follow("transaction", among=list_transactions, status=describe_commit_status, meaning=explain_zxid)
@@ -58,13 +58,13 @@ def _describe_role(me: Server) -> str:
     """Describe a server's role, with the proposed epoch for a leader and ``currentEpoch`` for the others."""
     match me.role:
         case Role.LEADING if me.phase is Phase.DISCOVERY:
-            return "was elected"
+            return "is elected"
         case Role.LEADING:
             return f"leads epoch {me.epoch}"
         case Role.DOWN:
             return f"is down, epoch {me.current_epoch}"
         case Role.LOOKING:
-            return f"looks for a leader, epoch {me.current_epoch}"
+            return f"is LOOKING, epoch {me.current_epoch}"
     return f"follows server {me.leader}, epoch {me.current_epoch}"
 
 
@@ -74,7 +74,7 @@ def _describe_membership(me: Server) -> str:
     is_new = configuration.differs_from(
         me.scope.configuration
     ) and configuration != make_initial_configuration(me.scope, me.sid)
-    return f" in {replace(configuration, version=ZERO_ZXID)}" if is_new else ""
+    return f" with members {replace(configuration, version=ZERO_ZXID)}" if is_new else ""
 
 
 def _describe_location(me: Server, txn: Txn) -> str:
@@ -82,7 +82,7 @@ def _describe_location(me: Server, txn: Txn) -> str:
     if txn in me.disk.log:
         return "on disk"
     if txn in me.tree.log:
-        return "applied, not on disk"
+        return "applied but not on disk"
     proposed = me.outstanding.find(txn.zxid)
     waiting = (*me.to_log.value, *me.to_apply.value, *me.not_logged.value, *me.pending.value, *me.orphans)
     return "in memory" if txn in waiting or (proposed and proposed.txn == txn) else ""

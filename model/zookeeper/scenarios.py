@@ -83,38 +83,44 @@ def _serves_in(state: State, epoch: int, *sids: int) -> bool:
 
 STARTUP_ELECTION = Script(
     "startup-election",
-    "Servers 1 and 2 of 3 start empty. 2 leads, by its number; 3 comes later, and follows.",
+    "Servers 1 and 2 start with empty logs and elect the higher id. Server 3 starts later and follows.",
     Scope(election="fine", history=0, reduced=False),
     lambda state: keep_down(state, 3),
     (
-        Act("1 and 2 have started; each votes for itself: (1, 0) and (2, 0). 3 is not there."),
         Act(
-            "2 gets (1, 0) and keeps its own vote: the zxids are equal, its number is larger.",
-            (_do("process_notification", 2, 1),),
-        ),
-        Act("1 gets (2, 0), changes its vote to that, and says so.", (_do("process_notification", 1, 2),)),
-        Act(
-            "2 gets (2, 0) from 1. Two of three servers vote for 2: a quorum.",
-            (_do("process_notification", 2, 1),),
+            "Votes are written (server id, zxid counter). Servers 1 and 2 start and vote for themselves, "
+            "(1, 0) and (2, 0). Server 3 is down."
         ),
         Act(
-            "No better vote comes in a while: 2 leads, 1 follows.",
+            "Server 2 receives (1, 0) and keeps its vote, because the zxids are equal and its id is higher.",
+            (_do("process_notification", 2, 1),),
+        ),
+        Act(
+            "Server 1 receives (2, 0), adopts that vote and broadcasts it.",
+            (_do("process_notification", 1, 2),),
+        ),
+        Act(
+            "Server 2 receives (2, 0) from server 1, and now has the votes of a quorum.",
+            (_do("process_notification", 2, 1),),
+        ),
+        Act(
+            "No better vote arrives during the finalize wait, so server 2 leads and server 1 follows.",
             (_do("finalize_election", 2), _do("finalize_election", 1)),
         ),
-        Act("3 starts and votes for itself, (3, 0).", (_do("restart", 3),)),
+        Act("Server 3 starts and votes for itself, (3, 0).", (_do("restart", 3),)),
         Act(
-            "That would be a better vote, but 1 and 2 have a leader: they only say which.",
+            "That vote is better, but servers 1 and 2 have finished the election and reply with their leader.",
             (_do("process_notification", 1, 3), _do("process_notification", 2, 3)),
         ),
         Act(
-            "3 learns it from a quorum, and from 2 itself that it leads: it follows.",
+            "A quorum names server 2, which confirms that it is leading, so server 3 follows.",
             (_do("process_notification", 3, 1), _do("process_notification", 3, 2)),
         ),
     ),
     (
-        Claim("2 leads; 1 and 3 follow it.", lambda state: _are_following(state, 2, 1, 3)),
+        Claim("Server 2 leads, and servers 1 and 3 follow.", lambda state: _are_following(state, 2, 1, 3)),
         Claim(
-            "Nobody needed a second round.",
+            "No server needed a second round.",
             lambda state: all(me.round == 1 for me in state.servers.values()),
         ),
     ),
@@ -146,32 +152,36 @@ def _make_runtime_election(
         prepare,
         (
             Act(before),
-            Act("2 dies.", (_do("crash", 2),)),
+            Act("Server 2 crashes.", (_do("crash", 2),)),
             Act(
-                "1 and 3 notice, and vote for themselves: (1, 123) and (3, 122).",
+                "Servers 1 and 3 notice and vote for themselves, with zxids 1.123 and 1.122.",
                 (_do("learner_notice_end", 1, 2), _do("learner_notice_end", 3, 2)),
             ),
             Act(
-                f"{winner} gets the vote of {loser} and keeps its own: {reason}",
+                f"Server {winner} receives the vote of server {loser} and keeps its own, because {reason}",
                 (_do("process_notification", winner, loser),),
             ),
             Act(
-                f"{loser} gets the vote of {winner}, changes its own to that, and says so.",
+                f"Server {loser} receives the vote of server {winner}, adopts that vote and broadcasts it.",
                 (_do("process_notification", loser, winner),),
             ),
             Act(
-                f"{winner} gets that: two of three servers, a quorum.",
+                f"Server {winner} receives the new vote, and now has the votes of a quorum.",
                 (_do("process_notification", winner, loser),),
             ),
             Act(
-                f"No better vote comes in a while: {winner} leads, {loser} follows.",
+                "No better vote arrives during the finalize wait, "
+                f"so server {winner} leads and server {loser} follows.",
                 (_do("finalize_election", winner), _do("finalize_election", loser)),
             ),
         ),
         (
-            Claim(f"{winner} leads, {loser} follows it.", lambda state: _are_following(state, winner, loser)),
             Claim(
-                "1 has zxid 1.123, 3 has 1.122.",
+                f"Server {winner} leads, and server {loser} follows.",
+                lambda state: _are_following(state, winner, loser),
+            ),
+            Claim(
+                "The last zxid is 1.123 on server 1 and 1.122 on server 3.",
                 lambda state: [state.servers[sid].tree.zxid.counter for sid in (1, 3)] == [123, 122],
             ),
         ),
@@ -180,20 +190,20 @@ def _make_runtime_election(
 
 RUNTIME_ELECTION = _make_runtime_election(
     "runtime-election",
-    "The leader dies. 1 has one transaction more than 3: 1 leads.",
+    "The leader crashes. Server 1 has one more transaction than server 3 and wins the election.",
     _set_up_lagging_follower,
     winner=1,
-    before="2 leads epoch 1. 1 has all that was proposed, 3 lacks the last transaction.",
-    reason="its zxid is larger. That comes before the number.",
+    before="Server 2 leads epoch 1. Server 1 has every proposal, and server 3 lacks the last one.",
+    reason="its zxid is higher. Votes are compared by zxid before server id.",
 )
 RUNTIME_ELECTION_EPOCH = _make_runtime_election(
     "runtime-election-epoch",
-    "The leader dies. 1 has a later transaction, 3 a later epoch: the epoch counts first, and 3 leads.",
+    "The leader crashes. Server 1 has the higher zxid, but server 3 has the higher epoch and wins.",
     _set_up_missed_epoch,
     winner=3,
-    before="2 leads epoch 2, and 3 is in it. 1 was away: it has a transaction of epoch 1 that nobody else has, and is "
-    "not synchronized yet.",
-    reason="its epoch is 2, that of 1 is 1. That comes before the zxid.",
+    before="Server 2 leads epoch 2, and server 3 follows. Server 1 is not yet synchronized, and has a transaction "
+    "from epoch 1 that no other server has.",
+    reason="its epoch is higher (2 against 1). Votes are compared by epoch before zxid.",
 )
 
 _BROADCAST_SCOPE = Scope(history=0, transactions=3, grain="coarse", reduced=False)
@@ -205,32 +215,41 @@ _LEADER_CRASH_STEPS = (
 
 LEADER_DIES_AFTER_C2 = Script(
     "leader-dies-after-c2",
-    "A leader dies as it sends a commit. What it committed survives, though nobody heard of it.",
+    "The leader crashes after its second commit (C2). Both commits survive, although no follower received them.",
     _BROADCAST_SCOPE,
     lambda state: set_up_serving(state, 3, 1, 2),
     (
-        Act("3 leads. It proposes P1 and P2, and logs them.", (_do("leader_process_request", 3),) * 2),
         Act(
-            "1 logs P1 and acknowledges it. With 3 itself that is a quorum: C1.",
+            "Server 3 leads epoch 1. It proposes and logs 1.1 and 1.2.",
+            (_do("leader_process_request", 3),) * 2,
+        ),
+        Act(
+            "Server 1 logs and acknowledges 1.1. Servers 1 and 3 are a quorum, so 1.1 is committed.",
             (_do("learner_process_proposal", 1, 3), _do("leader_process_ack", 3, 1)),
         ),
-        Act("P3.", (_do("leader_process_request", 3),)),
+        Act("Server 3 proposes 1.3.", (_do("leader_process_request", 3),)),
         Act(
-            "1 logs P2 and acknowledges it: C2.",
+            "Server 1 logs and acknowledges 1.2, which is then committed.",
             (_do("learner_process_proposal", 1, 3), _do("leader_process_ack", 3, 1)),
         ),
-        Act("3 dies. C1, P3 and C2, and all that was on its way to 2, never arrive.", _LEADER_CRASH_STEPS),
-        Act("1 has P1 and P2 on disk, 2 has nothing: 1 leads.", (_do("elect", 1, (1, 2)),)),
-        Act("1 brings 2 up to date, and epoch 2 begins with what 1 has.", (_run_until_idle(1, 2),)),
+        Act(
+            "Server 3 crashes. Both COMMITs, proposal 1.3 and all packets to server 2 are lost.",
+            _LEADER_CRASH_STEPS,
+        ),
+        Act(
+            "Server 1 has 1.1 and 1.2 on disk and server 2 has an empty log, so server 1 is elected.",
+            (_do("elect", 1, (1, 2)),),
+        ),
+        Act("Server 1 synchronizes server 2, and epoch 2 starts with 1.1 and 1.2.", (_run_until_idle(1, 2),)),
     ),
     (
         Claim(
-            "P1 and P2 are in the trees and on the disks of 1 and 2, P3 is not.",
+            "Servers 1 and 2 have logged and applied 1.1 and 1.2, but not 1.3.",
             lambda state: _has_exactly(state, 1, 1, 2) and _has_exactly(state, 2, 1, 2),
         ),
-        Claim("1 and 2 serve in epoch 2.", lambda state: _serves_in(state, 2, 1, 2)),
+        Claim("Servers 1 and 2 serve in epoch 2.", lambda state: _serves_in(state, 2, 1, 2)),
         Claim(
-            "P3 was proposed and never committed.",
+            "1.3 was proposed but never committed.",
             lambda state: (
                 _make_proposal(3) in state.ghosts.proposed and _make_proposal(3) not in state.ghosts.committed
             ),
@@ -240,27 +259,29 @@ LEADER_DIES_AFTER_C2 = Script(
 
 _ORPHAN_PROPOSAL_ACTS = (
     Act(
-        "3 leads. P1 reaches everybody and is committed.",
+        "Server 3 leads epoch 1. Proposal 1.1 reaches all servers and is committed.",
         (_do("leader_process_request", 3), _run_until_idle(1, 2, 3)),
     ),
-    Act("3 proposes P2 and logs it.", (_do("leader_process_request", 3),)),
-    Act("3 dies before P2 has reached anybody.", _LEADER_CRASH_STEPS),
+    Act("Server 3 proposes and logs 1.2.", (_do("leader_process_request", 3),)),
+    Act("Server 3 crashes before any follower receives 1.2.", _LEADER_CRASH_STEPS),
 )
 
 ORPHAN_DISCARDED = Script(
     "orphan-discarded",
-    "Only a crashed leader has a proposal. The others went on without it: it must be discarded.",
+    "Only a crashed leader has a proposal. A new epoch starts without it, so the proposal is discarded.",
     _BROADCAST_SCOPE,
     lambda state: set_up_serving(state, 3, 1, 2),
     (
         *_ORPHAN_PROPOSAL_ACTS,
         Act(
-            "1 and 2 do not wait: 2 leads, and epoch 2 begins without P2.",
+            "Servers 1 and 2 elect server 2, and epoch 2 starts without 1.2.",
             (_do("elect", 2, (1, 2)), _run_until_idle(1, 2)),
         ),
-        Act("3 returns with P2 on its disk, and follows 2.", (_do("restart", 3), _do("join", 3, 2))),
         Act(
-            "3 says what its last zxid is.",
+            "Server 3 restarts with 1.2 on disk and follows server 2.", (_do("restart", 3), _do("join", 3, 2))
+        ),
+        Act(
+            "Server 3 reports its last zxid.",
             (
                 _do("connect", 3, 2),
                 _do("leader_process_followerinfo", 2, 3),
@@ -268,35 +289,41 @@ ORPHAN_DISCARDED = Script(
                 _do("leader_process_ackepoch", 2, 3),
             ),
         ),
-        Act("2 does not have that: 3 must cut its log.", (_do("learner_process_trunc", 3, 2),)),
-        Act("3 serves again.", (_run_until_idle(2, 3),)),
+        Act(
+            "The leader does not have 1.2, so server 3 truncates its log.",
+            (_do("learner_process_trunc", 3, 2),),
+        ),
+        Act("Server 3 finishes synchronization and serves clients.", (_run_until_idle(2, 3),)),
     ),
     (
         Claim(
-            "All have P1 and nothing else, 3 too.",
+            "All servers have only 1.1.",
             lambda state: all(_has_exactly(state, sid, 1) for sid in (1, 2, 3)),
         ),
-        Claim("All serve in epoch 2.", lambda state: _serves_in(state, 2, 2, 1, 3)),
-        Claim("P2 was never committed.", lambda state: _make_proposal(2) not in state.ghosts.committed),
+        Claim("All servers serve in epoch 2.", lambda state: _serves_in(state, 2, 2, 1, 3)),
+        Claim("1.2 was never committed.", lambda state: _make_proposal(2) not in state.ghosts.committed),
     ),
 )
 
 ORPHAN_SURVIVES = Script(
     "orphan-survives",
-    "Only a crashed leader has a proposal. It returns in time, leads again, and commits it.",
+    "Only a crashed leader has a proposal. That server restarts, is re-elected and commits the proposal.",
     _BROADCAST_SCOPE,
     lambda state: set_up_serving(state, 3, 1, 2),
     (
         *_ORPHAN_PROPOSAL_ACTS,
-        Act("3 returns at once, with P2 on its disk.", (_do("restart", 3),)),
-        Act("Its zxid is the largest: it leads again.", (_do("elect", 3, (1, 3)),)),
-        Act("1 gets P2 with what it lacks, and epoch 2 begins with P2.", (_run_until_idle(1, 3),)),
-        Act("2 joins.", (_do("join", 2, 3), _run_until_idle(1, 2, 3))),
+        Act("Server 3 restarts before the next election, with 1.2 on disk.", (_do("restart", 3),)),
+        Act("Server 3 has the highest zxid and is re-elected.", (_do("elect", 3, (1, 3)),)),
+        Act("Server 1 receives 1.2 in a DIFF, and epoch 2 starts with 1.2.", (_run_until_idle(1, 3),)),
+        Act("Server 2 joins.", (_do("join", 2, 3), _run_until_idle(1, 2, 3))),
     ),
     (
-        Claim("All have P1 and P2.", lambda state: all(_has_exactly(state, sid, 1, 2) for sid in (1, 2, 3))),
-        Claim("All serve in epoch 2.", lambda state: _serves_in(state, 2, 3, 1, 2)),
-        Claim("P2 is committed.", lambda state: _make_proposal(2) in state.ghosts.committed),
+        Claim(
+            "All servers have 1.1 and 1.2.",
+            lambda state: all(_has_exactly(state, sid, 1, 2) for sid in (1, 2, 3)),
+        ),
+        Claim("All servers serve in epoch 2.", lambda state: _serves_in(state, 2, 3, 1, 2)),
+        Claim("1.2 is committed.", lambda state: _make_proposal(2) in state.ghosts.committed),
     ),
 )
 

@@ -41,80 +41,83 @@ class Anybody(Majority):
 class Scope:
     """The bounds of a search. Each bound is a guard on a transition, so no state is pruned or merged."""
 
-    servers: int = option(3, "the number of servers that vote", minimum=1, maximum=9)
-    observers: int = option(0, "the number of observers besides them", maximum=3, minor=True)
-    absent: int = option(0, "the number of voters that never run", maximum=8, minor=True)
-    history: int = option(1, "transactions of epoch 1 that every server begins with")
-    transactions: int = option(1, "the number of client writes")
-    epochs: int = option(4, "the latest epoch that is proposed", minimum=1)
-    crashes: int = option(1, "the number of crashes")
-    partitions: int = option(0, "the number of times that two servers may be cut off from each other")
-    timeouts: int = option(0, "the number of times that a server may give up a peer that answers")
-    resets: int = option(0, "the number of times that a connection for votes breaks", minor=True)
+    servers: int = option(3, "number of voting servers", minimum=1, maximum=9)
+    observers: int = option(0, "number of observers, in addition to the voters", maximum=3, minor=True)
+    absent: int = option(0, "number of voters that never start", maximum=8, minor=True)
+    history: int = option(1, "number of epoch-1 transactions in every server's initial log")
+    transactions: int = option(1, "maximum number of client writes")
+    epochs: int = option(4, "highest epoch that a leader may propose", minimum=1)
+    crashes: int = option(1, "maximum number of crashes; a crashed server can restart")
+    partitions: int = option(0, "maximum number of partitions between two servers; a partition can heal")
+    timeouts: int = option(0, "maximum number of spurious timeouts, which drop a slow but running peer")
+    resets: int = option(0, "maximum number of election connection resets, with --election fine", minor=True)
     write_failures: int = option(
-        0, "the number of times that an accepted epoch, or a record of the log, cannot be written", minor=True
+        0, "maximum number of failed writes to acceptedEpoch or the transaction log", minor=True
     )
-    reconfigurations: int = option(0, "the number of changes of the ensemble", minor=True)
+    reconfigurations: int = option(0, "maximum number of membership changes", minor=True)
     spares: int = option(
-        1, "the number of servers that can join, with --reconfigurations", maximum=3, minor=True
+        1, "number of extra servers that can join, with --reconfigurations", maximum=3, minor=True
     )
     change: str = option(
         "any",
-        "the kind of those changes; role: between voter and observer; weight: one server outweighs the others",
+        "kind of membership change: add, remove, replace, role (switch between voter and observer), "
+        "weight (give one voter most of the weight) or any",
         choices=("any", *CHANGE_KINDS),
         minor=True,
     )
     change_by: str = option(
         "reconfig",
-        "reconfig: a client asks the leader; restart: one server after the other gets an edited zoo.cfg",
+        "how membership changes: reconfig (dynamic reconfiguration) or restart (rolling restart with a new zoo.cfg)",
         choices=("reconfig", "restart"),
         minor=True,
     )
-    rounds: int = option(3, "the last round of the election, with --election fine", minimum=1)
+    rounds: int = option(3, "highest election round, with --election fine", minimum=1)
     window: int = option(
         500,
-        "the number of proposals that a leader keeps for learners (commitLogCount)",
+        "number of committed proposals that a leader keeps for DIFF (commitLogCount)",
         minimum=1,
         minor=True,
     )
-    counter: int = option(2**32 - 1, "the last number in an epoch (rollover)", minimum=1, minor=True)
+    counter: int = option(
+        2**32 - 1, "highest zxid counter in an epoch; lower it to check rollover", minimum=1, minor=True
+    )
     grain: str = option(
         "fine",
-        "fine: the threads of a server interleave; coarse: they run to the end after each input",
+        "thread granularity: fine (a server's threads interleave) or coarse (they run until idle after each input)",
         choices=("coarse", "fine"),
     )
     election: str = option(
         "coarse",
-        "fine: each notification is a step; coarse: an election is one step with a legal outcome",
+        "election granularity: fine (one step per notification) or coarse (one step per election)",
         choices=("coarse", "fine"),
     )
     discovery: str = option(
         "fine",
-        "fine: each packet of discovery is a step; coarse: all of them are part of the election",
+        "discovery granularity: fine (one step per packet) or coarse (part of the election step)",
         choices=("coarse", "fine"),
     )
     storage: str = option(
         "coarse",
-        "fine: snapshots and the log are files of their own; coarse: they are one sequence",
+        "storage granularity: fine (separate snapshot and log files) or coarse (one sequence of transactions)",
         choices=("coarse", "fine"),
         minor=True,
     )
     phases: str = option(
         "all",
-        "the phases of the protocol that are explored: the election alone, or all",
+        "protocol phases to explore: election (leader election only) or all",
         choices=("election", "all"),
         minor=True,
     )
     release: str = option(
         DEFAULT_RELEASE,
-        "the release of ZooKeeper (zabcheck releases)",
+        f"ZooKeeper release to model, or {FIXED} for the model with all cataloged bugs fixed; see `zabcheck releases`",
         choices=RELEASE_NAMES,
         known=resolve_release,
     )
     start: str = option(
         "cold",
-        "cold: all servers have just started, with equal logs; divergent: also with different logs and epochs; "
-        "serving: any voter leads, and all others follow",
+        "initial states: cold (all servers just started, with equal logs), divergent (also with different logs "
+        "and epochs) or serving (any one voter leads and all others follow)",
         choices=("cold", "divergent", "serving"),
     )
     reduced: bool = field(default=True, kw_only=True)
@@ -141,7 +144,8 @@ class Scope:
             return verifier_class(frozenset(self.voters))
         if verifier_class is not Majority:
             raise UsageError(
-                "half-is-a-quorum and observers-count are about majorities, not weights and groups"
+                "the variants 'half-is-a-quorum' and 'observers-count' do not support weights or groups",
+                hint="drop the variant, or use a configuration with majority quorums",
             )
         return self.quorum_system
 
@@ -220,7 +224,7 @@ class Scope:
 
 
 model = Model(
-    "zookeeper", "FastLeaderElection and Zab 1.0 as ZooKeeper's releases run them", Scope, MODEL_GLOSSARY
+    "zookeeper", "FastLeaderElection and Zab 1.0 as implemented by ZooKeeper releases", Scope, MODEL_GLOSSARY
 )
 
 
@@ -229,7 +233,7 @@ def describe_release(scope: Scope) -> str:
     """Name the modeled release for reports. The pseudo-release ``fixed`` has no version number."""
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
-    return "ZooKeeper" if scope.changed else "ZooKeeper without its known bugs"
+    return "ZooKeeper" if scope.changed else "ZooKeeper with known bugs fixed"
 
 
 def server(scope: Scope) -> tuple[int, ...]:

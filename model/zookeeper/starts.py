@@ -41,7 +41,10 @@ class Start:
         state = boot(scope, self.disks)
         for step in self.steps:
             if not try_step(step.function, state, *step.arguments):
-                raise UsageError(f"--start {scope.start}: {step} is not enabled; use --start cold")
+                raise UsageError(
+                    f"--start {scope.start} needs the step {step}, which is not enabled",
+                    hint="use --start cold",
+                )
         return state
 
 
@@ -59,8 +62,8 @@ def list_starts(scope: Scope) -> list[Start]:
         starts = [start for sid in scope.voters if (start := _find_serving_start(scope, sid))]
         if not starts:
             raise UsageError(
-                "--start serving: no leader can start serving with these bounds and variants; "
-                "raise --epochs, or use --start cold"
+                "--start serving has no initial state, because no leader can serve with these bounds and variants",
+                hint="raise --epochs, or use --start cold",
             )
         return starts
     return [Start(make_cold_disks(scope))]
@@ -80,7 +83,7 @@ def _split_history(scope: Scope) -> tuple[Disk, Disk]:
 def _list_divergent_disks(scope: Scope) -> Iterator[dict[int, Disk]]:
     """Yield, for each voter, the ways in which its last transaction or its epoch can differ from all others."""
     if not scope.history:
-        raise UsageError("--start divergent needs a transaction to differ in: use --history 1 or more")
+        raise UsageError("--start divergent needs a non-empty initial log", hint="use --history 1 or more")
     whole, short = _split_history(scope)
     for sid in scope.voters:
         yield _make_disks(scope, sid, whole, short)  # an uncommitted proposal

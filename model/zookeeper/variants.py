@@ -35,19 +35,20 @@ def _register(name: str, sentence: str, changed: Mapping[str, Any], **metadata: 
 for _bug in (*BUGS, *MUTANTS):
     _releases = _bug.affects if isinstance(_bug, Bug) else ""
     _is_open = isinstance(_bug, Bug) and _bug.is_open
+    _origin = f"found by zabcheck, {_bug.evidence}" if isinstance(_bug, Bug) and not _bug.url else ""
     _register(
         _bug.name,
         _bug.sentence,
         _bug.switches,
         caught_by=_bug.caught_by,
         needs={"release": FIXED, **_bug.needs},  # by default, no other bug is enabled
-        source=_bug.source,
+        source="; ".join(filter(None, (_bug.source, _origin))),
         affects=f"{_releases} (open)" if _is_open else _releases,
         harmless=_bug.reason if isinstance(_bug, HarmlessMutant) else "",
     )
 
 for _setting, (_switch, _value) in SWITCH_SETTINGS.items():
-    _sentence = f"The switch {_switch} is {_setting.partition('=')[2]}, whatever the release."
+    _sentence = f"The switch {_setting.replace('=', ' is set to ')}, overriding the release."
     _register(_setting, _sentence, {_switch: _value})
 
 

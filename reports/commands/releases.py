@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.model.zookeeper.catalog.defects import Harm
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.tty.console import print_wrapped
+from zabcheck.reports.tty.console import print_heading, print_wrapped
+from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -20,73 +22,92 @@ if TYPE_CHECKING:
 
     JsonObject = Mapping[str, Any]
 
-DATA_HARM_PHRASE = "lose data or bring it back"
+DATA_HARM_PHRASE = "lose or corrupt data"
+CATALOG_NOTE = Field(
+    "Note", "the catalog contains only the bugs that zabcheck models, not every ZooKeeper bug"
+)
+# Fields and commands share one column.
+LABEL_WIDTH = len("Reproduce")
 
 
 def print_release(console: Console, release: JsonObject) -> None:
     """Print the summary of a ZooKeeper release, then each of its known bugs."""
     bugs = release["known_bugs"]
-    for sentence in summarize_release(release):
-        print_wrapped(console, Text(sentence, style="bold"), indent=0)
+    print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
+    print_fields(
+        console, (_describe_upgrade(release), CATALOG_NOTE) if bugs else (CATALOG_NOTE,), LABEL_WIDTH
+    )
     for bug in bugs:
+        console.print()
         _print_bug_overview(console, bug)
     if bugs:
-        print_wrapped(console, Text("To see one happen, step by step:"), indent=0)
-        console.print(f"    {bugs[0]['command']}", soft_wrap=True)
+        console.print()
+        commands = (("Details", f"zabcheck bugs {bugs[0]['name']}"), ("Reproduce", bugs[0]["command"]))
+        print_next_commands(console, commands)
 
 
-def summarize_release(release: JsonObject) -> tuple[str, ...]:
-    """Return sentences that count a release's known bugs and name the release to upgrade to."""
-    name, bugs, upgrade = release["name"], release["known_bugs"], release["upgrade_to"]
+def summarize_release(release: JsonObject) -> str:
+    """Return a sentence that counts a release's known bugs."""
+    name, bugs = release["name"], release["known_bugs"]
     if not bugs:
-        return (
-            f"Release {name} has no known bugs: it is the next one with all of them fixed, to compare with.",
-        )
-    harmful = [bug for bug in bugs if bug["harms_data"]]
-    others = f", and {format_count(len(bugs) - len(harmful), 'other')}" if len(bugs) > len(harmful) else ""
-    open_count = sum(bug["is_open"] for bug in bugs)
-    advice = "No release has fixed them yet."
-    if upgrade:
-        fixed = len(bugs) - open_count
-        advice = f"{upgrade} is the first release without {fixed} of them; no release has fixed the other {open_count}."
+        return f"'{name}' is not a ZooKeeper release. It is the model with all cataloged bugs fixed."
+    data_bug_count = sum(bug["harms_data"] for bug in bugs)
     return (
-        f"{name} has {format_count(len(harmful), 'known bug')} that can {DATA_HARM_PHRASE}{others}.",
-        advice,
+        f"ZooKeeper {name} has {format_count(len(bugs), 'cataloged bug')}, "
+        f"of which {data_bug_count} can {DATA_HARM_PHRASE}."
     )
+
+
+def _describe_upgrade(release: JsonObject) -> Field:
+    """Return the line that names the first release with all available fixes."""
+    bugs, upgrade = release["known_bugs"], release["upgrade_to"]
+    if not upgrade:
+        return Field("Upgrade", "no later release fixes any of them")
+    open_count = sum(bug["is_open"] for bug in bugs)
+    fixed_count = len(bugs) - open_count
+    return Field("Upgrade", f"{upgrade} fixes {fixed_count} of them; the other {open_count} are still open")
 
 
 def print_bug_list(console: Console, bugs: Iterable[JsonObject], unmodeled: Mapping[str, str]) -> None:
     """Print ``bugs``, which must be sorted by harm, then the ``unmodeled`` bugs with the reason for each."""
-    for index, (harm, group) in enumerate(groupby(bugs, key=lambda bug: bug["harm"])):
-        if index:
-            console.print()
-        print_wrapped(console, Text(f"{harm[0].upper()}{harm[1:]}", style="bold"), indent=0)
-        for bug in group:
-            print_wrapped(
-                console, Text(bug["name"], style="cyan").append(f"  {bug['history']}", style="dim"), hanging=2
-            )
+    print_wrapped(console, Text("Known ZooKeeper bugs, most severe first", style="bold"), indent=0)
+    print_fields(console, (CATALOG_NOTE,))
+    for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
+        _print_bug_group(
+            console, Harm(harm).label.capitalize(), {bug["name"]: bug["history"] for bug in group}
+        )
+    _print_bug_group(console, "Reconfiguration bugs that are not modeled", unmodeled)
     console.print()
-    print_wrapped(console, Text("Outside the model", style="bold"), indent=0)
-    for name, reason in unmodeled.items():
-        print_wrapped(console, Text(name, style="cyan").append(f"  {reason}", style="dim"), hanging=2)
-    console.print()
-    print_wrapped(console, Text("zabcheck bugs 4643 says when one happens, and how to see it."), indent=0)
+    print_next_commands(console, (("Details", "zabcheck bugs NAME"),))
+
+
+def _print_bug_group(console: Console, title: str, descriptions: Mapping[str, str]) -> None:
+    print_heading(console, title)
+    for name, description in descriptions.items():
+        print_wrapped(console, Text(name, style="cyan").append(f"  {description}", style="dim"), hanging=2)
 
 
 def print_bug(console: Console, bug: JsonObject) -> None:
-    """Print one bug's symptoms, affected releases and cause, and the command that reproduces it."""
+    """Print one bug's symptoms, cause and affected releases, and the command that reproduces it."""
     _print_bug_overview(console, bug)
-    print_wrapped(console, Text(f"Affected: {bug['affected']}."), indent=4)
-    print_wrapped(console, Text(f"Cause: {bug['sentence']}"), indent=4)
-    console.print(f"    {bug['command']}", soft_wrap=True)
+    if bug["url"]:
+        status = (Field("Affects", bug["affected"]), Field("Issue", bug["url"]))
+    else:
+        status = (
+            Field("Affects", f"{bug['affected']} (inferred from the source code)"),
+            Field("Evidence", f"found by zabcheck and {bug['history']}"),
+        )
+    print_fields(console, (Field("Cause", bug["sentence"]), *status), LABEL_WIDTH)
+    print_next_commands(console, (("Reproduce", bug["command"]),))
 
 
 def _print_bug_overview(console: Console, bug: JsonObject) -> None:
     title = Text(bug["name"], style="bold cyan").append(
-        f"  {bug['harm']}; {bug['remedy']}", style="not bold default"
+        f"  {Harm(bug['harm']).label}; {bug['remedy']}", style="not bold default"
     )
     print_wrapped(console, title, indent=0, hanging=4)
-    print_wrapped(console, Text(f"{bug['trigger']} Signs: {bug['sign'] or 'none are known.'}"), indent=4)
+    fields = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
+    print_fields(console, fields, LABEL_WIDTH)
 
 
 def print_release_table(
@@ -94,14 +115,11 @@ def print_release_table(
 ) -> None:
     """Print each release's bug counts and upgrade target. Consecutive releases with equal rows are merged."""
     best = next(release["name"] for release in releases if release["upgrade_to"] is None)
-    print_wrapped(
-        console,
-        Text(f"From {best} on, ZooKeeper has only those known bugs that no release has fixed.", style="bold"),
-        indent=0,
-    )
+    headline = f"ZooKeeper {best} and later have every released fix for the cataloged bugs."
+    print_wrapped(console, Text(headline, style="bold"), indent=0)
     console.print()
     print_wrapped(
-        console, Text(f"{'release':<20}{'known bugs':<14}{'of data':<11}upgrade to", style="dim"), indent=0
+        console, Text(f"{'Release':<20}{'Bugs':<8}{'Data bugs':<13}Upgrade to", style="dim"), indent=0
     )
 
     def summarize_row(release: JsonObject) -> tuple[str, int, int, str]:
@@ -117,10 +135,11 @@ def print_release_table(
     for (_, bug_count, data_bug_count, upgrade), group in groupby(releases, key=summarize_row):
         names = [release["name"] for release in group]
         span = " to ".join(dict.fromkeys((names[0], names[-1])))
-        print_wrapped(console, Text(f"{span:<20}{bug_count:<14}{data_bug_count:<11}{upgrade}"), indent=0)
+        print_wrapped(console, Text(f"{span:<20}{bug_count:<8}{data_bug_count:<13}{upgrade}"), indent=0)
     console.print()
-    print_wrapped(
-        console,
-        Text("Bugs of data lose writes or bring them back. Which ones: zabcheck releases 3.8.3"),
-        indent=0,
+    note = (
+        f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model. "
+        "The catalog contains only the bugs that zabcheck models, not every ZooKeeper bug."
     )
+    print_fields(console, (Field("Note", note),), len("Details"))
+    print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))

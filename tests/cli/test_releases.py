@@ -86,3 +86,20 @@ def test_validation_remarks_on_unknown_release_in_logs(release: str, tmp_path: P
     for log in folder.rglob("*.log"):
         log.write_text(log.read_text().replace("zookeeper.version=3.8.0", f"zookeeper.version={release}"))
     golden("\n".join(validate(folder).remarks))
+
+
+@pytest.mark.parametrize(
+    "arguments", [("bugs",), ("releases",), ("releases", "3.9.5"), ("releases", "fixed")]
+)
+def test_listings_state_that_the_catalog_is_partial(zabcheck, arguments: tuple[str, ...]) -> None:
+    assert "only the bugs that zabcheck models" in " ".join(zabcheck(*arguments).out.split())
+
+
+@pytest.mark.parametrize("name", ["trunc-of-committed", "ZOOKEEPER-2354"])
+def test_bug_names_the_releases_on_which_it_was_reproduced(zabcheck, golden_output, name: str) -> None:
+    golden_output(zabcheck("bugs", name))
+
+
+@pytest.mark.parametrize("name", ["2080", "1783", "trunc-of-commited"])
+def test_name_outside_the_catalog_gets_a_hint(zabcheck, golden_error, name: str) -> None:
+    golden_error(zabcheck("bugs", name))

@@ -18,16 +18,16 @@ if TYPE_CHECKING:
 
 @model.final
 def at_rest(state: State) -> Verdict:
-    """Every server leads or follows, and each leader has finished all work with its unblocked followers.
+    """Every server leads or follows, and each leader has finished all work that the bounds allow.
 
     A follower is blocked while the bound on epochs holds back its CEPOCH. A leader without a quorum of unblocked
     followers waits, and does so forever if the timeouts are used up or all other servers also lead.
     """
     for name, server in state.servers.items():
         if server.role is Role.LOOKING:
-            return because(f"{format_server_name(name)} is looking for a leader")
+            return because(f"{format_server_name(name)} is still LOOKING")
         if server.role is Role.FOLLOWING and server.leader is None:
-            return because(f"{format_server_name(name)} follows no leader")
+            return because(f"{format_server_name(name)} is FOLLOWING but not connected to a leader")
         if server.role is Role.LEADING and not (verdict := _check_leader_quiescent(state, name)):
             return verdict
     return True
@@ -73,16 +73,17 @@ def _check_leader_quiescent(state: State, leader: Id) -> Verdict:
             follower = state.servers[peer]
             if follower.phase is not Phase.BROADCAST:
                 return because(
-                    f"{format_server_name(leader)} broadcasts, {format_server_name(peer)} is in {follower.phase.value}"
+                    f"{format_server_name(leader)} is in the broadcast phase, "
+                    f"but {format_server_name(peer)} is still in {follower.phase.value}"
                 )
             if follower.history.txns != me.history.txns or follower.last_committed != me.last_committed:
-                return because(f"{format_server_name(peer)} has not delivered all that its leader has")
+                return because(f"{format_server_name(peer)} has not caught up with its leader")
     if not followers or not state.has_quorum(1 + len(followers)):
         return True  # a leader advances only on replies from followers, even if it is a quorum by itself
     if me.phase is not Phase.BROADCAST:
-        return because(f"{format_server_name(leader)} hears a quorum and does not broadcast")
+        return because(f"{format_server_name(leader)} has a quorum but has not reached the broadcast phase")
     if me.last_committed.index < me.history.length and not _has_missed_commit(state, leader, followers):
-        return because(f"{format_server_name(leader)} has not committed all of its log")
+        return because(f"{format_server_name(leader)} has uncommitted transactions in its log")
     return state.spent.transactions >= state.scope.transactions or because(
-        f"{format_server_name(leader)} takes no request"
+        f"{format_server_name(leader)} accepts no more requests"
     )

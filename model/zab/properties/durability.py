@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
 from zabcheck.model.broadcast_properties import find_missing
-from zabcheck.model.formatting import format_server_name, format_transactions, format_zxids
+from zabcheck.model.formatting import format_log, format_server_name, format_transactions
 from zabcheck.model.zab.properties.ordering import get_delivered, is_established
 from zabcheck.model.zab.scope import epoch, epoch_pair, model, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
@@ -66,7 +66,7 @@ def initial_history_integrity(state: State, earlier: int, later: int) -> Verdict
     if first is None or second is None or broadcast_properties.is_prefix(first, second):
         return True
     return because(
-        f"epoch {earlier} began with {format_zxids(first)}, epoch {later} with {format_zxids(second)}"
+        f"epoch {earlier} started with {format_log(first)}, but epoch {later} started with {format_log(second)}"
     )
 
 
@@ -79,7 +79,7 @@ def commit_consistency(state: State, server: Id) -> Verdict:
     epoch = me.current_epoch
     initial = state.ghosts.established.get(epoch)
     if initial is None:
-        return because(f"{format_server_name(server)} takes part in epoch {epoch}, which is not established")
+        return because(f"{format_server_name(server)} serves in epoch {epoch}, which is not established")
     return broadcast_properties.check_commit_consistency(server, epoch, initial, get_delivered(me))
 
 
@@ -116,7 +116,7 @@ def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
     epochs = len(after.ghosts.established)
     lost = [txn for txn in after.ghosts.committed.before(epochs + 1) if txn in removed]
     return not lost or because(
-        f"{format_server_name(server)} took {format_transactions(lost, 'committed')}, off its log"
+        f"{format_server_name(server)} removed committed {format_transactions(lost)} from its log"
     )
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
 from zabcheck.model.broadcast_properties import is_prefix
-from zabcheck.model.formatting import format_server_name, format_zxids
+from zabcheck.model.formatting import format_log, format_server_name
 from zabcheck.model.zab.properties.ordering import is_established
 from zabcheck.model.zab.scope import model, ordered_pair, pair, server
 
@@ -39,7 +39,7 @@ def log_contiguity(state: State, server: Id) -> Verdict:
     """Check that a server's log has no gap within an epoch."""
     history = state.servers[server].history
     return history.is_contiguous or because(
-        f"{format_server_name(server)} has {format_zxids(history.txns)} in its log, with a gap"
+        f"the log of {format_server_name(server)}, {format_log(history.txns)}, has a gap"
     )
 
 
@@ -54,8 +54,8 @@ def history_consistency(state: State, one: Id, other: Id) -> Verdict:
         is_prefix(first, second)
         or is_prefix(second, first)
         or because(
-            f"{format_server_name(one)} has {format_zxids(first)} in its log, "
-            f"and {format_server_name(other)}, of the same epoch, {format_zxids(second)}"
+            f"{format_server_name(one)} has the log {format_log(first)}, "
+            f"but {format_server_name(other)} has {format_log(second)} in the same epoch"
         )
     )
 

@@ -75,5 +75,5 @@ def published_primary_integrity(state: State, primary: Id, server: Id) -> Verdic
     late = find_missing(filter_before_epoch(get_delivered(other), epoch), get_delivered(me))
     return not late or because(
         f"{format_server_name(server)} delivered {format_zxids(late)}, "
-        f"and its leader, {format_server_name(primary)}, did not"
+        f"but its leader, {format_server_name(primary)}, did not"
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import format_server_name, format_zxids
+from zabcheck.model.formatting import format_log, format_server_name
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.assertions import ack_consistent, commit_consistent, proposal_consistent
 from zabcheck.model.zab.ghosts import record_broadcast, record_commit
@@ -27,7 +27,7 @@ def leader_process_request(state: State, leader: Id) -> None:
     require(me.phase is Phase.BROADCAST)
     require(spent.transactions < state.scope.transactions)
     zxid = state.scope.rules.next_zxid(me.history.last_zxid, me.current_epoch)
-    narrate(lambda: f"{format_server_name(leader)} writes a client's request to disk, as {zxid}")
+    narrate(lambda: f"{format_server_name(leader)} logs a client request as {zxid}")
     me.history.append(LogEntry(Txn(zxid, spent.requests), frozenset({leader})))
     spent.requests += 1
     spent.transactions = max(server.history.length for server in state.servers.values())
@@ -64,8 +64,8 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
         rules.log(me.history, txn)
         narrate(
             lambda: (
-                f"{format_server_name(follower)} has {format_zxids(me.history.txns)} "
-                f"on disk and acknowledges {txn.zxid}"
+                f"{format_server_name(follower)} acknowledges {txn.zxid} "
+                f"with {format_log(me.history.txns)} on disk"
             )
         )
         state.send(follower, leader, Ack(txn.zxid))
@@ -74,14 +74,14 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
     is_duplicate = 0 < me.history.index_of(txn.zxid) <= me.history.length
     narrate(
         lambda: (
-            f"{format_server_name(follower)} gets {txn.zxid}, "
-            f"which {'it has' if is_duplicate else 'does not fit its log'}"
+            f"{format_server_name(follower)} drops proposal {txn.zxid}, "
+            f"which {'is already in' if is_duplicate else 'does not follow'} its log"
         )
     )
     proposal_consistent.check(
         is_duplicate and rules.redundant_proposal_is_legal(),
         lambda: (
-            f"{format_server_name(follower)} is proposed {txn.zxid}, and its log ends in {me.history.last_zxid}"
+            f"{format_server_name(follower)} receives proposal {txn.zxid}, but its log ends at {me.history.last_zxid}"
         ),
     )
     if rules.acknowledges_redundant_proposal():
@@ -90,19 +90,17 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
 
 @model.transition(over=ordered_pair)
 def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
-    """A leader counts an acknowledgement, and commits the transaction once a quorum has it (l.3.2)."""
+    """A leader counts an ACK, and commits the transaction once a quorum has logged it (l.3.2)."""
     me = state.servers[leader]
     zxid = state.channels[leader][follower].take(Ack).zxid
     require(me.role is Role.LEADING)
     require(me.peers[follower].learner)
 
-    narrate(lambda: f"{format_server_name(leader)} gets ACK of {zxid} from {format_server_name(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} receives ACK {zxid} from {format_server_name(follower)}")
     index, length = me.history.index_of(zxid), me.history.length
     last_acked = me.history.last_acked(follower)
     legal = 1 <= index <= length and last_acked in (-1, index - 1)
-    ack_consistent.check(
-        legal, lambda: f"{format_server_name(follower)} acknowledges {zxid}, which is not its next proposal"
-    )
+    ack_consistent.check(legal, lambda: f"{format_server_name(follower)} acknowledges {zxid} out of order")
     if legal:
         acks = me.history.ack_count_with(index, follower)
         me.history.acknowledge(index, follower)
@@ -111,7 +109,7 @@ def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
         if outstanding and state.scope.rules.may_commit(index, committed.index, acks, state.scope.servers):
             commit_consistent.check(
                 committed.index + 1 == index,
-                lambda: f"{format_server_name(leader)} commits {zxid} right after {committed.zxid}",
+                lambda: f"{format_server_name(leader)} commits {zxid} directly after {committed.zxid}",
             )
             commit_up_to(state, leader, me, LastCommitted(index, zxid))
 
@@ -134,14 +132,14 @@ def follower_process_commit(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    narrate(lambda: f"{format_server_name(follower)} gets COMMIT of {zxid}")
+    narrate(lambda: f"{format_server_name(follower)} receives COMMIT {zxid}")
     index = me.last_committed.index + 1
     pending = me.history.txn_at(index)
     if pending is not None:
         commit_consistent.check(
             pending.zxid == zxid,
             lambda: (
-                f"{format_server_name(follower)} gets COMMIT of {zxid}, and its next one is {pending.zxid}"
+                f"{format_server_name(follower)} receives COMMIT {zxid}, but its next proposal is {pending.zxid}"
             ),
         )
         if pending.zxid == zxid:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import format_server_name, format_zxids
+from zabcheck.model.formatting import format_log, format_server_name
 from zabcheck.model.zab.assertions import state_consistent
 from zabcheck.model.zab.history import make_log_acked_by
 from zabcheck.model.zab.messages import Ackepoch, Cepoch, Newepoch, Newleader
@@ -34,7 +34,7 @@ def connect_and_follower_send_cepoch(state: State, leader: Id, follower: Id) -> 
     state.send(follower, leader, Cepoch(me.accepted_epoch))
     narrate(
         lambda: (
-            f"{format_server_name(follower)} sends {format_server_name(leader)} CEPOCH {me.accepted_epoch}"
+            f"{format_server_name(follower)} sends CEPOCH {me.accepted_epoch} to {format_server_name(leader)}"
         )
     )
 
@@ -54,15 +54,15 @@ def leader_process_cepoch(state: State, leader: Id, follower: Id) -> None:
         state.send(leader, follower, Newepoch(me.accepted_epoch))
         narrate(
             lambda: (
-                f"{format_server_name(leader)} sends {format_server_name(follower)} NEWEPOCH {me.accepted_epoch}"
+                f"{format_server_name(leader)} sends NEWEPOCH {me.accepted_epoch} to {format_server_name(follower)}"
             )
         )
         return
 
-    narrate(lambda: f"{format_server_name(leader)} gets CEPOCH from {format_server_name(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} receives CEPOCH from {format_server_name(follower)}")
     state_consistent.check(
         me.phase is Phase.DISCOVERY,
-        lambda: f"{format_server_name(leader)} gets CEPOCH in phase {me.phase.value}",
+        lambda: f"{format_server_name(leader)} receives CEPOCH in the {me.phase.value} phase",
     )
     replies = [peer_state.cepoch.content for peer_state in me.peers.values()]
     accepted_epochs = tuple(epoch for epoch in replies if epoch is not None)
@@ -74,7 +74,7 @@ def leader_process_cepoch(state: State, leader: Id, follower: Id) -> None:
         for peer, peer_state in me.peers.items():
             if peer != leader and peer_state.learner and peer_state.cepoch.connected:
                 state.send(leader, peer, Newepoch(epoch))
-        narrate(lambda: f"it proposes epoch {epoch} (NEWEPOCH)")
+        narrate(lambda: f"{format_server_name(leader)} sends NEWEPOCH {epoch}")
 
 
 @model.transition(over=ordered_pair)
@@ -88,7 +88,7 @@ def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
     if not rules.may_accept(newepoch.epoch, me.accepted_epoch):
         narrate(
             lambda: (
-                f"{format_server_name(follower)} accepted a later epoch before, and leaves {format_server_name(leader)}"
+                f"{format_server_name(follower)} leaves {format_server_name(leader)}, having accepted a later epoch"
             )
         )
         disconnect_follower(state, leader, follower)
@@ -97,7 +97,7 @@ def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
     narrate(lambda: f"{format_server_name(follower)} accepts epoch {newepoch.epoch} and sends ACKEPOCH")
     expected = me.phase is Phase.DISCOVERY
     state_consistent.check(
-        expected, lambda: f"{format_server_name(follower)} gets NEWEPOCH in phase {me.phase.value}"
+        expected, lambda: f"{format_server_name(follower)} receives NEWEPOCH in the {me.phase.value} phase"
     )
     if expected:
         me.accepted_epoch = rules.promise(newepoch.epoch, me.accepted_epoch)
@@ -115,15 +115,19 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
 
     decided = state.has_quorum(sum(peer_state.acke.present for peer_state in me.peers.values()))
     me.peers[follower].acke.record(Reported(ackepoch.epoch, ackepoch.history))
-    narrate(lambda: f"{format_server_name(leader)} gets ACKEPOCH from {format_server_name(follower)}")
     if decided:
-        narrate(lambda: f"it sends NEWLEADER with {format_zxids(me.history.txns)}")
+        narrate(
+            lambda: (
+                f"{format_server_name(leader)} answers the ACKEPOCH of {format_server_name(follower)} "
+                f"with NEWLEADER {format_log(me.history.txns)}"
+            )
+        )
         send_newleader(state, leader, (follower,))
         return
 
     state_consistent.check(
         me.phase is Phase.DISCOVERY,
-        lambda: f"{format_server_name(leader)} gets ACKEPOCH in phase {me.phase.value}",
+        lambda: f"{format_server_name(leader)} receives ACKEPOCH in the {me.phase.value} phase",
     )
     reports = {peer: peer_state.acke for peer, peer_state in me.peers.items() if peer_state.acke.present}
     if state.has_quorum(len(reports)):
@@ -133,13 +137,20 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
             state.epoch_leaders[epoch].add(leader)
         me.history.value = make_log_acked_by(rules.initial_history(leader, reports), leader)
         me.phase = Phase.SYNCHRONIZATION
-        narrate(lambda: f"it leads epoch {epoch} and has {format_zxids(me.history.txns)}")
+        narrate(
+            lambda: (
+                f"{format_server_name(leader)} leads epoch {epoch} with log {format_log(me.history.txns)} "
+                f"after ACKEPOCH from {format_server_name(follower)}"
+            )
+        )
         connected = (
             peer
             for peer, peer_state in me.peers.items()
             if peer != leader and peer_state.learner and peer_state.acke.connected
         )
         send_newleader(state, leader, connected)
+    else:
+        narrate(lambda: f"{format_server_name(leader)} receives ACKEPOCH from {format_server_name(follower)}")
 
 
 def send_newleader(state: State, leader: Id, followers: Iterable[Id]) -> None:

@@ -40,7 +40,7 @@ def restart(state: State, server: Id) -> None:
     require(state.spent.timeouts < state.scope.timeouts)
     state.spent.restarts += 1
     state.spent.timeouts += 1
-    narrate(lambda: f"{format_server_name(server)} crashes and starts again")
+    narrate(lambda: f"{format_server_name(server)} crashes and restarts")
     me = state.servers[server]
     if me.role is Role.LEADING:
         stop_leading(state, server)
@@ -101,7 +101,7 @@ def drop_messages_to(state: State, receiver: Id) -> None:
 
 @model.transition(over=ordered_pair)
 def filter_nonexistent_message(state: State, receiver: Id, sender: Id) -> None:
-    """A message that its receiver can never handle is dropped; never fires (FilterNonexistentMessage)."""
+    """A server drops a message that it can never handle; never enabled in correct Zab (FilterNonexistentMessage)."""
     channel, me = state.channels[receiver][sender], state.servers[receiver]
     require(channel.next_is(*TO_LEADER, *TO_FOLLOWER))
     if me.role is Role.LEADING:
@@ -110,11 +110,13 @@ def filter_nonexistent_message(state: State, receiver: Id, sender: Id) -> None:
         require(channel.next_is(*TO_LEADER) or me.leader != sender)
     narrate(
         lambda: (
-            f"{format_server_name(receiver)} drops a message from {format_server_name(sender)} that it cannot handle"
+            f"{format_server_name(receiver)} drops an unexpected message from {format_server_name(sender)}"
         )
     )
     message_legal.check(
         False,
-        lambda: f"{format_server_name(receiver)} can never handle what {format_server_name(sender)} sent",
+        lambda: (
+            f"{format_server_name(receiver)} can never handle the message from {format_server_name(sender)}"
+        ),
     )
     channel.receive()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import format_server_name, format_zxids
+from zabcheck.model.formatting import format_log, format_server_name
 from zabcheck.model.zab.assertions import proposal_consistent, state_consistent
 from zabcheck.model.zab.ghosts import record_established
 from zabcheck.model.zab.messages import Ackld, Commitld, Newleader
@@ -29,7 +29,7 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
     if not rules.keeps_promise(newleader.epoch, me.accepted_epoch):
         narrate(
             lambda: (
-                f"{format_server_name(follower)} accepted another epoch since, and leaves {format_server_name(leader)}"
+                f"{format_server_name(follower)} leaves {format_server_name(leader)}, having accepted another epoch"
             )
         )
         disconnect_follower(state, leader, follower)
@@ -37,7 +37,7 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
 
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
-        lambda: f"{format_server_name(follower)} gets NEWLEADER in phase {me.phase.value}",
+        lambda: f"{format_server_name(follower)} receives NEWLEADER in the {me.phase.value} phase",
     )
     me.current_epoch = newleader.epoch
     rules.adopt(me.history, newleader.history)
@@ -60,11 +60,11 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
     decided = state.has_quorum(sum(peer_state.ackld.present for peer_state in me.peers.values()))
     me.peers[follower].ackld.record(None)
     me.history.acknowledge_up_to(ackld.zxid, follower)
-    narrate(lambda: f"{format_server_name(leader)} gets ACKLD from {format_server_name(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} receives ACKLD from {format_server_name(follower)}")
     if decided:
         state_consistent.check(
             me.phase is Phase.BROADCAST,
-            lambda: f"{format_server_name(leader)} gets a late ACKLD in phase {me.phase.value}",
+            lambda: f"{format_server_name(leader)} receives a late ACKLD in the {me.phase.value} phase",
         )
         zxid = rules.latecomer_delivers_up_to(ackld.zxid, me.last_committed.zxid)
         if rules.announces_establishment():
@@ -73,7 +73,7 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
 
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
-        lambda: f"{format_server_name(leader)} gets ACKLD in phase {me.phase.value}",
+        lambda: f"{format_server_name(leader)} receives ACKLD in the {me.phase.value} phase",
     )
     if state.has_quorum(sum(peer_state.ackld.present for peer_state in me.peers.values())):
         zxid = me.history.last_zxid
@@ -99,13 +99,19 @@ def follower_process_commitld(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    narrate(lambda: f"{format_server_name(follower)} gets COMMITLD")
     index = me.history.index_of(commitld.zxid)
     proposal_consistent.check(
         0 <= index <= me.history.length,
-        lambda: f"{format_server_name(follower)} is to deliver up to {commitld.zxid}, which it does not have",
+        lambda: f"{format_server_name(follower)} receives COMMITLD {commitld.zxid}, which is not in its log",
     )
     if state.scope.rules.delivers_initial_history():
         me.last_committed = LastCommitted(index, commitld.zxid)
-        narrate(lambda: f"it delivers {format_zxids(me.history.first_txns(index))}")
+        narrate(
+            lambda: (
+                f"{format_server_name(follower)} receives COMMITLD "
+                f"and delivers {format_log(me.history.first_txns(index))}"
+            )
+        )
+    else:
+        narrate(lambda: f"{format_server_name(follower)} receives COMMITLD")
     me.phase = Phase.BROADCAST

@@ -29,11 +29,11 @@ BUGS = (*PROTOCOL_BUGS, *RECONFIG_BUGS)
 
 # Known reconfiguration bugs that no property can catch, each with the reason.
 UNMODELED_BUGS = {
-    "ZOOKEEPER-2080": "a deadlock between locks of a server while its election restarts; the model has no locks",
-    "ZOOKEEPER-2778": "a deadlock between locks of a server that synchronizes; the model has no locks",
-    "ZOOKEEPER-2746": "another server leads than the designated one; the model does so too, and only a test was wrong",
-    "ZOOKEEPER-2819": "/zookeeper/config is out of date after a rolling restart; the model has logs, and no nodes",
-    "ZOOKEEPER-4708": "a leader takes its unresolved address for a new one; the model resolves no names",
+    "ZOOKEEPER-2080": "lock deadlock when a server restarts its election; the model has no locks",
+    "ZOOKEEPER-2778": "lock deadlock while a server synchronizes; the model has no locks",
+    "ZOOKEEPER-2746": "a server other than the designated leader is elected; this is legal, and only a test was wrong",
+    "ZOOKEEPER-2819": "/zookeeper/config is stale after a rolling restart; the model has no znodes",
+    "ZOOKEEPER-4708": "a leader mistakes its unresolved address for a new one; the model has no name resolution",
 }
 
 # For (bug, property): the bounds that this violation needs in addition to the bug's own `needs`.

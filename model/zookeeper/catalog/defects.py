@@ -18,12 +18,13 @@ from zabcheck.model.zookeeper.catalog.versions import (
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+JIRA_URL = "https://issues.apache.org/jira/browse/"
 # The base bounds of the defects that need a membership change.
 ONE_RECONFIG = {"reconfigurations": 1, "transactions": 0, "grain": "coarse", "discovery": "coarse"}
 
 
 class Harm(StrEnum):
-    """The worst consequence of a bug for ZooKeeper's users, most severe first."""
+    """The worst consequence of a bug for ZooKeeper's users, most severe first. The values appear in JSON."""
 
     WRITE_LOST = "a write is lost"
     FAILED_WRITE_RETURNS = "a failed write returns"
@@ -31,6 +32,21 @@ class Harm(StrEnum):
     NO_LEADER = "no leader"
     SERVER_FAILS = "a server fails"
     STALE_READ = "a stale read"
+
+    @property
+    def label(self) -> str:
+        """The noun phrase that text output uses."""
+        return HARM_LABELS[self]
+
+
+HARM_LABELS = {
+    Harm.WRITE_LOST: "lost write",
+    Harm.FAILED_WRITE_RETURNS: "discarded write reappears",
+    Harm.SERVERS_DIVERGE: "servers diverge",
+    Harm.NO_LEADER: "no working leader",
+    Harm.SERVER_FAILS: "server failure",
+    Harm.STALE_READ: "stale read",
+}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,6 +78,9 @@ class Bug(Defect):
     harm: Harm
     trigger: str  # the events that lead to the bug, for operators
     sign: str = ""  # known symptoms in logs and recordings
+    # The releases on which real servers showed the bug. Set where `affects` alone would mislead: for a bug without a
+    # JIRA issue, and for one that also occurs outside `affects`.
+    reproduced_on: tuple[str, ...] = ()
 
     @property
     def fixed_in(self) -> tuple[str, ...]:
@@ -75,15 +94,18 @@ class Bug(Defect):
 
     @property
     def history(self) -> str:
-        """The affected and the fixed releases, such as ``in 3.9.0 and 3.9.1; fixed in 3.9.2``."""
-        return f"in {self.affected}; {self.describe_fix()}"
+        """The affected and the fixed releases, such as ``affects 3.9.0 and 3.9.1; fixed in 3.9.2``."""
+        return f"affects {self.affected}; {self.describe_fix()}" if self.url else self.evidence
+
+    @property
+    def evidence(self) -> str:
+        """The status of a bug that has no JIRA issue, and the releases on which it was reproduced."""
+        return f"reproduced on {join_with_and(self.reproduced_on)}; not reported upstream"
 
     @property
     def url(self) -> str:
         """The JIRA URL, or an empty string for a bug that zabcheck found."""
-        return (
-            f"https://issues.apache.org/jira/browse/{self.name}" if self.name.startswith("ZOOKEEPER-") else ""
-        )
+        return JIRA_URL + self.name if self.name.startswith("ZOOKEEPER-") else ""
 
     @property
     def affected(self) -> str:
@@ -92,7 +114,11 @@ class Bug(Defect):
 
     def describe_fix(self, after: str = "0") -> str:
         """Describe the releases later than ``after`` that fix the bug, or say that it is not fixed."""
+        if not self.url:
+            return "not reported upstream, no fix released"
         fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
         if self.is_open:
-            return f"fixed in {fixed}, not in later lines" if fixed else "not fixed yet"
+            return f"fixed in {fixed} but not in later release lines" if fixed else "no fix released"
+        if unfixed := [name for name in self.reproduced_on if not is_in_ranges(name, self.affects)]:
+            return f"listed as fixed in {fixed}, but reproduced on {join_with_and(unfixed)}"
         return f"fixed in {fixed}"

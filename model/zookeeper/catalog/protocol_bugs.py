@@ -10,11 +10,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1419",
         affects="3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
-        trigger="Two servers have the same history and have seen different epochs: their votes go round in "
-        "a circle.",
-        sign='elections that do not end, and "Notification time out" again and again.',
-        sentence="Votes compare in a circle: a larger sid wins over an equal zxid even if its epoch is "
-        "earlier.",
+        trigger="Two servers have the same last zxid but different epochs, and their votes beat each other.",
+        sign='Elections never end, and "Notification time out" repeats in the logs.',
+        sentence="With equal zxids, the higher server id wins even if its epoch is lower, so the vote order has a "
+        "cycle.",
         switches={"vote_order": VoteOrder.SID_WITHOUT_EPOCH},
         caught_by=("NoVoteCircle",),
     ),
@@ -22,9 +21,8 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-975",
         affects="up to 3.3",
         harm=Harm.NO_LEADER,
-        trigger="A server restarts, and takes itself for the leader while there is another one.",
-        sentence="An election ends as soon as every voter has voted, whatever they voted: a server that "
-        "restarts elects itself.",
+        trigger="A server restarts and considers itself leader while another leader is serving.",
+        sentence="An election ends as soon as all voters have voted, even without a quorum for one candidate.",
         switches={"decides_by_quorum": False},
         needs={"election": "fine", "rounds": 2},
         caught_by=("DecisionSupport", "NoFalseElection"),
@@ -33,8 +31,8 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1514",
         affects="up to 3.4.3",
         harm=Harm.NO_LEADER,
-        trigger="A server restarts, and takes itself for the leader by votes of an earlier election.",
-        sentence="A server takes itself for the leader by votes of an earlier round.",
+        trigger="A server restarts and considers itself leader because of votes from an earlier election.",
+        sentence="A server accepts votes for itself as leader from an earlier round.",
         switches={"checks_round": False},
         needs={"election": "fine", "phases": "election", "rounds": 2},
         caught_by=("OwnRound",),
@@ -43,11 +41,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-3769",
         affects="3.4.0-3.5.7, 3.6.0",
         harm=Harm.SERVER_FAILS,
-        trigger="A connection breaks in the middle of a vote: the server takes part in no election until it "
+        trigger="A connection breaks in the middle of a vote, and the receiver takes part in no election until it "
         "is restarted.",
-        sign='an exception of a WorkerReceiver, and no "Notification" after it.',
-        sentence="Half a notification ends the thread that receives them: the server never takes part in an "
-        "election again.",
+        sign='An exception in WorkerReceiver, with no "Notification" logged after it.',
+        sentence="A truncated notification kills the thread that receives votes.",
         switches={"ignores_cut_votes": False},
         needs={"servers": 2, "election": "fine", "phases": "election", "resets": 1},
         caught_by=("Join", "ElectionTerminates"),
@@ -57,9 +54,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-335",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
-        trigger="A new leader fails before others follow it, and the next one uses its epoch again.",
-        sentence="A new leader takes the epoch after the last one in its own log, and nobody remembers "
-        "which epoch was promised.",
+        trigger="A new leader fails before other servers follow it, and the next leader reuses its epoch.",
+        sentence="A new leader derives its epoch from its own log, and no server persists the epoch that it "
+        "accepted.",
         switches={"epoch_files": False, "vote_order": VoteOrder.ZXID_SID},
         caught_by=("Leadership1", "Leadership2"),
     ),
@@ -67,10 +64,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-790",
         affects="up to 3.3.1",
         harm=Harm.WRITE_LOST,
-        trigger="A server that lacks writes is elected, has no followers, and wins the next election all "
-        "the same.",
-        sentence="A leader calls itself complete up to its new epoch before anybody follows, and so wins "
-        "elections it should lose.",
+        trigger="A server that lacks writes is elected, gains no followers, and then also wins the next election.",
+        sentence="A leader advances its last zxid to the new epoch before it has followers, and so wins later "
+        "elections with an outdated log.",
         switches={"leader_zxid_early": True, "epoch_files": False, "vote_order": VoteOrder.ZXID_SID},
         needs={"timeouts": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("LeaderLogCompleteness", "P1s"),
@@ -79,10 +75,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2307",
         affects="3.4.0-3.5.7, 3.6.0-3.6.2",
         harm=Harm.SERVER_FAILS,
-        trigger="A server cannot write its accepted epoch, as on a full disk: later it does not start.",
-        sign='"Unable to load database on disk", and one epoch "is less than" the other.',
-        sentence="A server uses an epoch that it could not write to its file: when it joins the same "
-        "leader again, nothing is written, and its current epoch overtakes the accepted one.",
+        trigger="A server fails to write acceptedEpoch, for example on a full disk, and later cannot start.",
+        sign='"Unable to load database on disk", with a message that one epoch "is less than" the other.',
+        sentence="A server updates acceptedEpoch in memory although the write failed. On rejoining the same leader "
+        "it skips the write, so currentEpoch exceeds acceptedEpoch on disk.",
         switches={"writes_epoch_first": False},
         needs={"write_failures": 1},
         caught_by=("EpochFiles",),
@@ -92,10 +88,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1154",
         affects="up to 3.3.3",
         harm=Harm.FAILED_WRITE_RETURNS,
-        trigger="A leader crashes with a write that nobody else has, and comes back when there are later "
-        "ones.",
-        sentence="A proposal that only an old leader has is left where the new leader has later ones: DIFF "
-        "without TRUNC.",
+        trigger="A leader crashes with a write that no other server has, and rejoins after later writes.",
+        sentence="A former leader with an uncommitted proposal is sent DIFF without TRUNC if the new leader has "
+        "later proposals.",
         switches={"truncs_inside_window": False, "respects_epochs": False},
         needs={"transactions": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("P2", "ProcessConsistency"),
@@ -104,7 +99,7 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1156",
         affects="up to 3.3.3",
         harm=Harm.WRITE_LOST,
-        trigger="A server that returns cuts its log, and takes off one write too many.",
+        trigger="A rejoining server truncates its log and removes one write too many.",
         sentence="TRUNC removes one transaction too many.",
         switches={"truncs_exactly": False, "respects_epochs": False},
         needs={"transactions": 2, "grain": "coarse", "discovery": "coarse"},
@@ -114,10 +109,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2845",
         affects="3.4.10-3.4.11, 3.5.3",
         harm=Harm.WRITE_LOST,
-        trigger="A leader crashes just after a write: the follower that has it on disk votes as if it had "
-        "not.",
-        sentence="The tree stays behind the log at the end of an epoch: the server votes, and is "
-        "synchronized, by what it has applied, and keeps on disk what it has only logged.",
+        trigger="A leader crashes just after a write, and a follower that has the write on disk votes without it.",
+        sentence="Logged transactions are not applied at the end of an epoch, so a server votes and is synchronized "
+        "by its data tree while its log has more.",
         switches={"fast_forwards": False},
         caught_by=("P1s", "LeaderLogCompleteness", "ProcessConsistency", "P2"),
     ),
@@ -125,9 +119,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-3911",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.WRITE_LOST,
-        trigger="Servers crash just after a new leader has synchronized them: nothing of that was on their "
-        "disks.",
-        sentence="NEWLEADER is acknowledged after a DIFF with nothing of it on disk.",
+        trigger="Servers crash just after a new leader has synchronized them, with none of the synchronized writes "
+        "on disk.",
+        sentence="After a DIFF, a follower acknowledges NEWLEADER without writing the transactions to disk.",
         switches={"newleader": NEWLEADER_STEPS["3.4.0"]},
         caught_by=("AckDurability", "P1s", "LeaderLogCompleteness"),
     ),
@@ -135,11 +129,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4643",
         affects="3.5.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
-        trigger="A follower crashes while a new leader synchronizes it, and leads later without the writes "
-        "it was to get.",
-        sign="zabcheck validate names it.",
-        sentence="The current epoch is written before the transactions of the sync: a crash between leaves "
-        "a server that wins by its epoch and lacks what was committed.",
+        trigger="A follower crashes during synchronization with a new leader, and later leads without the writes "
+        "that it was sent.",
+        sign="`zabcheck validate` identifies this bug.",
+        sentence="A follower writes currentEpoch before the synchronized transactions. After a crash in between, it "
+        "wins elections by its epoch but lacks committed transactions.",
         switches={"newleader": (Sync.SNAPSHOT, Sync.EPOCH, Sync.LOG_COMMITTED, Sync.ACK_NEWLEADER)},
         needs={"crashes": 2, "discovery": "coarse"},
         caught_by=("LeaderLogCompleteness", "P1s", "CommittedLogDurability"),
@@ -148,11 +142,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4646",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
-        trigger="Servers crash just after a new leader has synchronized them: the writes were not on their "
-        "disks yet.",
-        sign="zabcheck validate names it.",
-        sentence="NEWLEADER is acknowledged while the transactions of the sync wait in the queue of the log "
-        "thread.",
+        trigger="Servers crash just after a new leader has synchronized them, before the synchronized writes reach "
+        "their disks.",
+        sign="`zabcheck validate` identifies this bug.",
+        sentence="A follower acknowledges NEWLEADER while the synchronized transactions are still queued for its "
+        "log thread.",
         switches={"newleader": (Sync.SNAPSHOT, Sync.QUEUE_ALL, Sync.EPOCH, Sync.ACK_NEWLEADER)},
         caught_by=("CommittedLogDurability", "AckDurability", "P1s", "LeaderLogCompleteness"),
     ),
@@ -160,11 +154,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4685",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.NO_LEADER,
-        trigger="A new leader needs a follower that lacks writes: it takes the wrong answer from it, gives "
-        "up, and the election begins again.",
-        sign='"NEWLEADER ACK from sid … is from a different epoch" in the log of the leader.',
-        sentence="The log thread acknowledges a proposal before NEWLEADER is acknowledged, and the leader "
-        "takes the one for the other.",
+        trigger="A new leader needs a lagging follower for its quorum, receives an unexpected ACK from it, and "
+        "abandons the epoch.",
+        sign='"NEWLEADER ACK from sid … is from a different epoch" in the leader\'s log.',
+        sentence="The log thread acknowledges a proposal before the follower acknowledges NEWLEADER, and the leader "
+        "mistakes the first ACK for the second.",
         switches={"newleader": NEWLEADER_STEPS["zookeeper-3911"]},
         caught_by=("AckConsistent", "RecoversEventually"),
     ),
@@ -172,10 +166,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4394",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.SERVER_FAILS,
-        trigger="Clients write while a follower joins: it fails, and joins once more.",
-        sign="a NullPointerException in Learner.syncWithLeader, in the log of the follower.",
-        sentence="NEWLEADER empties the list of proposals, and a COMMIT before UPTODATE finds none: the "
-        "follower fails.",
+        trigger="Clients write while a follower synchronizes. The follower fails and has to rejoin.",
+        sign="A NullPointerException in Learner.syncWithLeader in the follower's log.",
+        sentence="NEWLEADER clears the follower's pending proposals, so a COMMIT that arrives before UPTODATE has "
+        "no matching proposal.",
         switches={"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
         caught_by=("CommitConsistent",),
     ),
@@ -183,9 +177,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-3023",
         affects="up to 3.9.2",
         harm=Harm.STALE_READ,
-        trigger="A client reads from a follower that has just joined, and has not applied all that it was "
-        "sent.",
-        sentence="A follower says that it serves before it has applied what it was synchronized with.",
+        trigger="A client reads from a follower that has just joined and has not yet applied all synchronized "
+        "writes.",
+        sentence="A follower starts serving before it has applied the synchronized transactions.",
         switches={"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
         caught_by=("StateConsistent", "CommitConsistency"),
     ),
@@ -193,11 +187,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4712",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.FAILED_WRITE_RETURNS,
-        trigger="A follower with a slow disk loses its leader: what it still writes to its log can be a "
-        "write that failed.",
-        sign="zabcheck validate names it where a log has a gap, as ZOOKEEPER-4541, which has the same fix.",
-        sentence="The log thread of a follower outlives its server, and writes proposals of the old epoch "
-        "into the log of the new one.",
+        trigger="A follower with a slow disk loses its leader, and afterwards logs a write that the next epoch "
+        "discards.",
+        sign="`zabcheck validate` reports the resulting log gap as ZOOKEEPER-4541, which has the same fix.",
+        sentence="A follower's log thread keeps running after shutdown, and appends proposals from the old epoch to "
+        "the log during the new epoch.",
         switches={"log_thread": LogThread.SURVIVES},
         caught_by=("ProcessConsistency", "P2", "MemDisk"),
         source="ZooKeeperServer.shutdown; ZOOKEEPER-4541",
@@ -206,11 +200,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-5094",
         affects="3.4.10-3.4.14, since 3.5.3",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A follower is told to cut its log, its leader fails, and it crashes later: then it lacks "
-        "writes.",
-        sign='"Truncating log to get in sync with the leader", and a new election right after it.',
-        sentence="What was applied after a TRUNC and before NEWLEADER is only in memory, and is kept when "
-        "that leader fails.",
+        trigger="A follower receives TRUNC and its leader fails. After a later crash, the follower lacks writes.",
+        sign='"Truncating log to get in sync with the leader", directly followed by a new election.',
+        sentence="Transactions applied between TRUNC and NEWLEADER are only in memory, and stay in the data tree if "
+        "the leader fails.",
         switches={"clears_partial_trunc": False},
         needs={"crashes": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("MemDisk", "ProcessConsistency"),
@@ -219,27 +212,26 @@ PROTOCOL_BUGS = (
         name="trunc-of-committed",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
-        trigger="A follower comes back while clients write, has to cut what was just committed, and a "
-        "server crashes before it has that again.",
-        sign='zabcheck validate names it; "Truncating log to get in sync with the leader" while clients '
-        "write.",
-        sentence="A returning follower is told to cut what the leader's committedLog does not have, even if "
-        "the leader has counted its acknowledgement or committed the transaction and not applied "
-        "it yet. The transaction is sent again at once, but until it is written, one copy less is "
-        "on disk than the commit relies on.",
+        trigger="A follower reconnects while clients write, and is told to truncate a write that it acknowledged. "
+        "The write is lost if the leader crashes before the follower logs it again and the other servers lack it.",
+        sign='"Truncating log to get in sync with the leader" while clients write. `zabcheck validate` identifies '
+        "this bug.",
+        sentence="The leader sends TRUNC for any transaction that is not in its committedLog, even one that is "
+        "committed but not yet applied, or whose ACK it has counted. The transaction is resent at once, but until "
+        "the follower logs it again, the commit relies on a copy that is not on disk.",
         switches={"spares_committed": False},
         caught_by=("CommittedLogDurability", "P1s"),
-        source="LearnerHandler.syncFollower, FinalRequestProcessor; reproduced on servers of 3.8.0 and 3.9.4",
+        source="LearnerHandler.syncFollower, FinalRequestProcessor",
+        reproduced_on=("3.8.0", "3.9.4"),
     ),
     Bug(
         name="ZOOKEEPER-3642",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A leader crashes while it sends a snapshot, and the follower restarts later: then it lacks "
-        "writes.",
-        sign='"Getting a snapshot from leader", and a new election right after it.',
-        sentence="A tree from an unfinished SNAP is kept in memory, and the next leader finds nothing to "
-        "add to it.",
+        trigger="A leader crashes while it sends a snapshot. After a later restart, the follower lacks writes.",
+        sign='"Getting a snapshot from leader", directly followed by a new election.',
+        sentence="The data tree from an unfinished SNAP stays in memory but not on disk, and the next leader "
+        "considers the follower up to date.",
         switches={"clears_partial_snap": False},
         needs={"window": 1},
         caught_by=("MemDisk",),
@@ -248,9 +240,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2355",
         affects="up to 3.4.10, 3.5.0-3.5.3",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A connection breaks while a follower is synchronized: it lacks writes, and keeps nodes "
-        "that were deleted.",
-        sentence="DIFF makes a follower call itself complete before it has got what it lacks.",
+        trigger="A connection breaks during synchronization. The follower then lacks writes and keeps deleted "
+        "znodes.",
+        sentence="On DIFF, a follower advances its last zxid before the missing transactions arrive.",
         switches={"diff_sets_zxid": True},
         caught_by=("MemDisk",),
     ),
@@ -258,10 +250,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4925",
         affects="3.9.3",
         harm=Harm.WRITE_LOST,
-        trigger="A follower that was synchronized with some writes leads, and leaves them out when it "
-        "synchronizes others.",
-        sentence="What a follower applied while synchronizing is missing from what it sends on when it "
-        "leads.",
+        trigger="A follower that received writes during synchronization becomes leader, and omits them when it "
+        "synchronizes other servers.",
+        sentence="Transactions that a follower applies during synchronization are not added to its committedLog.",
         switches={"sync_feeds_committed_log": False},
         needs={"crashes": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("CommittedLogDurability",),
@@ -270,10 +261,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-4882",
         affects="since 3.4.0",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A disk fails for a moment, and the server restarts later: then it lacks writes.",
-        sign='"Severe unrecoverable error" of a SyncThread.',
-        sentence="A log fails to write a record that is applied already: the server joins again as if it "
-        "had it on disk.",
+        trigger="A disk write fails once. After a later restart, the server lacks writes.",
+        sign='"Severe unrecoverable error" from a SyncThread.',
+        sentence="A server fails to log a transaction that it has already applied, and rejoins as if the "
+        "transaction were on disk.",
         switches={"stops_when_log_fails": False},
         needs={"transactions": 2, "write_failures": 1, "crashes": 0, "discovery": "coarse"},
         caught_by=("LogContiguity",),
@@ -282,9 +273,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1653",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVER_FAILS,
-        trigger="A server crashes as it begins an epoch, and does not start again.",
+        trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
-        sentence="A server that crashed between the snapshot and the current epoch refuses to start.",
+        sentence="A server that crashed between writing the snapshot and writing currentEpoch refuses to start.",
         switches={"epoch_marker": False},
         needs={"window": 1},
         caught_by=("EpochFiles",),
@@ -293,22 +284,23 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2354",
         affects="3.5.0-3.5.9, 3.6.0-3.6.2, 3.7.0",
         harm=Harm.SERVER_FAILS,
-        trigger="A server crashes as it begins an epoch, and does not start again.",
+        trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
-        sentence="A server that crashed between the snapshot and the current epoch refuses to start: "
-        "ZOOKEEPER-1653 again, in lines that never got what fixed it in 3.4.6.",
+        sentence="A server that crashed between writing the snapshot and writing currentEpoch refuses to start. "
+        "This is ZOOKEEPER-1653 in the release lines that lack the fix from 3.4.6.",
         switches={"epoch_marker": False},
         needs={"window": 1},
         caught_by=("EpochFiles",),
         source="QuorumPeer.loadDataBase",
+        reproduced_on=("3.6.2", "3.6.3", "3.8.0", "3.9.4"),
     ),
     Bug(
         name="ZOOKEEPER-1277",
         affects="up to 3.3.4, 3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
-        trigger="After 4,294,967,295 writes of one leader, servers stop serving until they are restarted.",
-        sign="zxids that end in ffffffff.",
-        sentence="The counter of the zxid runs over into the epoch.",
+        trigger="After 4,294,967,295 writes in one epoch, servers stop serving until they are restarted.",
+        sign="A zxid that ends in ffffffff.",
+        sentence="The zxid counter overflows into the epoch.",
         switches={"guards_rollover": False},
         needs={"counter": 1, "transactions": 2},
         caught_by=("LogContiguity",),
@@ -317,8 +309,8 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-962",
         affects="up to 3.3",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A follower joins while clients write, and misses some of that.",
-        sentence="A learner that joins is not sent what is proposed and not committed yet.",
+        trigger="A follower joins while clients write, and misses some of those writes.",
+        sentence="A joining learner is not sent the leader's outstanding proposals.",
         switches={"forwards_outstanding": False},
         needs={"transactions": 2},
         caught_by=("ProposalConsistent", "CommitConsistent"),
@@ -327,9 +319,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1136",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
-        trigger="Servers crash that had joined a new leader: they had confirmed what they had not received.",
-        sentence="NEWLEADER is sent at once and overtakes what it should be the end of: it is acknowledged "
-        "with nothing received.",
+        trigger="Servers crash after joining a new leader, having acknowledged writes that they had not yet "
+        "received.",
+        sentence="NEWLEADER overtakes the queued synchronization packets, so a follower acknowledges it before "
+        "receiving the transactions.",
         switches={"queues_newleader": False},
         caught_by=("CommittedLogDurability", "P1s", "LeaderLogCompleteness"),
     ),
@@ -337,8 +330,8 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1551",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="An observer joins while clients write, and restarts: then it lacks writes.",
-        sentence="An observer applies what comes between NEWLEADER and UPTODATE and does not log it.",
+        trigger="An observer joins while clients write. After a restart, it lacks those writes.",
+        sentence="An observer applies transactions that arrive between NEWLEADER and UPTODATE without logging them.",
         switches={"logs_informs": False},
         needs={"observers": 1, "grain": "coarse", "discovery": "coarse"},
         caught_by=("MemDisk",),
@@ -347,11 +340,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-1549",
         affects="3.4.0-3.4.5, since 3.5.0",
         harm=Harm.FAILED_WRITE_RETURNS,
-        trigger="A leader crashes with a write that nobody else has, leads again for a moment, and comes "
-        "back later.",
-        sign='"Digests are not matching" (3.6 and later), and clients read it from this server alone.',
-        sentence="A new leader saves a snapshot of what nobody else has, and TRUNC cuts its log later, not "
-        "the snapshot.",
+        trigger="A leader crashes with a write that no other server has, is briefly re-elected, and rejoins after "
+        "the others have discarded the write.",
+        sign='"Digests are not matching" (3.6 and later). Only this server returns the write.',
+        sentence="A new leader saves a snapshot that contains an uncommitted transaction, and a later TRUNC "
+        "truncates the log but not the snapshot.",
         switches={"truncs_snapshots": False},
         needs={"storage": "fine", "crashes": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("P2",),
@@ -361,10 +354,9 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2418",
         affects="3.5.0-3.5.10",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A follower was away for long, and is synchronized from a log on disk: some writes are left "
-        "out.",
-        sentence="A leader whose log on disk ends before the proposals it keeps begin sends both, without "
-        "what is between.",
+        trigger="A follower that is far behind is synchronized from the leader's transaction log, and misses some "
+        "writes.",
+        sentence="A leader sends its transaction log and then its committedLog even if there is a gap between them.",
         switches={"joins_log": False},
         needs={
             "storage": "fine",
@@ -382,11 +374,10 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2846",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A leader that once received a snapshot synchronizes others from its log on disk, which has "
-        "a gap.",
-        sign="none are known; -Dzookeeper.snapshotSizeFactor=-1 avoids it.",
-        sentence="A leader that was once synchronized with SNAP sends its log on disk as if nothing were "
-        "missing in it.",
+        trigger="A leader that once received a snapshot synchronizes other servers from its transaction log, which "
+        "has a gap.",
+        sign="None known. Setting -Dzookeeper.snapshotSizeFactor=-1 avoids the bug.",
+        sentence="A leader that was once synchronized by SNAP sends its transaction log as if the log had no gap.",
         switches={"sends_whole_log": False},
         needs={"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse", "discovery": "coarse"},
         caught_by=("ProposalConsistent", "LogContiguity", "LocalPrimaryOrder"),

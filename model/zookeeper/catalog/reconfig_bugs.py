@@ -9,9 +9,8 @@ RECONFIG_BUGS = (
         name="ZOOKEEPER-2172",
         affects="3.5.0-3.5.2",
         harm=Harm.SERVER_FAILS,
-        trigger="A server joins while the ensemble is changed, and goes on with the members of before.",
-        sentence="COMMITANDACTIVATE between NEWLEADER and UPTODATE commits the change, and does not "
-        "activate it.",
+        trigger="A server joins during a reconfig and keeps using the old configuration.",
+        sentence="A COMMITANDACTIVATE between NEWLEADER and UPTODATE commits the reconfig without activating it.",
         switches={"activates_after_newleader": False},
         needs=ONE_RECONFIG | {"change": "add", "crashes": 0},
         caught_by=("ConfigurationCurrent",),
@@ -21,10 +20,10 @@ RECONFIG_BUGS = (
         name="ZOOKEEPER-3829",
         affects="3.5.3-3.5.8, 3.6.0-3.6.1",
         harm=Harm.NO_LEADER,
-        trigger="A server is added by a rolling restart, and becomes the leader: it commits nothing.",
-        sign="writes that time out while there is a leader.",
-        sentence="With reconfig disabled a server keeps its leader's list as the last seen one; when it "
-        "leads, it is not in that list, and hands over to nobody.",
+        trigger="A server that was added by a rolling restart becomes leader and commits nothing.",
+        sign="Writes time out although there is a leader.",
+        sentence="With reconfig disabled, a server still stores its leader's server list as the last seen "
+        "configuration. When it later leads, it is missing from that list and stops committing.",
         switches={"sees_while_disabled": True},
         needs=ONE_RECONFIG
         | {"change": "add", "change_by": "restart", "servers": 2, "crashes": 0, "epochs": 6},
@@ -35,67 +34,72 @@ RECONFIG_BUGS = (
         name="reconfig-forgotten",
         affects="since 3.5.0",
         harm=Harm.WRITE_LOST,
-        trigger="A server acknowledges a reconfig, and is restarted twice before it hears of the commit: it "
-        "elects a leader of the old members, while the new ones have theirs.",
-        sign="two leaders, whose zoo.cfg name different versions.",
-        sentence="A start deletes zoo.cfg.dynamic.next, so the next start knows of no pending change, "
-        "though it is in the log.",
+        trigger="A server acknowledges a reconfig and restarts twice before it learns of the commit. It then helps "
+        "the old members elect a leader while the new members have their own.",
+        sign="Two leaders whose zoo.cfg files name different configuration versions.",
+        sentence="Startup deletes zoo.cfg.dynamic.next, so after a second restart the server ignores the pending "
+        "reconfig in its log.",
         switches={"keeps_next_file": False},
         needs=ONE_RECONFIG | {"change": "replace", "crashes": 2, "epochs": 3},
         caught_by=("QuorumsIntersect",),
         source="QuorumPeerMain.runFromConfig, QuorumPeer.setQuorumVerifier",
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
     Bug(
         name="reconfig-activated-early",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
-        trigger="A server joins while a reconfig waits for its quorums, and the leader fails: that server "
-        "uses members that the others never agreed on.",
+        trigger="A server joins while a reconfig is pending, and the leader fails. That server then uses a "
+        "configuration that was never committed.",
         sign='"Follower is ahead of the leader (has a later activated configuration)".',
-        sentence="NEWLEADER carries a change that is only proposed, and UPTODATE activates it.",
+        sentence="NEWLEADER carries a configuration that is only proposed, and UPTODATE activates it.",
         switches={"activates_committed_only": False},
         needs=ONE_RECONFIG | {"change": "remove", "crashes": 0},
         caught_by=("ConfigurationCommitted",),
         source="Leader.getQuorumVerifierBytes, Learner.syncWithLeader",
+        reproduced_on=("3.9.5",),
     ),
     Bug(
         name="reconfig-not-activated",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
-        trigger="A server joins while clients write and the ensemble is changed, and goes on with the "
-        "members of before.",
-        sign="zoo.cfg.dynamic.next stays, and zoo.cfg names an earlier version than /zookeeper/config.",
-        sentence="Before UPTODATE, COMMITANDACTIVATE activates a change only if no other proposal waits in "
-        "front of it: the rest of ZOOKEEPER-2172.",
+        trigger="A server joins during a reconfig while clients write, and keeps using the old configuration.",
+        sign="The file zoo.cfg.dynamic.next remains, and zoo.cfg names an older version than /zookeeper/config.",
+        sentence="Before UPTODATE, COMMITANDACTIVATE activates a reconfig only if no other proposal is queued ahead "
+        "of it. The fix for ZOOKEEPER-2172 misses this case.",
         switches={"activates_behind_others": False},
         needs=ONE_RECONFIG | {"transactions": 1, "change": "remove", "crashes": 0},
         caught_by=("ConfigurationCurrent",),
         source="Learner.syncWithLeader",
+        reproduced_on=("3.9.5",),
     ),
     Bug(
         name="reconfig-stalls-writes",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
-        trigger="A client writes during a reconfig, and a quorum of the old voters stops voting before it "
-        "has that write: the leader goes on leading, and commits nothing any more.",
-        sign="writes that time out while there is a leader; a restart of the leader ends that.",
-        sentence="A proposal behind a change still needs the old quorum after the change is committed.",
+        trigger="A client writes during a reconfig, and the old voters lose their quorum before acknowledging that "
+        "write. The leader keeps leading but commits nothing more.",
+        sign="Writes time out although there is a leader. Restarting the leader ends the stall.",
+        sentence="A proposal queued behind a reconfig still needs a quorum of the old configuration after the "
+        "reconfig is committed.",
         switches={"drops_old_quorum": False},
         needs=ONE_RECONFIG | {"transactions": 1, "change": "role", "servers": 2},
         caught_by=("Progress",),
         source="Leader.propose, Leader.tryToCommit",
+        reproduced_on=("3.9.5",),
     ),
     Bug(
         name="reconfig-strands-server",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
-        trigger="A leader fails in a reconfig that the others never hear of: it cannot join them again.",
-        sign="one server stays LOOKING beside a leader that serves; two restarts end that.",
-        sentence="To join a leader, a server asks for a quorum of the change that it saw last, too, and may "
-        "be needed for that itself.",
+        trigger="A leader fails with a reconfig that no other server received, and then cannot rejoin the ensemble.",
+        sign="One server stays LOOKING while a leader is serving. Restarting that server twice clears the problem.",
+        sentence="To join a leader, a server also requires a quorum of its last seen configuration, which may be "
+        "impossible without its own vote.",
         switches={"joins_by_committed": False},
         needs=ONE_RECONFIG | {"change": "remove", "epochs": 5},
         caught_by=("Join",),
         source="FastLeaderElection.getVoteTracker",
+        reproduced_on=("3.9.5",),
     ),
 )

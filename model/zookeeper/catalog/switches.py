@@ -12,7 +12,10 @@ from typing import Any
 
 
 class Sync(Enum):
-    """One step in a learner's handling of NEWLEADER or UPTODATE. A crash can occur between any two steps."""
+    """One step in a learner's handling of NEWLEADER or UPTODATE. A crash can occur between any two steps.
+
+    State fingerprints hash the values, so rewording one invalidates checkpoints. Output shows only the names.
+    """
 
     SNAPSHOT = "write a snapshot of the tree, if the sync was not a DIFF"
     EPOCH = "write the current epoch"
@@ -170,6 +173,7 @@ class Switches:
     # With --storage fine, a new leader takes a snapshot before it has any follower (ZOOKEEPER-1558).
     saves_before_leading: bool = True
     # With --storage fine, TRUNC also removes the truncated transactions from snapshots (ZOOKEEPER-1549, open).
+    # This is an idealization: a real server cannot remove a transaction from a snapshot.
     truncs_snapshots: bool = True
     # The tree stays in memory across elections (ZOOKEEPER-2678).
     retains_database: bool = True

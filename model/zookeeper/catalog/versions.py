@@ -42,11 +42,11 @@ def resolve_release(version: str) -> tuple[str, str]:
         name, is_later = MASTER, True
     else:
         raise UsageError(
-            f"unknown release {version}: known are {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, "
-            f"{MASTER}, and {FIXED} (all known "
-            "bugs fixed)"
+            f"unknown release '{version}'",
+            hint=f"use a version from {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, '{MASTER}', "
+            f"or '{FIXED}' for the model with all known bugs fixed",
         )
-    return name, f"{version} is {'not known yet; ' if is_later else ''}treated as {name}"
+    return name, f"{version} is {'newer than the catalog and is ' if is_later else ''}treated as {name}"
 
 
 def version_key(release: str) -> tuple[float, ...]:
@@ -94,10 +94,8 @@ def format_ranges(ranges: str) -> str:
         first, _, last = part.partition("-")
         if last and version_key(last) == (*version_key(first)[:2], version_key(first)[2] + 1):
             parts += [first, last]
+        elif part.startswith("since "):
+            parts.append(f"{part.removeprefix('since ')} onward")
         else:
-            parts.append(
-                part.replace("-", " to ")
-                .replace("since", "every release since")
-                .replace("up to", "every release up to")
-            )
+            parts.append(part.replace("-", " to ").replace("up to", "releases up to"))
     return join_with_and(parts)

@@ -30,7 +30,7 @@ class FailoverScope(Scope):
     start: str = override_default(Scope, "start", "serving")
     liveness: str = option(
         "off",
-        "whether to check the liveness properties, which takes much longer",
+        "check the liveness properties, which takes much longer: on or off",
         choices=("off", "on"),
         minor=True,
     )
@@ -74,7 +74,7 @@ LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --el
 
 model = make_preset(
     "failover",
-    "a serving ensemble through a crash and a vote-by-vote election",
+    "both durability guarantees across a crash and a vote-by-vote election",
     FailoverScope,
     CAUGHT_VARIANTS,
 )
@@ -100,7 +100,7 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
     yield from list_missed_bugs(scope, selected)
     if scope.release == FIXED:
         latest = NUMBERED_RELEASES[-1]
-        yield f"release {FIXED} is the model with all known bugs fixed; no released ZooKeeper has all these fixes"
+        yield f"release '{FIXED}' is the model with all known bugs fixed; no ZooKeeper release has all these fixes"
         yield Suggestion(
             f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE_OPTIONS}"
         )

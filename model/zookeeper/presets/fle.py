@@ -84,7 +84,7 @@ def is_leader_up_to_date(state: State, leader: int) -> Verdict:
     not_newer = frozenset(sid for sid in me.voters if _get_recency(state.servers[sid]) <= _get_recency(me))
     return me.is_quorum(not_newer) or because(
         f"server {leader} is elected with epoch {me.current_epoch} and zxid {me.disk.zxid}, "
-        "which is older than the history of a server in every quorum"
+        "but every quorum has a server with a more recent history"
     )
 
 

@@ -87,7 +87,7 @@ def committed_log_durability(state: State) -> Verdict:
     """
     for txn in sorted(state.ghosts.committed.value):
         if disks := describe_under_replication(state, txn):
-            return because(f"transaction {txn.zxid} was committed, and is on {disks}")
+            return because(f"committed transaction {txn.zxid} is on {disks}")
     return True
 
 

@@ -44,7 +44,7 @@ def is_election_complete(state: State) -> bool:
 
 @model.final
 def final(state: State) -> bool:
-    """The ensemble has recovered, or the run has used the last epoch or election round in the scope."""
+    """The ensemble has recovered, or a server has reached the bound on epochs or election rounds."""
     scope = state.scope
     if (is_election_complete if scope.phases == "election" else is_recovered)(state):
         return True

@@ -104,5 +104,5 @@ def same_zxid(state: State, one: int, other: int) -> Verdict:
     other_txns = {txn.zxid: txn for txn in state.servers[other].disk.log}
     for txn in state.servers[one].disk.log:
         if other_txns.get(txn.zxid, txn) != txn:
-            return because(f"server {one} has {txn} on disk, and server {other} has {other_txns[txn.zxid]}")
+            return because(f"server {one} has {txn} on disk, but server {other} has {other_txns[txn.zxid]}")
     return True

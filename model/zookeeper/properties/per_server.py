@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.formatting import format_zxids
+from zabcheck.model.formatting import format_log
 from zabcheck.model.transaction import ZERO_ZXID, next_zxid
 from zabcheck.model.zookeeper.protocol.election import is_better_vote
 from zabcheck.model.zookeeper.protocol.threads import can_start
@@ -23,8 +23,8 @@ def epoch_files(state: State, server: int) -> Verdict:
     me = state.servers[server]
     is_consistent = me.current_epoch <= me.accepted_epoch and (me.role is not Role.DOWN or can_start(me))
     return is_consistent or because(
-        f"server {server} cannot start: on its disk are acceptedEpoch {me.accepted_epoch}, "
-        f"currentEpoch {me.current_epoch} and zxid {me.disk.zxid}"
+        f"server {server} cannot start with acceptedEpoch {me.accepted_epoch}, "
+        f"currentEpoch {me.current_epoch} and last zxid {me.disk.zxid} on disk"
     )
 
 
@@ -37,7 +37,7 @@ def mem_disk(state: State, server: int) -> Verdict:
     tree, disk = me.tree.value, me.disk.value
     complete = tree.zxid.counter == 0 or tree.zxid <= disk.zxid
     return (complete and tree.log.is_prefix_of(disk.log)) or because(
-        f"server {server} votes with zxid {tree.zxid}, and has {format_zxids(disk.log)} on disk"
+        f"server {server} votes with zxid {tree.zxid}, but has {format_log(disk.log)} on disk"
     )
 
 
@@ -47,7 +47,7 @@ def log_contiguity(state: State, server: int) -> Verdict:
     previous = ZERO_ZXID
     for txn in state.servers[server].disk.log:
         if txn.zxid != next_zxid(previous, txn.zxid.epoch):
-            return because(f"server {server} has {txn.zxid} on disk right after {previous}")
+            return because(f"the log of server {server} skips from {previous} to {txn.zxid}")
         previous = txn.zxid
     return True
 
@@ -68,4 +68,4 @@ def no_vote_circle(state: State, one: int, other: int) -> Verdict:
     first, second = a.vote, b.vote
     return is_better_vote(state.scope, first, second) != is_better_vote(
         state.scope, second, first
-    ) or because(f"the votes {first} and {second} beat each other")
+    ) or because(f"the votes for {first} and for {second} beat each other")

@@ -32,8 +32,9 @@ def quorums_intersect(state: State) -> Verdict:
     in_force = [sids for sids in sets if all(state.servers[sid].is_quorum(sids) for sid in sids)]
     for one, other in combinations(in_force, 2):
         if not one & other:
+            first, second = (", ".join(map(str, sorted(sids))) for sids in (one, other))
             return because(
-                f"{join_with_and(sorted(one))} can elect a leader, and so can {join_with_and(sorted(other))}"
+                f"the disjoint sets of servers {{{first}}} and {{{second}}} can each elect a leader"
             )
     return True
 
@@ -47,7 +48,7 @@ def one_pending_change(state: State, server: int) -> Verdict:
         if get_proposed_configuration(proposal.txn)
     ]
     return len(pending) < 2 or because(
-        f"server {server} has proposed the changes {join_with_and(pending)} at once"
+        f"server {server} has reconfigs {join_with_and(pending)} pending at the same time"
     )
 
 
@@ -58,7 +59,7 @@ def configuration_committed(state: State, server: int) -> Verdict:
     return (
         active.version == ZERO_ZXID
         or active in state.changed.activated
-        or because(f"server {server} uses {active} alone, and transaction {active.version} is not committed")
+        or because(f"server {server} has activated configuration {active.describe()}, which is not committed")
     )
 
 
@@ -73,7 +74,8 @@ def cut_change_forgotten(state: State, server: int) -> Verdict:
     if seen.version == ZERO_ZXID or seen in state.changed.activated or me.phase is not Phase.BROADCAST:
         return True
     return seen.version.epoch >= me.current_epoch or because(
-        f"server {server} still counts on {seen}, and epoch {me.current_epoch} began without transaction {seen.version}"
+        f"server {server} still has configuration {seen.describe()} pending, "
+        f"although epoch {me.current_epoch} discarded that reconfig"
     )
 
 
@@ -88,7 +90,9 @@ def configuration_current(state: State, server: int) -> Verdict:
     return (
         active.version > applied.version
         or not active.differs_from(applied)
-        or because(f"server {server} has applied {applied}, and uses {active}")
+        or because(
+            f"server {server} has applied configuration {applied.describe()}, but uses {active.describe()}"
+        )
     )
 
 

@@ -243,7 +243,7 @@ def on_decided_notification(me: Server, sender: int, notification: Notification,
         own_round.check(
             notification.vote.leader != me.sid or notification.round == me.round,
             lambda: (
-                f"server {me.sid} leads by votes of round {notification.round}, and is in round {me.round}"
+                f"server {me.sid} becomes leader on votes from round {notification.round}, but is in round {me.round}"
             ),
         )
         me.round = notification.round
@@ -301,7 +301,7 @@ def finalize(me: Server, out: Outbox) -> None:
     decision_support.check(
         has_quorum(me, me.recvset),
         lambda: (
-            f"server {me.sid} ends its election, and no quorum votes for server {get_proposed_vote(me).leader}"
+            f"server {me.sid} ends its election without a quorum of votes for server {get_proposed_vote(me).leader}"
         ),
     )
     leave_election(me, Notification(get_proposed_vote(me), me.round, Role.LOOKING), out)

@@ -223,7 +223,9 @@ def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
         return
     ack_consistent.check(
         packet.zxid == Zxid(me.epoch, 0),
-        lambda: f"server {learner} acknowledges {packet.zxid} before NEWLEADER, which its leader waits for",
+        lambda: (
+            f"server {learner} acknowledges {packet.zxid} while its leader waits for the ACK of NEWLEADER"
+        ),
     )
     me.handlers[learner].stage = Stage.WAITING
     if (
@@ -244,7 +246,7 @@ def establish_epoch(me: Server, out: Outbox) -> None:
     """Commit the leader's whole history and enter the broadcast phase (``startZkServer``)."""
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
-        lambda: f"server {me.sid} establishes epoch {me.epoch} in phase {me.phase.value}",
+        lambda: f"server {me.sid} establishes epoch {me.epoch} in the {me.phase.value} phase",
     )
     epoch_start = Zxid(me.epoch, 0)
     out.observe(EpochEstablished(me.sid, me.epoch, me.tree.log))

@@ -68,7 +68,7 @@ def check_phase(me: Server, packet: Packet, phase: Phase) -> None:
     """Assert StateConsistent: the learner must be in ``phase`` when it receives ``packet``."""
     state_consistent.check(
         me.phase is phase,
-        lambda: f"server {me.sid} gets {type(packet).__name__.upper()} in phase {me.phase.value}",
+        lambda: f"server {me.sid} receives {type(packet).__name__.upper()} in the {me.phase.value} phase",
     )
 
 
@@ -106,7 +106,7 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     proposal_consistent.check(
         packet.zxid.counter == 0 or me.disk.has(packet.zxid),
-        lambda: f"server {me.sid} is told to cut its log after {packet.zxid}, which it does not have",
+        lambda: f"server {me.sid} receives TRUNC {packet.zxid}, which is not in its log",
     )
     me.sync_mode = SyncMode.TRUNC
     me.disk.truncate(packet.zxid, snapshots=me.scope.switches.truncs_snapshots)
@@ -136,7 +136,7 @@ def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
     txn = packet.txn
     proposal_consistent.check(
         is_next_zxid(get_last_received_zxid(me), txn.zxid),
-        lambda: f"server {me.sid} gets proposal {txn.zxid} after {get_last_received_zxid(me)}",
+        lambda: f"server {me.sid} receives proposal {txn.zxid} directly after {get_last_received_zxid(me)}",
     )
     if new := get_proposed_configuration(txn):
         set_last_seen(me, new)
@@ -166,7 +166,7 @@ def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
         return
     commit_consistent.check(
         not me.not_logged.is_empty,
-        lambda: f"server {me.sid} gets COMMIT of {packet.zxid} and has no proposal to commit",
+        lambda: f"server {me.sid} receives COMMIT {packet.zxid}, but has no pending proposal",
     )
     if me.not_logged.is_empty:
         leave_leader(me, out)  # a NullPointerException ends the thread (ZOOKEEPER-4394)
@@ -218,7 +218,7 @@ def commit_pending(me: Server, zxid: Zxid, out: Outbox) -> None:
         return
     commit_consistent.check(
         first.zxid == zxid,
-        lambda: f"server {me.sid} gets COMMIT of {zxid}, and its next proposal is {first.zxid}",
+        lambda: f"server {me.sid} receives COMMIT {zxid}, but its next proposal is {first.zxid}",
     )
     if first.zxid != zxid:
         out.close(get_leader(me))

@@ -36,7 +36,10 @@ class Phase(Enum):
 
 
 class Stage(Enum):
-    """How far a leader has progressed in the handshake with one learner (``LearnerHandler.run``)."""
+    """How far a leader has progressed in the handshake with one learner (``LearnerHandler.run``).
+
+    State fingerprints hash the values, so rewording one invalidates checkpoints. Output shows only the names.
+    """
 
     ABSENT = "no connection"
     INFO = "FOLLOWERINFO came, the epoch is not decided"

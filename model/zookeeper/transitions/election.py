@@ -58,5 +58,5 @@ def resend_notifications(state: State, server: int) -> None:
         sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf)
     )
     require(all(state.mail[sid][server].is_empty for sid in reachable))
-    narrate(lambda: f"server {server} sends its vote again")
+    narrate(lambda: f"server {server} resends its vote")
     state.act(server, election.send_notifications)

@@ -94,7 +94,7 @@ def drop_notifications(state: State, server: int, peer: int) -> None:
 def restart(state: State, server: int) -> None:
     """A crashed server restarts, if its data directory passes the startup check."""
     require(server not in state.scope.missing)
-    narrate(lambda: f"server {server} starts again")
+    narrate(lambda: f"server {server} restarts")
     if state.scope.election == "fine":
         state.ghosts.late[server] = any(state.serves(sid) for sid in voter(state.scope))
     state.act(server, lambda me, _: threads.start(me))
@@ -105,7 +105,7 @@ def partition(state: State, one: int, other: int) -> None:
     """Two servers are partitioned from each other; each notices in a later step."""
     require(not state.apart[one, other])
     require(state.spent.partitions < state.scope.partitions)
-    narrate(lambda: f"servers {one} and {other} are cut off from each other")
+    narrate(lambda: f"the network partitions server {one} from server {other}")
     state.spent.partitions += 1
     state.apart[one, other] = True
     state.links[one][other].cut()
@@ -116,7 +116,7 @@ def partition(state: State, one: int, other: int) -> None:
 def heal(state: State, one: int, other: int) -> None:
     """The partition between two servers heals."""
     require(state.apart[one, other])
-    narrate(lambda: f"servers {one} and {other} can reach each other again")
+    narrate(lambda: f"the partition between servers {one} and {other} heals")
     state.apart[one, other] = False
 
 
@@ -130,7 +130,7 @@ def election_connection_reset(state: State, receiver: int, sender: int) -> None:
     require(not state.are_apart(receiver, sender))
     require(all(state.servers[sid].role is not Role.DOWN for sid in (receiver, sender)))
     require(state.last_votes[receiver][sender] is not None)
-    narrate(lambda: f"the connection for votes between servers {receiver} and {sender} breaks")
+    narrate(lambda: f"the election connection between servers {receiver} and {sender} is reset")
     state.spent.resets += 1
     election.on_truncated_notification(state.servers[receiver])
     for to, other in ((receiver, sender), (sender, receiver)):
@@ -142,7 +142,7 @@ def election_connection_reset(state: State, receiver: int, sender: int) -> None:
 
 @model.transition(over=server, fault=True)
 def log_write_fail(state: State, server: int) -> None:
-    """A txn log write fails and the server returns to LOOKING; a server that stops instead counts as a crash."""
+    """A transaction log write fails and the server returns to LOOKING; a server that exits instead is a crash."""
     require(state.spent.write_failures < state.scope.write_failures)
     state.spent.write_failures += 1
     narrate(lambda: narration.describe_log_write_failure(state.servers[server]))
@@ -160,27 +160,29 @@ def epoch_write_fail(state: State, learner: int, leader: int) -> None:
     require(state.spent.write_failures < state.scope.write_failures)
     packet = state.links[learner][leader].take(LeaderInfo)
     require(packet.epoch > state.servers[learner].promised_epoch)
-    narrate(lambda: f"server {learner} cannot write acceptedEpoch {packet.epoch} and leaves server {leader}")
+    narrate(
+        lambda: f"server {learner} fails to write acceptedEpoch {packet.epoch} and leaves server {leader}"
+    )
     state.spent.write_failures += 1
     state.act(learner, lambda me, out: learner_protocol.on_epoch_write_failure(me, packet, out))
 
 
 @model.transition(over=learner_and_leader, fault=True)
 def learner_time_out(state: State, learner: int, leader: int) -> None:
-    """A learner times out while waiting for a packet, and leaves a leader that is only slow."""
+    """A learner times out while waiting for a packet, and leaves a slow but running leader."""
     require(state.servers[learner].leader == leader)
     require(not state.servers[learner].steps)
     require(state.spent.timeouts < state.scope.timeouts)
-    narrate(lambda: f"server {learner} leaves its slow leader, server {leader}")
+    narrate(lambda: f"server {learner} times out and leaves its leader, server {leader}")
     state.spent.timeouts += 1
     state.act(learner, learner_protocol.leave_leader)
 
 
 @model.transition(over=leader_and_learner, fault=True)
 def leader_time_out(state: State, leader: int, learner: int) -> None:
-    """A leader times out and drops a learner that is only slow."""
+    """A leader times out and drops a slow but running learner."""
     require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
     require(state.spent.timeouts < state.scope.timeouts)
-    narrate(lambda: f"server {leader} drops the slow server {learner}")
+    narrate(lambda: f"server {leader} times out and drops server {learner}")
     state.spent.timeouts += 1
     state.act(leader, lambda me, out: leader_protocol.drop_learner(me, learner, out))

@@ -50,50 +50,49 @@ def describe_packet(state: State, receiver: int, sender: int, packet: Packet) ->
     me = state.servers[receiver]
     match packet:
         case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
-            return f"{receiver_name} turns {sender_name} away, which has a later configuration"
+            return f"{receiver_name} rejects {sender_name}, which has a later configuration"
         case Commit(designated=int()) | Inform(designated=int()):
-            return (
-                f"{receiver_name} gets {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
-            )
+            return f"{receiver_name} receives {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
         case UpToDate() if me.membership:
-            return f"{receiver_name} gets UPTODATE{_describe_activation(me)}"
+            return f"{receiver_name} receives UPTODATE{_describe_activation(me)}"
         case FollowerInfo():
             if me.handlers[sender].stage is Stage.INFO:
-                return f"{receiver_name} gets FOLLOWERINFO from {sender_name}"
-            return f"{receiver_name} sends {sender_name} LEADERINFO of epoch {me.epoch}"
+                return f"{receiver_name} receives FOLLOWERINFO from {sender_name}"
+            return f"{receiver_name} sends LEADERINFO for epoch {me.epoch} to {sender_name}"
         case LeaderInfo(epoch):
             if me.leader is None:
-                return f"{receiver_name} leaves {sender_name}: it accepted a later epoch than {epoch}"
+                return f"{receiver_name} leaves {sender_name}, having accepted an epoch later than {epoch}"
             return f"{receiver_name} accepts epoch {epoch} and sends ACKEPOCH"
         case AckEpoch():
             return f"{receiver_name} {_describe_ackepoch(state, receiver, sender)}"
         case Trunc(zxid):
-            return f"{receiver_name} cuts {'all of its log' if zxid == ZERO_ZXID else f'its log after {zxid}'} (TRUNC)"
-        case Snap():
-            return f"{receiver_name} loads the SNAP of {sender_name} into memory"
-        case NewLeader(epoch):
-            return f"{receiver_name} {'gets' if me.steps else 'acknowledges'} NEWLEADER of epoch {epoch}"
-        case UpToDate():
             return (
-                f"{receiver_name} gets UPTODATE{' and serves clients' if me.phase is Phase.BROADCAST else ''}"
+                f"{receiver_name} truncates {'its whole log' if zxid == ZERO_ZXID else f'its log to {zxid}'}"
             )
+        case Snap():
+            return f"{receiver_name} loads the snapshot from {sender_name} into memory"
+        case NewLeader(epoch):
+            return f"{receiver_name} {'receives' if me.steps else 'acknowledges'} NEWLEADER for epoch {epoch}"
+        case UpToDate():
+            return f"{receiver_name} receives UPTODATE{' and starts serving' if me.phase is Phase.BROADCAST else ''}"
         case Proposal(txn):
             return f"{receiver_name} {_describe_proposal(me, txn.zxid)}"
         case Commit(zxid):
             if me.leader is None:
-                return f"{receiver_name} fails: COMMIT of {zxid} is not of its next proposal"
-            return f"{receiver_name} gets COMMIT of {zxid}"
+                return f"{receiver_name} fails on COMMIT {zxid}, which is not its next proposal"
+            return f"{receiver_name} receives COMMIT {zxid}"
         case Inform(txn):
-            return f"{receiver_name} gets INFORM of {txn.zxid}"
+            return f"{receiver_name} receives INFORM {txn.zxid}"
         case Diff() | Ack():
-            return f"{receiver_name} gets {type(packet).__name__.upper()} from {sender_name}"
+            return f"{receiver_name} receives {type(packet).__name__.upper()} from {sender_name}"
 
 
 def _describe_activation(me: Server) -> str:
     """Describe a learner's configuration and role after a packet that may have activated a reconfig."""
+    uses = f"uses configuration {me.configuration.describe()}"
     if me.connected:
-        return f" and uses {me.configuration}"
-    return f", uses {me.configuration} {'and leaves' if me.role is Role.LOOKING else describe_election_state(me)}"
+        return f" and {uses}"
+    return f", {uses} {'and leaves its leader' if me.role is Role.LOOKING else describe_election_state(me)}"
 
 
 def _describe_ackepoch(state: State, leader: int, learner: int) -> str:
@@ -101,24 +100,24 @@ def _describe_ackepoch(state: State, leader: int, learner: int) -> str:
     me = state.servers[leader]
     match me.handlers[learner].stage:
         case Stage.ABSENT:
-            return f"turns server {learner} away, which knows more"
+            return f"rejects server {learner}, which has a more recent history"
         case Stage.ACKED:
-            return f"gets ACKEPOCH from server {learner}"
+            return f"receives ACKEPOCH from server {learner}"
     is_first = me.phase is Phase.SYNCHRONIZATION and len(me.list_learners(*FORWARDING_STAGES)) == 1
     prefix = f"leads epoch {me.epoch} and " if is_first else ""
     for packet in state.links[learner][leader].value:
         match packet:
             case Trunc(zxid):
-                return f"{prefix}sends server {learner} a TRUNC to {zxid}"
+                return f"{prefix}sends TRUNC {zxid} to server {learner}"
             case Diff() | Snap():
-                return f"{prefix}sends server {learner} a {type(packet).__name__.upper()}"
+                return f"{prefix}sends {type(packet).__name__.upper()} to server {learner}"
     return f"{prefix}synchronizes server {learner}"
 
 
 def _describe_proposal(me: Server, zxid: Zxid) -> str:
     """Describe whether a learner buffered, queued or logged the proposal that it has just received."""
     if any(txn.zxid == zxid for txn in me.not_logged.value):
-        return f"keeps proposal {zxid} in memory"
+        return f"buffers proposal {zxid} in memory"
     if any(txn.zxid == zxid for txn in me.to_log.value):
         return f"queues proposal {zxid} for its log thread"
     return f"writes {zxid} to disk and acknowledges it"
@@ -129,7 +128,7 @@ def describe_ack(me: Server, learner: int, zxid: Zxid) -> str:
     subject = str(zxid)
     if zxid.counter == 0:
         subject = "UPTODATE" if me.handlers[learner].stage is Stage.ACTIVE else "NEWLEADER"
-    return f"server {me.sid} gets ACK of {subject} from server {learner}"
+    return f"server {me.sid} receives ACK {'' if zxid.counter else 'of '}{subject} from server {learner}"
 
 
 def describe_sync_step(me: Server) -> str:
@@ -137,7 +136,7 @@ def describe_sync_step(me: Server) -> str:
     step = me.steps[0]
     waiting = format_zxids(me.not_logged.value)
     if is_noop_step(me, step):
-        return f"server {me.sid} has nothing to do before its next step"
+        return f"server {me.sid} skips a synchronization step that has no effect"
     match step:
         case Sync.SNAPSHOT:
             action = f"writes a snapshot up to {me.tree.zxid} to disk"
@@ -148,13 +147,13 @@ def describe_sync_step(me: Server) -> str:
         case Sync.LOG_ALL:
             action = f"writes {waiting} to disk"
         case Sync.LOG_COMMITTED:
-            action = f"writes {join_with_and(me.packets_committed.value)} to disk and applies it"
+            action = f"logs and applies {join_with_and(me.packets_committed.value)}"
         case Sync.ACK_NEWLEADER:
-            action = f"acknowledges NEWLEADER of epoch {me.promised_epoch}"
+            action = f"acknowledges NEWLEADER for epoch {me.promised_epoch}"
         case Sync.ACK_UPTODATE:
             action = "acknowledges UPTODATE"
         case Sync.START:
-            action = f"serves clients in epoch {me.promised_epoch}"
+            action = f"starts serving in epoch {me.promised_epoch}"
         case Sync.LOG_REST if me.to_acknowledge:
             action = f"acknowledges {join_with_and(me.to_acknowledge)}"
         case Sync.LOG_REST:
@@ -179,7 +178,7 @@ def describe_orphan_write(me: Server) -> str:
 
 def describe_log_write_failure(me: Server) -> str:
     """Describe the failure of the log thread's next write."""
-    return f"server {me.sid} cannot write {_peek_zxid(me.to_log)} to disk, and looks for a leader"
+    return f"server {me.sid} fails to write {_peek_zxid(me.to_log)} to disk and returns to LOOKING"
 
 
 def describe_apply(me: Server) -> str:
@@ -195,7 +194,7 @@ def _peek_zxid(queue: Queue[Txn]) -> Zxid:
 def describe_request(me: Server) -> str:
     """Describe the outcome of a client write that a leader has just handled."""
     if not me.is_leading:
-        return f"server {me.sid} stops leading: its epoch has no zxid left"
+        return f"server {me.sid} stops leading because its zxid counter is exhausted"
     return f"server {me.sid} proposes {me.last_proposed}"
 
 
@@ -204,18 +203,18 @@ def describe_notification(me: Server, sender: int, notification: Notification) -
     leader = notification.vote.leader
     match notification.role:
         case Role.LOOKING if leader in me.scope.sids:
-            received = f"server {me.sid} gets server {sender}'s vote for {leader}"
+            received = f"server {me.sid} receives server {sender}'s vote for {leader}"
         case Role.LOOKING:
-            received = f"server {me.sid} is asked by server {sender} who leads"
+            received = f"server {me.sid} receives a leader query from server {sender}"
         case _:
-            received = f"server {me.sid} hears from server {sender} that {leader} leads"
+            received = f"server {me.sid} learns from server {sender} that {leader} is leader"
     return f"{received}, {describe_election_state(me)}"
 
 
 def describe_election_state(me: Server) -> str:
     """Describe a server's role or current vote, as a clause that starts with "and"."""
     if me.is_leading:
-        return "and leads"
+        return "and becomes leader"
     if me.leader is not None:
         return f"and follows {me.leader}"
     return f"and votes for {me.proposal.leader}" if me.proposal else "and does not vote"

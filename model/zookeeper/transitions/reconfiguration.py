@@ -44,7 +44,7 @@ def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
         version=next_zxid(me.last_proposed, me.epoch),
     )
     require(reconfiguration.check_reconfig(me, new) is None)
-    narrate(lambda: f"server {leader} proposes {new.version}, a reconfig: {change}")
+    narrate(lambda: f"server {leader} proposes reconfig {new.version} to {change.describe()}")
     state.act(leader, lambda me, out: leader_protocol.propose(me, Reconfig(new), out))
 
 
@@ -58,7 +58,11 @@ def adopt_configuration(state: State, receiver: int, sender: int) -> None:
     require(sender in me.voters or (other.role is Role.LOOKING and receiver in other.voters))
     require(not state.are_apart(receiver, sender))
     reconfiguration.adopt_configuration(me, other.configuration)
-    narrate(lambda: f"server {receiver} takes {me.configuration} from a vote of server {sender}")
+    narrate(
+        lambda: (
+            f"server {receiver} adopts configuration {me.configuration.describe()} from server {sender}'s vote"
+        )
+    )
 
 
 @model.transition(over=lambda scope: scope.changes if scope.rolls else (), environment=True, fair=False)
@@ -67,12 +71,12 @@ def edit_server_list(state: State, change: Change) -> None:
     latest = state.changed.latest
     require(all(state.servers[sid].configuration == latest for sid in latest.sids))
     state.changed.latest = _apply_change_within_budget(state, change, latest)
-    narrate(lambda: f"the list of servers is edited: {change}")
+    narrate(lambda: f"the operator edits the server list to {change.describe()}")
 
 
 @model.transition(over=lambda scope: scope.sids if scope.rolls else (), environment=True)
 def restart_with_list(state: State, server: int) -> None:
-    """A server is restarted with the edited list, or stopped if it is not listed; one server at a time.
+    """One server at a time restarts with the edited server list, or stops if it is not listed.
 
     The operator waits for servers that have found a leader to finish syncing, but not for LOOKING servers,
     which may find no leader while two lists are in use.
@@ -82,7 +86,7 @@ def restart_with_list(state: State, server: int) -> None:
     for sid, other in state.servers.items():
         require(other.phase in (Phase.BROADCAST, Phase.ELECTION))
         require(other.role is not Role.DOWN or other.configuration != latest or sid not in latest.sids)
-    narrate(lambda: f"server {server} is stopped, and its zoo.cfg lists {latest}")
+    narrate(lambda: f"the operator stops server {server} and sets its server list to {latest.describe()}")
     halt(state, server)
     if me.membership:
         me.membership.committed = me.membership.last_seen = latest

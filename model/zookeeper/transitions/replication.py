@@ -84,7 +84,7 @@ def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> Non
 
 @model.transition(over=leader_and_supporters)
 def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
-    """A connected quorum elects its best candidate: the outcome of FastLeaderElection in one step."""
+    """A connected quorum elects its best candidate; this is FastLeaderElection as one step."""
     require(state.scope.election == "coarse")
     servers = [state.servers[sid] for sid in supporters]
     require(all(me.role is Role.LOOKING for me in servers))
@@ -122,7 +122,7 @@ def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
 
 @model.transition(over=learner_and_leader)
 def join(state: State, learner: int, leader: int) -> None:
-    """A LOOKING server joins a leader that a quorum already follows (``FastLeaderElection``)."""
+    """A LOOKING server joins a leader that a quorum already follows."""
     require(state.scope.election == "coarse")
     require(state.servers[learner].role is Role.LOOKING)
     require(state.servers[leader].is_leading)
@@ -133,7 +133,7 @@ def join(state: State, learner: int, leader: int) -> None:
         if state.servers[sid].leader == leader and not state.are_apart(learner, sid)
     }
     require(_would_follow(state.servers[learner], state.servers[leader], frozenset(followers | {leader})))
-    narrate(lambda: f"server {learner} finds that server {leader} leads")
+    narrate(lambda: f"server {learner} learns that server {leader} is leader and follows it")
     state.act(learner, lambda me, _: threads.become_learner(me, leader))
     if state.servers[leader].handlers[learner].stage is Stage.ABSENT:
         run_coarse_discovery(state, leader, (learner,))
@@ -169,7 +169,7 @@ def connect(state: State, learner: int, leader: int) -> None:
     require(state.servers[leader].is_leading)
     require(state.servers[leader].handlers[learner].stage is Stage.ABSENT)
     require(not state.are_apart(learner, leader))
-    narrate(lambda: f"server {learner} connects to server {leader} with FOLLOWERINFO")
+    narrate(lambda: f"server {learner} connects to server {leader} and sends FOLLOWERINFO")
     # A designated leader skips the election step, which would otherwise include coarse discovery.
     if state.scope.discovery == "coarse" and state.changes:
         run_coarse_discovery(state, leader, (learner,))
@@ -179,19 +179,19 @@ def connect(state: State, learner: int, leader: int) -> None:
 
 @model.transition(over=leader_and_learner)
 def leader_process_followerinfo(state: State, leader: int, learner: int) -> None:
-    """A leader gets FOLLOWERINFO; with a quorum it decides on a new epoch and sends LEADERINFO."""
+    """A leader receives FOLLOWERINFO and, once it has a quorum, chooses a new epoch and sends LEADERINFO."""
     deliver(state, leader, learner, FollowerInfo)
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_leaderinfo(state: State, learner: int, leader: int) -> None:
-    """A learner gets LEADERINFO, accepts the epoch, and sends ACKEPOCH."""
+    """A learner receives LEADERINFO, accepts the epoch and sends ACKEPOCH."""
     deliver(state, learner, leader, LeaderInfo)
 
 
 @model.transition(over=leader_and_learner)
 def leader_process_ackepoch(state: State, leader: int, learner: int) -> None:
-    """A leader gets ACKEPOCH; with a quorum it begins to synchronize its learners."""
+    """A leader receives ACKEPOCH and, once it has a quorum, starts to synchronize its learners."""
     deliver(state, leader, learner, AckEpoch)
 
 
@@ -200,38 +200,38 @@ def leader_process_ackepoch(state: State, leader: int, learner: int) -> None:
 
 @model.transition(over=learner_and_leader)
 def learner_process_diff(state: State, learner: int, leader: int) -> None:
-    """A learner gets DIFF."""
+    """A learner receives DIFF."""
     deliver(state, learner, leader, Diff)
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_trunc(state: State, learner: int, leader: int) -> None:
-    """A learner gets TRUNC and truncates its log."""
+    """A learner receives TRUNC and truncates its log."""
     deliver(state, learner, leader, Trunc)
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_snap(state: State, learner: int, leader: int) -> None:
-    """A learner gets SNAP and replaces its tree."""
+    """A learner receives SNAP and replaces its data tree."""
     deliver(state, learner, leader, Snap)
 
 
 @model.transition(over=leader_and_learner)
 def leader_send_newleader(state: State, leader: int, learner: int) -> None:
-    """A leader sends NEWLEADER to a learner, ending the initial history."""
-    narrate(lambda: f"server {leader} sends server {learner} NEWLEADER")
+    """A leader sends NEWLEADER to a learner, which marks the end of the initial history."""
+    narrate(lambda: f"server {leader} sends NEWLEADER to server {learner}")
     state.act(leader, lambda me, out: leader_protocol.send_newleader(me, learner, out))
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_newleader(state: State, learner: int, leader: int) -> None:
-    """A learner gets NEWLEADER."""
+    """A learner receives NEWLEADER."""
     deliver(state, learner, leader, NewLeader)
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_uptodate(state: State, learner: int, leader: int) -> None:
-    """A learner gets UPTODATE."""
+    """A learner receives UPTODATE."""
     deliver(state, learner, leader, UpToDate)
 
 
@@ -258,25 +258,25 @@ def leader_process_request(state: State, leader: int) -> None:
 
 @model.transition(over=learner_and_leader)
 def learner_process_proposal(state: State, learner: int, leader: int) -> None:
-    """A follower gets PROPOSAL, from the broadcast or while synchronizing."""
+    """A follower receives PROPOSAL, during broadcast or synchronization."""
     deliver(state, learner, leader, Proposal)
 
 
 @model.transition(over=learner_and_leader)
 def learner_process_commit(state: State, learner: int, leader: int) -> None:
-    """A follower gets COMMIT, from the broadcast or while synchronizing."""
+    """A follower receives COMMIT, during broadcast or synchronization."""
     deliver(state, learner, leader, Commit)
 
 
 @model.transition(over=learner_and_leader)
 def observer_process_inform(state: State, learner: int, leader: int) -> None:
-    """An observer gets INFORM."""
+    """An observer receives INFORM."""
     deliver(state, learner, leader, Inform)
 
 
 @model.transition(over=leader_and_learner)
 def leader_process_ack(state: State, leader: int, learner: int) -> None:
-    """A leader gets ACK: of NEWLEADER, of UPTODATE, or of a proposal."""
+    """A leader receives an ACK of NEWLEADER, UPTODATE or a proposal."""
     me, ghosts = state.servers[leader], state.ghosts
     active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_participant
     packet = state.links[leader][learner].take(Ack)
@@ -284,14 +284,16 @@ def leader_process_ack(state: State, leader: int, learner: int) -> None:
     if active and packet.zxid == Zxid(me.epoch, 0) and ghosts.established_epoch == me.epoch:
         state_consistent.check(
             ghosts.initial_history.is_prefix_of(state.servers[learner].tree.log),
-            lambda: f"server {learner} acknowledges UPTODATE without the initial history of epoch {me.epoch}",
+            lambda: (
+                f"server {learner} acknowledges UPTODATE before applying the initial history of epoch {me.epoch}"
+            ),
         )
     state.act(leader, lambda me, out: handle_packet(me, learner, packet, out))
 
 
 @model.transition(over=server)
 def log_thread_write(state: State, server: int) -> None:
-    """The log thread of a server writes the next record, flushes, and acknowledges."""
+    """A server's log thread writes the next record, fsyncs the log and acknowledges the proposal."""
     narrate(lambda: narration.describe_log_write(state.servers[server]))
     state.act(server, threads.write_next)
 
@@ -305,7 +307,7 @@ def orphaned_log_thread_write(state: State, server: int) -> None:
 
 @model.transition(over=server)
 def commit_thread_apply(state: State, server: int) -> None:
-    """The commit thread of a server applies the next committed transaction."""
+    """A server's commit thread applies the next committed transaction."""
     narrate(lambda: narration.describe_apply(state.servers[server]))
     state.act(server, threads.apply_next)
 
@@ -325,7 +327,7 @@ def learner_notice_end(state: State, learner: int, leader: int) -> None:
     require(me.connected)
     require(not me.steps)
     require(state.links[learner][leader].next_is(End))
-    narrate(lambda: f"server {learner} looks for a new leader")
+    narrate(lambda: f"server {learner} loses its connection to server {leader} and returns to LOOKING")
     state.act(learner, learner_protocol.leave_leader)
 
 
@@ -334,7 +336,7 @@ def leader_notice_end(state: State, leader: int, learner: int) -> None:
     """A leader notices that the connection to a learner is closed."""
     require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
     require(state.links[leader][learner].next_is(End))
-    narrate(lambda: f"server {leader} notices that server {learner} is gone")
+    narrate(lambda: f"server {leader} notices that server {learner} has disconnected")
     state.act(leader, lambda me, out: leader_protocol.drop_learner(me, learner, out))
 
 
@@ -345,7 +347,7 @@ def learner_find_no_leader(state: State, learner: int, leader: int) -> None:
     require(me.leader == leader)
     require(not me.connected)
     require(not state.servers[leader].is_leading or state.are_apart(learner, leader))
-    narrate(lambda: f"server {learner} cannot join server {leader} and looks for another leader")
+    narrate(lambda: f"server {learner} cannot connect to server {leader} and returns to LOOKING")
     state.act(learner, learner_protocol.leave_leader)
 
 

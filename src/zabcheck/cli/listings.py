@@ -22,11 +22,13 @@ if TYPE_CHECKING:
     # (name, label printed beside the name, detail lines). Empty strings are skipped.
     ListingEntry = tuple[str, str, Iterable[str]]
 
+MODEL_HELP = "a built-in model, or the path or dotted module name of a .py file"
+
 
 def run_models(arguments: Sequence[str]) -> int:
     """Run ``zabcheck models``: list the built-in models, or describe one."""
-    parser = CommandParser("models", "List the models that come with zabcheck, or describe one.")
-    add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file", nargs="?")
+    parser = CommandParser("models", "List the built-in models, or describe one.")
+    add_option(parser, "MODEL", f"{MODEL_HELP} (default: list all built-in models)", nargs="?")
     add_json_option(parser)
     args = parser.parse(arguments)
     writer = ReportWriter(args)
@@ -40,19 +42,15 @@ def run_models(arguments: Sequence[str]) -> int:
     from zabcheck.model import MODEL_NAMES
 
     records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
-    entries = [
-        (
-            record["name"],
-            "",
-            (
-                record["sentence"],
-                " ".join(f"{option['option']} {option['default']}" for option in record["scope"]),
-            ),
-        )
-        for record in records
-    ]
+    entries = [(record["name"], "", (record["sentence"], _format_defaults(record))) for record in records]
     writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
     return ExitStatus.HOLDS
+
+
+def _format_defaults(model: JsonObject) -> str:
+    """Return the line with a model's default bounds, or ``""`` if it has no options."""
+    flags = " ".join(f"{option['option']} {option['default']}" for option in model["scope"])
+    return flags and f"Defaults: {flags}"
 
 
 def list_names(records: Iterable[JsonObject]) -> list[str]:
@@ -67,9 +65,8 @@ def run_properties(arguments: Sequence[str]) -> int:
         needs = f", needs {format_flags(p['needs'])}" if p["needs"] else ""
         return p["name"], p["kind"] + needs, (p["sentence"], *_format_details(p, "source", "catches"))
 
-    return _run_listing(
-        "properties", "List the properties of a model.", arguments, _describe_properties, make_entry
-    )
+    description = "List a model's properties, with the bugs and mutants that each one catches."
+    return _run_listing("properties", description, arguments, _describe_properties, make_entry)
 
 
 def run_variants(arguments: Sequence[str]) -> int:
@@ -79,7 +76,9 @@ def run_variants(arguments: Sequence[str]) -> int:
         details = _format_details(v, "affects", "source", "caught_by", "harmless", "used_by")
         return v["name"], _format_label(v), (v["sentence"], *details)
 
-    description = "List the variants of a model: known ambiguities, bugs and mutants."
+    description = (
+        "List a model's variants: known bugs, mutants, specification ambiguities and configuration switches."
+    )
     return _run_listing("variants", description, arguments, _describe_variants, make_entry)
 
 
@@ -92,13 +91,15 @@ def _run_listing(
 ) -> int:
     """Run a command that lists the records that ``describe`` returns for the model named in ``arguments``."""
     parser = CommandParser(command, description)
-    add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file")
+    add_option(parser, "MODEL", MODEL_HELP)
     add_json_option(parser)
     args = parser.parse(arguments)
     writer = ReportWriter(args)
     model = load_model(args.model)
     records = describe(model)
-    entries = [make_entry(record) for record in records] or [(f"model {model.name} has no {command}", "", ())]
+    entries = [make_entry(record) for record in records] or [
+        (f"model '{model.name}' has no {command}", "", ())
+    ]
     writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
     return ExitStatus.HOLDS
 
@@ -177,10 +178,10 @@ def _pick_attributes(source: object, *keys: str) -> JsonObject:
 
 
 def _format_details(record: JsonObject, *keys: str) -> list[str]:
-    """Return a line such as ``caught by: Agreement, TotalOrder`` for each of ``keys`` with a non-empty value."""
+    """Return a line such as ``Caught by: Agreement, TotalOrder`` for each of ``keys`` with a non-empty value."""
     present = {key: record[key] for key in keys if record[key]}
     return [
-        f"{key.replace('_', ' ')}: {value if isinstance(value, str) else ', '.join(value)}"
+        f"{key.replace('_', ' ').capitalize()}: {value if isinstance(value, str) else ', '.join(value)}"
         for key, value in present.items()
     ]
 
@@ -212,7 +213,7 @@ def _show_model(console: Console, model: Model[Any]) -> None:
         option["option"]: f"{option['help']} (default {option['default']})"
         for option in _describe_model(model)["scope"]
     }
-    show_table(console, "Scope", scope)
+    show_table(console, "Options", scope)
     transitions = model.transitions.values()
     for title, members in (
         ("Transitions", [member for member in transitions if not member.is_constraint]),

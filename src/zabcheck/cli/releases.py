@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import suggest_name
+from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.listings import list_names
@@ -18,14 +18,17 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
+CATALOG_LIMIT = "The catalog contains only the bugs that zabcheck models, not every ZooKeeper bug."
+
 
 def run_bugs(arguments: Sequence[str]) -> int:
     """Run ``zabcheck bugs``: list the known bugs by severity, or describe one."""
     from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
+    from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
     from zabcheck.reports.commands.releases import print_bug, print_bug_list
 
-    parser = CommandParser("bugs", "List the known bugs of ZooKeeper, the worst first; or explain one.")
-    add_option(parser, "BUG", "the name of a bug, such as ZOOKEEPER-4643 or 4643 (default all)", nargs="?")
+    parser = CommandParser("bugs", f"List known ZooKeeper bugs by severity, or describe one. {CATALOG_LIMIT}")
+    add_option(parser, "BUG", "a bug name, such as ZOOKEEPER-4643 or 4643 (default: list all)", nargs="?")
     add_json_option(parser)
     args = parser.parse(arguments)
     writer = ReportWriter(args)
@@ -41,17 +44,19 @@ def run_bugs(arguments: Sequence[str]) -> int:
     if bug is None:
         name = f"ZOOKEEPER-{args.bug.removeprefix('ZOOKEEPER-')}"
         if name in UNMODELED_BUGS:
-            raise UsageError(f"{name} is outside the model: {UNMODELED_BUGS[name]}")
+            raise UsageError(f"{name} is not modeled ({UNMODELED_BUGS[name]})", hint=f"see {JIRA_URL}{name}")
         if any(name == mutant.name for mutant in MUTANTS):
             raise UsageError(
-                f"{name} is a mistake of no release; zabcheck check zookeeper --variant {name} shows it"
+                f"{name} is modeled as a mutant, not as a bug in a release",
+                hint=f"run `zabcheck check zookeeper --variant {name}`",
             )
-        suggestion = suggest_name(args.bug, [candidate.name for candidate in BUGS])
         raise UsageError(
-            f"no bug {args.bug} is known here{suggestion or '; zabcheck bugs lists those that are'}"
+            f"bug '{args.bug}' is not in the catalog of modeled bugs",
+            hint=format_suggestion(args.bug, [candidate.name for candidate in BUGS])
+            or "run `zabcheck bugs` to list the catalog",
         )
     record = describe_bug(bug)
-    line = f"{bug.name}: {bug.harm}; {record['remedy']}"
+    line = f"{bug.name}: {bug.harm.label}; {record['remedy']}"
     writer.write_and_show([record], lambda console: print_bug(console, record), names=(line,))
     return ExitStatus.HOLDS
 
@@ -63,10 +68,10 @@ def run_releases(arguments: Sequence[str]) -> int:
     from zabcheck.reports.commands.releases import print_release, print_release_table, summarize_release
 
     description = (
-        "Say what a release of ZooKeeper is affected by, how that shows, and what fixes it; or compare all."
+        f"Show a ZooKeeper release's known bugs and fix versions, or compare all releases. {CATALOG_LIMIT}"
     )
     parser = CommandParser("releases", description)
-    add_option(parser, "RELEASE", "a release, such as 3.9.4 (default all)", nargs="?")
+    add_option(parser, "RELEASE", "a release, such as 3.9.4 (default: compare all)", nargs="?")
     add_json_option(parser)
     args = parser.parse(arguments)
     writer, release_records = ReportWriter(args), describe_releases()
@@ -84,12 +89,12 @@ def run_releases(arguments: Sequence[str]) -> int:
         return ExitStatus.HOLDS
     name, remark = resolve_release(args.release)
     if remark and not args.quiet:
-        print_stderr(f"zabcheck: {remark}")
+        print_stderr(f"zabcheck: note: {remark}")
     selected = next(release for release in release_records if release["name"] == name) | {
         "known_bugs": bugs_by_release[name]
     }
     writer.write_and_show(
-        [selected], lambda console: print_release(console, selected), names=summarize_release(selected)[:1]
+        [selected], lambda console: print_release(console, selected), names=(summarize_release(selected),)
     )
     return ExitStatus.HOLDS
 

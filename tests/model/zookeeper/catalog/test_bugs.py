@@ -10,7 +10,7 @@ import pytest
 
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, Bug
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -33,7 +33,7 @@ def test_the_printed_command_finds_the_bug(
     name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     assert main(["bugs", name]) == 0
-    command = shlex.split(capsys.readouterr().out.splitlines()[-1])
+    command = shlex.split(capsys.readouterr().out.splitlines()[-1].removeprefix("  Reproduce: "))
     assert main([*command[1:], "--json", str(tmp_path / "result.json")]) == 1
     result = json.loads((tmp_path / "result.json").read_text())
     assert (result["verdict"], result["variants"]) == ("violated", [name])
@@ -43,3 +43,15 @@ def test_the_printed_command_finds_the_bug(
 def test_each_bug_has_a_harm_and_a_trigger() -> None:
     assert [bug.name for bug in BUGS if bug.harm not in HARMS or not bug.trigger] == []
     assert {bug.harm for bug in BUGS} == set(HARMS)
+
+
+def test_each_harm_has_its_own_label() -> None:
+    assert len({harm.label for harm in HARMS}) == len(HARMS)
+
+
+@pytest.mark.parametrize("bug", [bug for bug in BUGS if not bug.url], ids=lambda bug: bug.name)
+def test_a_bug_without_an_issue_states_its_evidence(bug: Bug) -> None:
+    assert bug.reproduced_on
+    for text in (bug.history, model.variants[bug.name].source):
+        assert "not reported upstream" in text
+        assert all(release in text for release in bug.reproduced_on)
