@@ -97,7 +97,7 @@ def test_zookeeper_1154_keeps_the_orphan(golden) -> None:
 def test_p3_survives_if_a_follower_logged_it() -> None:
     example = SCENARIOS["leader-dies-after-c2"]
     logs = Act(
-        "1 gets C1 and logs P3.",
+        "Server 1 receives COMMIT 1.1 and logs 1.3.",
         (Do("learner_process_commit", (1, 3)), Do("learner_process_proposal", (1, 3))),
     )
     result = play(model, replace(example, acts=(*example.acts[:4], logs, *example.acts[4:])))

@@ -172,8 +172,8 @@ def test_filters_steps_by_kind_and_lane(page: Page, file: Path) -> None:
         tab.get_by_role("button", name=lane, exact=True).click()
     assert tab.locator(".step:not(.other) .name").all_inner_texts()[:4] == [
         "server 3 proposes 1.1",
-        "server 3 gets ACK of 1.1 from server 1; 1.1 is committed",
-        "server 3 gets ACK of 1.1 from server 2",
+        "server 3 receives ACK 1.1 from server 1; 1.1 is committed",
+        "server 3 receives ACK 1.1 from server 2",
         "server 3 proposes 1.2",
     ]
 
