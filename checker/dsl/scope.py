@@ -43,8 +43,18 @@ def list_main_bounds(scope: object) -> dict[str, Any]:
     return {f.name: value for f, value in values if value != f.default or not f.metadata.get("minor")}
 
 
+def require_dataclass(scope: type) -> None:
+    """Raise `UsageError` unless a model's scope class is a dataclass."""
+    if not dataclasses.is_dataclass(scope):
+        raise UsageError(
+            f"the scope '{getattr(scope, '__name__', scope)}' is not a dataclass",
+            hint="decorate the scope class with @dataclass(frozen=True)",
+        )
+
+
 def list_options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
     """Return the fields of a scope class that were declared with `option`."""
+    require_dataclass(scope)
     return tuple(f for f in dataclasses.fields(scope) if "help" in f.metadata)
 
 

@@ -188,15 +188,28 @@ class attribute_errors_to:  # noqa: N801 - used like a function
         ) from error
 
 
+@dataclass(frozen=True)
+class _Callback(Declaration):
+    """A model function other than a transition or property. ``function`` is the checker's wrapper around it."""
+
+    location: str
+    usage: str  # the hint for a function that has the wrong signature
+
+    @property
+    def where(self) -> str:
+        return self.location
+
+
 def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: bool) -> str:
     """Return the hint for an exception in model code. ``was_entered`` is false if the call itself failed."""
     if isinstance(error, AttributeError) and error.name:
         public_names = [name for name in dir(error.obj) if not name.startswith("_")]
         if suggestion := format_suggestion(error.name, public_names):
             return suggestion
-    if not isinstance(declaration, (Transition, Property)):
-        return "fix the function"
-    if isinstance(error, TypeError) and not was_entered:
+    has_wrong_signature = isinstance(error, TypeError) and not was_entered
+    if isinstance(declaration, _Callback):
+        return declaration.usage if has_wrong_signature else "fix the function"
+    if has_wrong_signature:
         is_step = isinstance(declaration, Property) and declaration.kind is PropertyKind.STEP
         states = "the states before and after the step" if is_step else "the state"
         return f"the function must take {states}, then one parameter for each value in a member of over="
@@ -247,10 +260,15 @@ def run_transition(
                 )
 
 
-def call_model_function(name: str, function: Callable[[], T], where: str) -> T:
-    """Call a model function that is not a transition or property; report a failure as a `ContractError` on ``name``."""
+def call_model_function(
+    name: str, function: Callable[[], T], where: str, usage: str = "the function must take the scope"
+) -> T:
+    """Call a model function that is not a transition or property; report a failure as a `ContractError` on ``name``.
+
+    ``where`` locates a failure that has no line in the model, and ``usage`` describes the expected signature.
+    """
     try:
-        with attribute_errors_to(Declaration(name, function, None)):
+        with attribute_errors_to(_Callback(name, function, None, where, usage)):
             return function()
     except NotEnabled as error:
         raise ContractError(
@@ -395,6 +413,7 @@ class Evaluator:
             "the @model.runs function",
             lambda: is_running(self._read_only_proxy, actor),
             f"model '{self.model.name}'",
+            "the function must take the state and an actor",
         )
 
     def find_false_step_instance(

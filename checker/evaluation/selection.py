@@ -122,6 +122,7 @@ def build_selection(
             f"the over= function of {declaration.label}",
             lambda: declaration.instantiate(scope),
             declaration.where,
+            "pass a function from the scope to an iterable, such as `over=lambda scope: range(3)`",
         )
 
     predicates = list(instantiate_properties(PropertyKind.INVARIANT, PropertyKind.GOAL, PropertyKind.FINAL))

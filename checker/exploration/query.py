@@ -16,6 +16,7 @@ from zabcheck.checker.dsl.scope import (
     format_title,
     list_options,
     meets_need,
+    require_dataclass,
     resolve_choice_aliases,
     validate_scope,
 )
@@ -91,6 +92,7 @@ def build_query(
     Raises:
         UsageError: an unknown name, an impossible bound, or a selected property that conflicts with a set bound.
     """
+    require_dataclass(model.scope)
     Process.clear_memoized_steps()
     options = options or Options()
     options = dataclasses.replace(

@@ -503,8 +503,7 @@ class TableBuilder(ValueInterner):
         return ContractError(
             f"{declared.label} is not deterministic: it behaved differently after reading the same values",
             where=declared.where,
-            remedy="depend only on the state and the parameters, not on mutable globals, clocks or random numbers; "
-            "use choose() for nondeterminism",
+            remedy="use choose() for nondeterminism, and do not read mutable globals, clocks or random numbers",
         )
 
     def explain_miss_rate(self, name: str) -> str:

@@ -18,6 +18,7 @@ from zabcheck.checker import (
     Model,
     Options,
     SetOf,
+    UsageError,
     check,
     choose,
     option,
@@ -657,3 +658,31 @@ def test_rejects_a_step_property_that_forbids_stuttering(golden: Any) -> None:
     error = expect_contract_error(model, "native")
     golden(mask_line_numbers(error))
     assert error.where == f"{__file__}:{inspect.getsourcelines(grows)[1]}"
+
+
+def test_rejects_a_scope_that_is_not_a_dataclass(golden: Any) -> None:
+    with pytest.raises(UsageError) as raised:
+        check(Model("broken", "a model with a fault", object))
+    golden(raised.value)
+
+
+@pytest.mark.parametrize(
+    "over", [range(2), lambda: range(2), lambda scope: 2], ids=["range", "no scope", "int"]
+)
+def test_an_invalid_domain_is_reported_at_the_transition(golden: Any, over: Any) -> None:
+    def add_step(model: Model[Scope]) -> None:
+        @model.transition(over=over)
+        def step(s: State, number: int) -> None:
+            s.value = number
+
+    error = expect_contract_error(make_model(add_step), "interpreted")
+    assert error.where.startswith(f"{__file__}:")
+    golden(error.remedy)
+
+
+def test_an_initial_function_without_a_parameter_is_reported_with_its_signature(golden: Any) -> None:
+    model = make_model(add_counter)
+    model.initial(lambda: State(value=0))
+    error = expect_contract_error(model, "interpreted")
+    assert error.where == "model 'broken'"
+    golden(error.remedy)
