@@ -211,7 +211,7 @@ def _print_explanation(console: Console, paragraphs: Sequence[str]) -> None:
         console.print()
     for line in "\n".join(paragraphs).splitlines():
         margin = len(line) - len(line.lstrip())
-        print_wrapped(console, Text(line.lstrip()), indent=2 + margin)
+        print_wrapped(console, Text(line.lstrip()), indent=2 + margin, hanging=2)
 
 
 def _format_cache_mark(result: GateResult) -> str:

@@ -41,7 +41,11 @@ class Expectation:
         """The expectation as a clause, in the wording that `evaluate` uses for actual results."""
         if self.name:
             return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
-        return "all checked properties hold" if self.form == "holds" else "the recording conforms"
+        return (
+            "all checked properties hold"
+            if self.form == "holds"
+            else "the recording conforms, with no data loss"
+        )
 
     @property
     def arguments(self) -> tuple[str, ...]:
