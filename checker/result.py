@@ -174,7 +174,7 @@ class Lifecycle:
     reason: str = ""
     """Why that step is faulty."""
     expected: str = ""
-    """The correct behaviour at that step."""
+    """The correct behavior at that step."""
     clock: str = ""
     """The date and time zone of a recording's times, such as ``2026-11-22, UTC``."""
     subject_name: str = field(default="", compare=False)

@@ -65,7 +65,7 @@ class Model(Generic[C]):
         sentence: a one-sentence description.
         scope: a frozen dataclass of bounds; fields declared with `option` become command-line options.
         glossary: shared descriptions and sources of properties, by name.
-        version: the version of the model's behaviour. Checkpoints of other versions are not resumed.
+        version: the version of the model's behavior. Checkpoints of other versions are not resumed.
     """
 
     def __init__(

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 LITERALS = ATOMIC_TYPES | {float, range, slice, re.Pattern, type(...)}
-# Class attributes that Python generates, and that hold no behaviour of the model.
+# Class attributes that Python generates, and that hold no behavior of the model.
 INERT_TYPES = {"member_descriptor", "getset_descriptor", "_tuplegetter", "_abc_data"}
 
 
@@ -69,7 +69,7 @@ def _is_model_module(name: str | None) -> bool:
 
 
 def _list_children(value: Any) -> Iterable[object]:
-    """Return the objects that determine the behaviour of ``value``; raise `UserCodeError` for an unknown type."""
+    """Return the objects that determine the behavior of ``value``; raise `UserCodeError` for an unknown type."""
     match value:
         case type():
             inspected = _is_model_module(value.__module__)
