@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from rich.text import Text
 
 from zabcheck.reports import json_keys
-from zabcheck.reports.commands.check_summary import describe_violation, summarize_check
+from zabcheck.reports.commands.check_summary import describe_known_bugs, describe_violation, summarize_check
 from zabcheck.reports.json import serialize_check_result, serialize_trace
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
@@ -58,9 +58,10 @@ def summarize_replay(
     elif trace and replay.is_witness:
         summary = Summary(
             verdict,
-            f"{subject} still reaches {replay.property}: {replay.sentence}",
+            f"{subject} still reaches {replay.property}",
+            details=(Field("Goal", replay.sentence),) if replay.sentence else (),
             print_body=lambda console: print_trace_summary(
-                console, trace, format_conclusion(trace, "", "is reached")
+                console, trace, format_conclusion(trace, "", "is reached"), "Witness"
             ),
         )
     elif trace:
@@ -71,7 +72,7 @@ def summarize_replay(
         summary = Summary(
             verdict,
             f"{subject} {violation}",
-            details=tuple(Field("Known bug", f"{bug.name} ({bug.history})") for bug in replay.known_bugs),
+            details=describe_known_bugs(replay.known_bugs),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is false")
             ),
@@ -82,7 +83,7 @@ def summarize_replay(
         summary = replace(
             summary,
             headline="the servers did not reproduce the trace",
-            details=(Field("Cause", _describe_divergence(on_servers)), *summary.details),
+            details=(Field("Reason", _describe_divergence(on_servers)), *summary.details),
         )
     notes = (*_list_caveats(replay, on_servers, outcome), *summary.caveats)
     return replace(summary, verdict=verdict, headline=sanitize_line(summary.headline), caveats=notes)

@@ -78,12 +78,10 @@ def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guaran
     )
     validated = zabcheck("validate", "servers").out
     assert validated.startswith("conforms")
-    # `validate` names each file that it ignores. A stray file shows the wording of that note.
+    # The stray file is a control: it fails the test if the note on ignored files is reworded.
     Path("servers/stray.bin").write_bytes(b"\0")
-    noted = " ".join(zabcheck("validate", "servers").out.split())
-    wording = re.search(r"(\S+ \S+) stray\.bin", noted)
-    assert wording, noted
-    assert wording[1] not in " ".join(validated.split())
+    with_stray_file = zabcheck("validate", "servers").out
+    assert ["unrecognized" in output for output in (validated, with_stray_file)] == [False, True]
 
 
 @pytest.mark.slow

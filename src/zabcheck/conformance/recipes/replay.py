@@ -26,7 +26,7 @@ from zabcheck.conformance.recipes.stepped_client import (
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.recipes import requests, service
-from zabcheck.model.recipes.narration import describe_response, describe_wait
+from zabcheck.model.recipes.narration import describe_response, describe_wait, format_event, format_request
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -153,7 +153,10 @@ class _RecipeReplay:
         lag_note = ", because its server lags less than in the model" * (
             self._applied[client_id] > after.applied[client_id]
         )
-        return f"{client_id} got a different response to '{request}' ({_format_response(response, request)}){lag_note}"
+        actual = _format_response(response, request)
+        return (
+            f"{client_id} got an unexpected result ({actual}) trying to {format_request(request)}{lag_note}"
+        )
 
     def _perform(
         self, number: int, step: Callable[..., None], client: SteppedClient, *, notices_later: bool
@@ -284,7 +287,7 @@ class _RecipeReplay:
             else:
                 description = describe_wait(client_id, client.request)
             if not expects_stuck and not (event := client.await_event(EVENT_TIMEOUT)).error:
-                description += f" and receives the watch event '{event.value}'"
+                description += f" and receives {format_event(event.value)}"
             ephemerals = sorted(
                 path for path, owner in nodes.items() if self._find_session_owner(owner) == client_id
             )
@@ -316,6 +319,8 @@ class _RecipeReplay:
 def _format_response(response: Answer, request: Any) -> str:
     """Format a response for a divergence message, omitting details that only the model or only kazoo provides."""
     value = response.value
+    if isinstance(value, requests.Event):
+        return format_event(value)
     if isinstance(request, requests.Exists):
         return describe_response(Answer(value and requests.Node(value.path), response.error), request)
     return (
