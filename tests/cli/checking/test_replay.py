@@ -52,6 +52,7 @@ def test_json_reports_model_servers_and_recording(zabcheck: Callable[..., Any], 
 @pytest.mark.slow
 def test_fixed_release_no_longer_violates(zabcheck, counterexample: Path, golden_output) -> None:
     outcome = zabcheck("replay", counterexample, "--release", "fixed")
+    assert "does not show that the servers contain a fix" in " ".join(outcome.out.split())
     assert outcome.status == 0
     golden_output(outcome)
 
