@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote, StopCause, StopReason
-from zabcheck.checker.dsl.report_data import KnownBug, Standing, Suggestion
+from zabcheck.checker.dsl.report_data import KnownBug, Remark, RemarkKind, Standing, Suggestion
 from zabcheck.checker.dsl.scope import format_title
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ __all__ = [
     "PropertyResult",
     "PropertyVerdict",
     "QuorumAnalysis",
+    "Remark",
+    "RemarkKind",
     "ReplayResult",
     "ScenarioResult",
     "SearchNote",
@@ -347,6 +349,8 @@ class CheckResult:
     """The typed form of ``reason``; ``None`` unless the verdict is ``incomplete``."""
     search_notes: tuple[SearchNote, ...] = ()
     """The typed form of ``notes``."""
+    typed_remarks: tuple[Remark, ...] = ()
+    """The typed form of those ``remarks`` that have a kind."""
 
     @property
     def title(self) -> str:

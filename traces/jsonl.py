@@ -55,7 +55,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         try:
             event = _decode_event(line.removeprefix(BOM_UTF8))
         except FormatVersionError as error:
-            raise UnreadableError(name, f"line {number}", str(error)) from None
+            raise UnreadableError(name, f"line {number}", error.message, hint=error.hint) from None
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             raise UnreadableError(
                 name, f"line {number}", f"invalid event (schema {SCHEMA}): {error}"

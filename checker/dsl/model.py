@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
     from typing import Unpack
 
-    from zabcheck.checker.dsl.report_data import KnownBug, Suggestion
+    from zabcheck.checker.dsl.report_data import KnownBug, Remark, Suggestion
     from zabcheck.checker.dsl.values import Id
 
 __all__ = [
@@ -84,14 +84,16 @@ class Model(Generic[C]):
         self._describe_subject: Callable[[C], str] | None = None
         self.options_in_subject = frozenset[str]()
         self._is_running: Callable[[Any, Any], bool] | None = None
-        self._remarks: Callable[[C, ViolationContext[C] | None], Iterable[str | KnownBug]] | None = None
+        self._remarks: Callable[[C, ViolationContext[C] | None], Iterable[str | Remark | KnownBug]] | None = (
+            None
+        )
         self._remove_bugs: Callable[[C], C] | None = None
         self.lifecycle_spec: LifecycleSpec | None = None
         self.base: Model[Any] = self
         """The model of which this one is a preset; otherwise the model itself."""
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
-        self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Suggestion]] | None = None
+        self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
 
     def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
         """Return a model with the same transitions and the defaults of ``scope``, a subclass of this model's scope.
@@ -433,11 +435,13 @@ class Model(Generic[C]):
         """Return the display name of the system in ``scope``; by default the model's name."""
         return self._describe_subject(scope) if self._describe_subject else self.name
 
-    def remarks_on(self, scope: C, violated: ViolationContext[C] | None = None) -> tuple[str | KnownBug, ...]:
+    def remarks_on(
+        self, scope: C, violated: ViolationContext[C] | None = None
+    ) -> tuple[str | Remark | KnownBug, ...]:
         """Return the model's caveats on a verdict, such as the known bug found or bugs that the bounds hide."""
         return tuple(self._remarks(scope, violated)) if self._remarks else ()
 
-    def remark_on_pass(self, scope: C, selected: tuple[str, ...]) -> tuple[str | Suggestion, ...]:
+    def remark_on_pass(self, scope: C, selected: tuple[str, ...]) -> tuple[str | Remark | Suggestion, ...]:
         """Return the remarks on a search in which the ``selected`` properties hold."""
         return tuple(self._pass_remarks(scope, selected)) if self._pass_remarks else ()
 

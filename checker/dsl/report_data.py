@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import Enum, auto
 
 
 @dataclass(frozen=True)
@@ -43,3 +44,25 @@ class Suggestion:
 
     purpose: str
     command: str
+
+
+class RemarkKind(Enum):
+    """The way in which a remark qualifies a verdict."""
+
+    VACUOUS = auto()  # properties hold without having been exercised
+    NOT_COVERED = auto()  # properties, bugs or behaviors are outside the search
+    WARNING = auto()  # the result probably means less than the user expects
+
+
+@dataclass(frozen=True)
+class Remark:
+    """A remark with its kind, which selects its label in a summary. A plain string is printed as a note."""
+
+    kind: RemarkKind
+    text: str
+    """The complete sentence, as in `CheckResult.remarks`."""
+    brief: str = ""
+    """The form to print after the label, if ``text`` would repeat the label."""
+
+    def __str__(self) -> str:
+        return self.text

@@ -8,14 +8,14 @@ from zabcheck.checker.diagnostics import abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.errors import ContractError
-from zabcheck.checker.result import CoverageGoal
+from zabcheck.checker.result import CoverageGoal, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Container, Mapping
 
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.exploration.problem import Problem, SearchStats
-    from zabcheck.checker.result import CheckResult
+    from zabcheck.checker.result import CheckResult, RemarkKind
 
 
 def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
@@ -46,16 +46,16 @@ def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
     def explain_vacuity(prop: Property) -> str:
         if (goal := describe_coverage(problem, stats, prop)) and not goal.reached:
             hint = f"; try {format_flags(goal.unmet)}" if goal.unmet else ""
-            return f"vacuous (its coverage goal {goal.name} was not reached{hint})"
+            return f"coverage goal {goal.name} not reached{hint}"
         if prop.kind is PropertyKind.ASSERTION:
             is_tested = prop.unreachable or prop.name in stats.checked_assertions
-            return "" if is_tested else "vacuous (no step evaluates it)"
+            return "" if is_tested else "never evaluated"
         if prop.name not in instances:
-            return "vacuous (its domain is empty in this scope)"
+            return "empty domain within the bounds"
         if prop.kind in LIVENESS_KINDS and prop.name not in stats.triggered:
-            return "vacuous (its condition is never true)"
+            return "condition never true"
         if all(reads_only_constants(prop, instance) for instance in instances[prop.name]):
-            return "vacuous (no step changes the fields that it reads)"
+            return "only constant fields are read"
         return ""
 
     not_holding = stats.hits.keys() | stats.undecided_reasons.keys()
@@ -94,9 +94,15 @@ def select_prominent(
     )
 
 
-def group_by_reason(reasons: Mapping[str, str]) -> tuple[str, ...]:
-    """Return one line per distinct reason, listing the names that have it."""
+def group_by_reason(kind: RemarkKind, reasons: Mapping[str, str], status: str = "") -> tuple[Remark, ...]:
+    """Return one remark per distinct reason, listing the names that have it. ``status`` is common to all names."""
     names: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names.setdefault(reason, []).append(name)
-    return tuple(f"{reason}: {abbreviate_names(group)}" for reason, group in names.items())
+    listed = {reason: abbreviate_names(group) for reason, group in names.items()}
+    return tuple(
+        Remark(
+            kind, f"{status} ({reason}): {group}" if status else f"{reason}: {group}", f"{group} ({reason})"
+        )
+        for reason, group in listed.items()
+    )

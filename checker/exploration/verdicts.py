@@ -17,6 +17,8 @@ from zabcheck.checker.result import (
     KnownBug,
     PropertyResult,
     PropertyVerdict,
+    Remark,
+    RemarkKind,
     Suggestion,
     Trace,
     TransitionCoverage,
@@ -60,6 +62,16 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     )
     properties = _build_property_results(problem, stats, vacuity_reasons)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
+    exempt = {name: EXEMPT_AT_BOUND for name in properties if name in holding & stats.bounded}
+    remarks = (
+        *(remark for remark in on_pass if not isinstance(remark, Suggestion)),
+        *_describe_unchecked(problem, verdict),
+        *_describe_low_coverage(problem, stats, vacuity_reasons),
+        *group_by_reason(RemarkKind.NOT_COVERED, exempt),
+        *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
+        *_describe_starvation(hits[p.name] for p in reported),
+        *model_remarks,
+    )
     return CheckResult(
         model=problem.model.name,
         scope={f.name: getattr(problem.scope, f.name) for f in list_options(type(problem.scope))},
@@ -100,17 +112,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         symmetric_states=stats.symmetric_states,
         notes=tuple(map(str, stats.search_notes)),
         search_notes=tuple(stats.search_notes),
-        remarks=(
-            *(remark for remark in on_pass if isinstance(remark, str)),
-            *_describe_unchecked(problem, verdict),
-            *_describe_low_coverage(problem, stats, vacuity_reasons),
-            *group_by_reason(
-                {name: EXEMPT_AT_BOUND for name in properties if name in holding & stats.bounded}
-            ),
-            *_describe_constraints(problem, stats),
-            *_describe_starvation(hits[p.name] for p in reported),
-            *map(str, model_remarks),
-        ),
+        remarks=tuple(map(str, remarks)),
+        typed_remarks=tuple(remark for remark in remarks if isinstance(remark, Remark)),
         known_bugs=tuple(remark for remark in model_remarks if isinstance(remark, KnownBug)),
         bounds=list_main_bounds(problem.scope),
         guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
@@ -131,39 +134,38 @@ def _list_undecided_reasons(
         yield StopReason(StopCause.SYMMETRY, properties=names)
 
 
-def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
+def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[Remark, ...]:
     """Return remarks that list, for a pass, the properties that were not checked, grouped by reason."""
     if verdict != "holds":
         return ()
     properties, unchecked = problem.model.properties, problem.selection.unchecked
-    return group_by_reason(
-        {
-            name: f"not checked ({reason})"
-            for name, reason in unchecked.items()
-            if properties[name].kind is not PropertyKind.GOAL
-        }
-    )
+    reasons = {
+        name: reason for name, reason in unchecked.items() if properties[name].kind is not PropertyKind.GOAL
+    }
+    return group_by_reason(RemarkKind.NOT_COVERED, reasons, "not checked")
 
 
 def _describe_low_coverage(
     problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
-) -> tuple[str, ...]:
+) -> tuple[Remark, ...]:
     """Return remarks on an exhaustive search that exercised little: no property, few transitions, or vacuous passes."""
     if _is_partial(stats, problem):
         return ()
     if not problem.model.properties:
-        return ("the model declares no properties, so nothing was checked",)
+        return (Remark(RemarkKind.WARNING, "the model declares no properties, so nothing was checked"),)
     steps = [t.name for t in problem.model.transitions.values() if not t.is_constraint]
     transitions, never = len(steps), sum(not stats.fired[name] for name in steps)
     if never == transitions:
-        return ("no transition ever fired, so only the initial states were checked",)
+        return (
+            Remark(RemarkKind.WARNING, "no transition ever fired, so only the initial states were checked"),
+        )
     is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
     mostly_unfired = (
-        (f"{never} of {transitions} transitions never fired",)
+        (Remark(RemarkKind.WARNING, f"{never} of {transitions} transitions never fired"),)
         if 2 * never > transitions and not is_preset
         else ()
     )
-    return (*mostly_unfired, *group_by_reason(vacuity_reasons))
+    return (*mostly_unfired, *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"))
 
 
 def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]:
@@ -180,7 +182,7 @@ def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]
 def _build_property_results(
     problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
 ) -> dict[str, PropertyResult]:
-    """Return the verdict on each selected property. ``vacuity_reasons`` maps vacuous properties to their notes."""
+    """Return the verdict on each selected property. ``vacuity_reasons`` explains the vacuous ones."""
     is_partial = _is_partial(stats, problem)
     unfinished = str(stats.stop_reason or "") if problem.options.all_violations else ""
 
@@ -191,16 +193,14 @@ def _build_property_results(
         )
         verdict = decided if hit else "incomplete" if is_partial or undecided else opposite
         holds = verdict == "holds"
+        vacuity = f"vacuous ({vacuity_reasons[prop.name]})" if prop.name in vacuity_reasons else ""
         bounded = EXEMPT_AT_BOUND if holds and prop.name in stats.bounded else ""
         return PropertyResult(
             cast("PropertyVerdict", verdict),
             prop.kind.value,
             prop.sentence,
             hit.depth if hit else None,
-            undecided
-            or vacuity_reasons.get(prop.name, "")
-            or bounded
-            or unfinished * (verdict == "incomplete"),
+            undecided or vacuity or bounded or unfinished * (verdict == "incomplete"),
             prop.where,
             problem.model.glossary.entries.get(prop.name, NO_ENTRY).fault,
             vacuous=holds and prop.name in vacuity_reasons,

@@ -7,6 +7,8 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import KnownBug
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
+from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -27,7 +29,9 @@ SMALLER_IS_WIDER = ("window", "counter")
 
 
 @model.remarks
-def attribute_known_bugs(scope: Scope, violated: ViolationContext[Scope] | None) -> Iterator[str | KnownBug]:
+def attribute_known_bugs(
+    scope: Scope, violated: ViolationContext[Scope] | None
+) -> Iterator[Remark | KnownBug]:
     """Yield the known bugs behind a violation, then a remark on the release's bugs that the bounds hide."""
     causes = {bug.name: bug for bug in _find_causing_bugs(scope, violated)} if violated else {}
     yield from causes.values()
@@ -37,11 +41,11 @@ def attribute_known_bugs(scope: Scope, violated: ViolationContext[Scope] | None)
         if bug.name not in causes and (options := _list_missing_options(scope, bug.needs))
     ]
     if hidden:
-        yield _format_hidden_bugs(scope.release, hidden)
+        yield Remark(RemarkKind.NOT_COVERED, _format_hidden_bugs(scope.release, hidden))
 
 
 @model.pass_remarks
-def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
+def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     """Yield, per selected property, the known bugs in this scope's model that violate it in wider bounds."""
     release_bugs = _list_active_release_bugs(scope)
     present = [bug for bug in BUGS if bug in release_bugs or _is_injected(scope, bug)]
@@ -51,9 +55,11 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
             if name in bug.caught_by:
                 needs = {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})}
                 options = _list_missing_options(scope, needs)
-                missed.append(f"{bug.name} ({' '.join(options) or f'see zabcheck bugs {bug.name}'})")
+                missed.append(f"{bug.name} ({' '.join(options) or f'see `zabcheck bugs {bug.name}`'})")
         if missed:
-            yield f"known bugs that violate {name} in wider bounds: {', '.join(missed)}"
+            yield Remark(
+                RemarkKind.WARNING, f"with other bounds, {name} is violated by {join_with_and(missed)}"
+            )
 
 
 def _list_active_release_bugs(scope: Scope) -> list[Bug]:
@@ -95,15 +101,15 @@ def _fix_bug(scope: Scope, bug: Bug) -> Scope:
 
 
 def _format_hidden_bugs(release: str, hidden: list[str]) -> str:
-    """Format the remark on bugs outside the bounds, replacing the longest entries with a count until it fits."""
+    """Format the remark on bugs outside the bounds, omitting the longest entries until it fits."""
+    claim = f"1 bug in {release} needs" if len(hidden) == 1 else f"{len(hidden)} bugs in {release} need"
     listed = sorted(hidden, key=len)
-    while True:
-        omitted = len(hidden) - len(listed)
-        rest = [f"{omitted} more: zabcheck releases {release}"] if omitted else []
-        text = f"known in {release}, outside these bounds: {', '.join([*listed, *rest])}"
-        if len(wrap(text, REMARK_WIDTH)) <= MAX_REMARK_LINES:
-            return text
+    text = f"{claim} other bounds, namely {join_with_and(listed)}"
+    while listed and len(wrap(text, REMARK_WIDTH)) > MAX_REMARK_LINES:
         listed.pop()
+        examples = f", such as {join_with_and(listed)}" if listed else ""
+        text = f"{claim} other bounds{examples}; see `zabcheck releases {release}`"
+    return text
 
 
 def _list_missing_options(scope: Scope, needs: Mapping[str, Any]) -> list[str]:

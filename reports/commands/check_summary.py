@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from zabcheck.checker.result import NoteKind
+from zabcheck.checker.result import NoteKind, RemarkKind
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_guarantees,
@@ -32,23 +32,30 @@ _LIVENESS_FAILURES = {
     "recovery": "cannot become true without faults",
     "eventually": "stays false forever",
 }
+_CAVEAT_ORDER = ("Warning", "Undecided", "Vacuous", "Not covered", "Note")
+_REMARK_LABELS = {
+    RemarkKind.VACUOUS: "Vacuous",
+    RemarkKind.NOT_COVERED: "Not covered",
+    RemarkKind.WARNING: "Warning",
+}
 
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
     trace = result.counterexample or result.witness
+    caveats = (
+        *_describe_undecided(result),
+        *label_remarks(result),
+        *_describe_unreached(result),
+        *_estimate_state_space(result),
+        *(Field("Note", note) for note in result.notes),
+    )
     return Summary(
         result.verdict,
         describe_verdict(result),
         (*describe_known_bugs(result.known_bugs), *describe_guarantees(result), *describe_bounds(result)),
         (lambda console: _show_traces(console, result, trace)) if trace else None,
-        (
-            *_describe_undecided(result),
-            *label_remarks(result),
-            *_describe_unreached(result),
-            *_estimate_state_space(result),
-            *(Field("Note", note) for note in result.notes),
-        ),
+        tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         Field("Search", _describe_search_size(result, walks)),
     )
 
@@ -74,7 +81,12 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
 def label_remarks(result: CheckResult) -> Iterator[Field]:
     """Yield a labelled line for each remark, except those on known bugs."""
     bug_remarks = list_known_bug_remarks(result)
-    return (Field("Note", remark) for remark in result.remarks if remark not in bug_remarks)
+    typed = {remark.text: remark for remark in result.typed_remarks}
+    for text in result.remarks:
+        if remark := typed.get(text):
+            yield Field(_REMARK_LABELS[remark.kind], remark.brief or text)
+        elif text not in bug_remarks:
+            yield Field("Note", text)
 
 
 def list_known_bug_remarks(result: CheckResult) -> tuple[str, ...]:
@@ -141,8 +153,13 @@ def _describe_undecided(result: CheckResult) -> tuple[Field, ...]:
 
 
 def _describe_unreached(result: CheckResult) -> tuple[Field, ...]:
-    """Return the line on the goals that a passing search did not reach, if there are any."""
-    unreached = [name for name, outcome in result.properties.items() if outcome.verdict == "unreached"]
+    """Return the line on the goals that a passing search did not reach, except those named under Vacuous."""
+    coverage_goals = {goal.name for outcome in result.properties.values() if (goal := outcome.coverage_goal)}
+    unreached = [
+        name
+        for name, outcome in result.properties.items()
+        if outcome.verdict == "unreached" and name not in coverage_goals
+    ]
     if result.verdict != "holds" or not unreached:
         return ()
     noun, verb = ("goal", "is") if len(unreached) == 1 else ("goals", "are")

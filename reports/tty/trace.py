@@ -132,16 +132,16 @@ def print_trace_steps(
 
 
 def print_trace_summary(console: Console, trace: Trace, ending: str, title: str = "Counterexample") -> None:
-    """Print the lifecycle of the trace's transaction or lock or, without one, the last steps and ``ending``."""
+    """Print the lifecycle of the trace's transaction or lock or else the last steps, followed by ``ending``."""
     total, lifecycle = len(trace.steps), trace.followed
     steps = format_count(total, "step")
     if lifecycle and lifecycle.moments:
-        if trace.clause not in ("", lifecycle.reason):
-            print_wrapped(console, Text(sanitize_line(trace.clause)), hanging=2)
         shown = sum(event.number > 0 for event, _ in describe_lifecycle_events(lifecycle))
         title += f" ({shown} of {steps})" if shown < total else f" ({steps})"
         for line in format_lifecycle(lifecycle, console.width, title):
             print_wrapped(console, Text(line), indent=0)
+        if trace.clause not in ("", lifecycle.reason):
+            print_wrapped(console, Text(ending), hanging=2)
         return
     extent = f"last {MAX_SUMMARY_STEPS} of {steps}" if total > MAX_SUMMARY_STEPS else steps
     print_wrapped(console, Text(f"{title} ({extent}):"), indent=0)

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.query import build_query
@@ -76,8 +77,13 @@ def run_and_explain(
         result = run_query(dataclasses.replace(query, options=options), engine)
     if result is None or result.verdict == "holds":
         result = run_query(query, engine, simulation)
-    remarks = (*result.remarks, *_explain_variants(query, result))
-    return add_root_causes(query, dataclasses.replace(result, remarks=remarks))
+    remarks = tuple(_explain_variants(query, result))
+    result = dataclasses.replace(
+        result,
+        remarks=(*result.remarks, *map(str, remarks)),
+        typed_remarks=(*result.typed_remarks, *(remark for remark in remarks if isinstance(remark, Remark))),
+    )
+    return add_root_causes(query, result)
 
 
 def _select_priority_properties(query: Query) -> tuple[str, ...]:
@@ -99,14 +105,14 @@ def _select_priority_properties(query: Query) -> tuple[str, ...]:
     return bug.caught_by[:1] if bug.affects and (options.liveness or not is_liveness) else ()
 
 
-def _explain_variants(query: Query, result: CheckResult) -> Iterator[str]:
+def _explain_variants(query: Query, result: CheckResult) -> Iterator[str | Remark]:
     """Yield a remark for each harmless variant, and for each harmful variant that a passing check missed."""
     for name in query.variants:
         variant = query.model.variants[name]
         if variant.harmless:
             yield f"variant {name} is harmless by design: {variant.harmless}"
         elif variant.caught_by and result.verdict == "holds":
-            yield from _explain_miss(query, result, variant)
+            yield from (Remark(RemarkKind.WARNING, text) for text in _explain_miss(query, result, variant))
 
 
 def _explain_miss(query: Query, result: CheckResult, variant: Variant) -> Iterator[str]:
@@ -188,11 +194,11 @@ def prepare_query(
     bounds["quorum_system"] = ensemble.quorums
     bounds["observer_numbers"] = tuple(sorted(server.sid for server in ensemble.observers))
     query = build_query(model, bounds, options, variant)
-    notes = (
-        f"a quorum is {describe_quorum_rule(ensemble)}",
-        *(f"warning: {warning}" for warning in ensemble.warnings),
+    remarks = (
+        *query.remarks,
+        f"in {file}, a quorum is {describe_quorum_rule(ensemble)}",
+        *(f"configuration warning for {file}: {warning}" for warning in ensemble.warnings),
     )
-    remarks = (*query.remarks, *(f"{file}: {remark}" for remark in notes))
     return dataclasses.replace(query, remarks=remarks, files={"quorum": file}, given=frozenset(scope))
 
 

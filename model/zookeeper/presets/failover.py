@@ -16,6 +16,7 @@ from zabcheck.model.zookeeper.scope import Scope
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from zabcheck.checker.dsl.report_data import Remark
     from zabcheck.model.zookeeper.ensemble import State
 
 
@@ -95,7 +96,7 @@ for _property in model.base.properties.values():
 
 
 @model.pass_remarks
-def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Suggestion]:
+def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Remark | Suggestion]:
     """Yield remarks on a pass: the bugs that need wider bounds, and that ``fixed`` is not a real release."""
     yield from list_missed_bugs(scope, selected)
     if scope.release == FIXED:

@@ -111,7 +111,7 @@ def read_gate_file(path: Path) -> GateFile:
     try:
         GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
     except FormatVersionError as error:
-        raise UsageError(f"{path}:{_find_line(FORMAT_KEY, text)}: {error}") from None
+        raise UsageError(f"{path}:{_find_line(FORMAT_KEY, text)}: {error.message}", hint=error.hint) from None
     if not isinstance(content.pop(TOOL_KEY, ""), str):
         raise UsageError(
             f'{path}:{_find_line(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.conftest import ROOT
 from tests.cli.masking import mask_measurements
 from zabcheck.checker import native_available
 
@@ -97,6 +98,16 @@ def test_memory_limit_suggests_remedies(
     golden(
         re.sub(r"(?<=×)[\d.]+|[\d,]+(?= distinct states)|(?<=depth )\d+", "N", mask_measurements(outcome.out))
     )
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_summary_lists_only_the_files_that_were_written(zabcheck: Callable[..., Any]) -> None:
+    model = ROOT / "tests/model/two_phase_commit.py"
+    reports = ("--json", "r.json", "--charts", "c.svg", "--export", "t.mmd", "--evidence", "out")
+    passed = zabcheck("check", model, *reports)
+    assert re.findall(r"Wrote: +(.*)", passed.out) == ["r.json, c.svg"]
+    failed = zabcheck("check", model, "--variant", "hasty", *reports)
+    assert re.findall(r"Wrote: +(.*)", failed.out) == ["r.json, out, t.mmd, c.svg"]
 
 
 def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, golden_output) -> None:

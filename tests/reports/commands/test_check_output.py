@@ -10,7 +10,15 @@ import pytest
 from rich.text import Text
 
 from zabcheck.checker.diagnostics import LimitAdvice, NoteKind, RemedyKind, SearchNote
-from zabcheck.checker.result import KnownBug, Lifecycle, LifecycleEvent, PropertyResult, Standing
+from zabcheck.checker.result import (
+    KnownBug,
+    Lifecycle,
+    LifecycleEvent,
+    PropertyResult,
+    Remark,
+    RemarkKind,
+    Standing,
+)
 from zabcheck.reports.commands.check_summary import summarize_check
 from zabcheck.reports.commands.check_verbose import show_result
 from zabcheck.reports.tty.console import create_console, print_wrapped
@@ -57,6 +65,23 @@ def test_summary_shows_the_lifecycle_instead_of_the_steps(golden: Any, samples: 
     golden("\n".join(lines))
     assert lines.index("  Note:      the bounds are narrow") > 4
     assert "elect" not in "\n".join(lines)
+
+
+def test_remarks_are_labelled_by_kind_not_by_wording(samples: Any) -> None:
+    typed = (
+        Remark(RemarkKind.NOT_COVERED, "first"),
+        Remark(RemarkKind.VACUOUS, "second in full", "second"),
+        Remark(RemarkKind.WARNING, "third"),
+    )
+    result = dataclasses.replace(
+        samples.incomplete, remarks=("vacuous warning", *map(str, typed)), typed_remarks=typed, notes=()
+    )
+    assert summarize_check(result).caveats == (
+        ("Warning", "third"),
+        ("Vacuous", "second"),
+        ("Not covered", "first"),
+        ("Note", "vacuous warning"),
+    )
 
 
 def test_root_cause_is_marked_in_the_steps_without_a_lifecycle(golden: Any, samples: Any) -> None:
