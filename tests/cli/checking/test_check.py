@@ -183,7 +183,7 @@ def test_scope_options_may_come_first(zabcheck: Callable[..., Any]) -> None:
 def test_help_lists_the_scope(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--help")
     assert outcome.status == 0
-    assert "--rms N               resource managers (default: 3)" in outcome.out
+    assert "--rms N               number of resource managers (default: 3)" in outcome.out
     assert zabcheck("check", "--help").status == 0
 
 
