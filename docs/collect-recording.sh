@@ -1,30 +1,31 @@
 #!/bin/sh
-# Collects what `zabcheck validate` wants from one ZooKeeper server. Reads only; the server is not touched.
+# Collects one ZooKeeper server's files for `zabcheck validate`. Only reads them, and never contacts the server.
 #
-#   sh collect-recording.sh ZOO_CFG LOG_FOLDER OUT [SECONDS]
+#   sh collect-recording.sh ZOO_CFG LOG_DIR OUT [SECONDS]
 #
-# Makes OUT/sN with the configuration, the logs and a copy of the data directories, N being the server's number.
-# With SECONDS it first captures so long the traffic of the quorum and election ports; that needs tcpdump and root.
+# Copies the configuration, logs and data directories to OUT/sN, where N is the server's id.
+# With SECONDS, first captures the quorum and election ports for that long, which requires tcpdump and root.
 set -eu
 
 fail() {
-    echo "collect-recording: $1" >&2
+    echo "collect-recording: error: $1" >&2
+    [ $# -lt 2 ] || echo "hint: $2" >&2
     exit 2
 }
 
-[ $# -ge 3 ] || fail "usage: sh collect-recording.sh ZOO_CFG LOG_FOLDER OUT [SECONDS]"
+[ $# -ge 3 ] || fail "missing arguments" "run sh collect-recording.sh ZOO_CFG LOG_DIR OUT [SECONDS]"
 configuration=$1 logs=$2 out=$3 seconds=${4:-0}
-[ -r "$configuration" ] || fail "cannot read $configuration"
-[ -d "$logs" ] || fail "there is no folder $logs"
+[ -r "$configuration" ] || fail "cannot read '$configuration'"
+[ -d "$logs" ] || fail "'$logs' is not a directory"
 
 setting() {
     sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p" "$configuration" | tail -n 1
 }
 
 data=$(setting dataDir)
-[ -n "$data" ] || fail "$configuration has no dataDir"
+[ -n "$data" ] || fail "'$configuration' does not set dataDir"
 data_log=$(setting dataLogDir)
-[ -r "$data/myid" ] || fail "cannot read $data/myid; a relative dataDir is seen from the server's working directory: run this there"
+[ -r "$data/myid" ] || fail "cannot read '$data/myid'" "if dataDir is relative, run the script in the server's working directory"
 number=$(tr -dc 0-9 <"$data/myid")
 target=$out/s$number
 mkdir -p "$target"
@@ -42,8 +43,8 @@ if [ -n "$dynamic" ] && [ -r "$dynamic" ]; then
 fi
 cp "$data/myid" "$target/myid"
 
-# Logs before snapshots, and the epoch files last: whatever the server writes meanwhile, what is copied later is newer,
-# so that no epoch file is older than the records beside it.
+# The server may write during the copy. Copying transaction logs first and epoch files last ensures that no copied
+# record is newer than the copied epoch files.
 mkdir -p "$target/version-2"
 for file in "${data_log:-$data}"/version-2/log.*; do
     [ -e "$file" ] && cp -p "$file" "$target/version-2/"
@@ -57,4 +58,4 @@ done
 for file in "$logs"/*; do
     [ -f "$file" ] && cp -p "$file" "$target/"
 done
-echo "collect-recording: $target"
+echo "collect-recording: wrote $target"

@@ -20,7 +20,6 @@ ROOT = Path(__file__).parents[2]
 PAGES = {
     str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))
-    if path.name != "incidents.md"  # test_operators.py has the logs that it speaks of
 }
 NOT_RUN = {  # with the reason
     "pip install *": "there may be no network",

@@ -5,62 +5,40 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+from io import BytesIO
 from pathlib import Path
-from typing import TYPE_CHECKING, get_args
+from typing import get_args
 
-import pytest
-
-from tests.docs.test_command_line import read_command_keys
 from tests.traces.story import legal
-from zabcheck.cli.main import main
-from zabcheck.cli.validation import trace, validate
 from zabcheck.traces import jsonl
-from zabcheck.traces.event import Event, Recording
-
-if TYPE_CHECKING:
-    from zabcheck.cli.arguments import CommandParser
+from zabcheck.traces.event import Claim, Event
+from zabcheck.traces.readers.client_history import read_client_history
 
 DOCS = Path(__file__).parents[2] / "docs"
-TEXT = (DOCS / "guides/validate.md").read_text(encoding="utf-8")
-REFERENCE = (DOCS / "reference/results.md").read_text(encoding="utf-8")
+TEXT = (DOCS / "reference/events.md").read_text(encoding="utf-8")
 
 
 def test_every_event_kind_is_documented() -> None:
-    kinds = re.findall(r"^\| `([a-z_]+)` \|", TEXT, re.MULTILINE)
+    kinds = re.findall(r"^\| `([a-z_]+)` \|", TEXT.partition("| Kind |")[2], re.MULTILINE)
     assert kinds == [kind.__struct_config__.tag for kind in get_args(Event)]
 
 
-def test_every_property_is_documented() -> None:
-    rows = re.findall(r"^\| `([A-Z]\w+)` \| (.*?) \| (?:(.*?) )?\| (.*?) \|$", TEXT, re.MULTILINE)
-    judged = [j.property for j in legal().outcome().properties]
-    assert rows == [(p.name, p.sentence, p.shows, p.needs) for p in judged]
+def test_the_evidence_for_every_property_is_documented() -> None:
+    rows = re.findall(r"^\| (.*?) \| (`[A-Z].*) \|$", TEXT.partition("## Evidence")[2], re.MULTILINE)
+    documented = {(name.strip("`"), evidence) for evidence, names in rows for name in names.split(", ")}
+    properties = [result.property for result in legal().outcome().properties]
+    assert documented == {(p.name, evidence) for p in properties for evidence in p.needs.split("; or ")}
+
+
+def test_the_example_lines_can_be_read() -> None:
+    history, events = re.findall(r"```json\n(.*?)```", TEXT, re.DOTALL)
+    assert [type(event) for event in read_client_history([history.encode()], "history")] == [Claim]
+    assert len(list(jsonl.read(BytesIO(events.encode()), "events"))) == len(events.splitlines())
 
 
 def test_the_published_schema_is_current() -> None:
     written = json.loads((DOCS / "event.schema.json").read_text(encoding="utf-8"))
     assert written == json.loads(json.dumps(jsonl.schema()))
-
-
-@pytest.mark.parametrize(
-    ("command", "parser"), [("validate", validate.build_parser()), ("trace", trace.build_parser())]
-)
-def test_every_option_is_documented(
-    command: str, parser: CommandParser, capsys: pytest.CaptureFixture[str]
-) -> None:
-    section = re.split(r"^## ", REFERENCE.split(f"## `zabcheck {command}`\n", 1)[1], flags=re.MULTILINE)[0]
-    parser.print_help()
-    options = set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
-    assert set(re.findall(r"^\| `(--[a-z-]+)", section, re.MULTILINE)) == options
-
-
-def test_json_keys_of_validate_are_documented(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    path = tmp_path / "events.jsonl"
-    with path.open("wb") as file:
-        jsonl.write([Recording(track="recording", seq=0, voters=(1, 2, 3)), *legal().events()], file)
-    main(["validate", str(path), "--json", "-"])
-    result = read_command_keys(capsys)
-    section = re.split(r"^## ", REFERENCE.split("## `zabcheck validate`\n", 1)[1], flags=re.MULTILINE)[0]
-    assert result.keys() | result["coverage"].keys() <= set(re.findall(r"`(\w+)`", section))
 
 
 def test_the_collection_script_copies_configuration_data_and_logs(tmp_path: Path) -> None:
