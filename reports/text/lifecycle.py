@@ -100,8 +100,10 @@ def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent
     initial_states = tuple(s if s.active or s.place else Standing() for s in events[0].standings)
     empty = replace(events[0], standings=(Standing(),) * len(initial_states), status="")
     first = describer.describe_change(empty, replace(events[0], standings=initial_states))
+    # A recording's first event can be the faulty step itself rather than an initial state.
+    is_faulty_step = events[0].happening and events[0].number == lifecycle.turning_point
     sentences = [
-        f"initially, {first}" if first else "",
+        f"initially, {first}" if first and not is_faulty_step else first,
         *starmap(describer.describe_change, pairwise(events)),
     ]
     return [(event, sentence) for event, sentence in zip(events, sentences, strict=True) if sentence]

@@ -60,10 +60,12 @@ def _describe_unexpected_vote(detail: logs.UnexpectedVote) -> FindingText:
 def _describe_unsupported_decision(detail: logs.UnsupportedDecision) -> FindingText:
     leader = "" if detail.leader is None else f" with leader {detail.leader}"
     candidate = "no candidate" if detail.candidate is None else f"candidate {detail.candidate}"
-    received = ", ".join(f"{vote.sender} ({vote.role.name}) for {vote.leader}" for vote in detail.received)
+    received = ", ".join(
+        f"server {vote.sender} ({vote.role.name}) for {vote.leader}" for vote in detail.received
+    )
     return FindingText(
         observed=f"server {detail.server} ends its election as {detail.role.upper()}{leader}",
-        allowed=f"the server stays LOOKING, with {candidate} and {f'the votes {received}' if received else 'no votes'}",
+        allowed=f"the server stays LOOKING, with {candidate} and {f'votes by {received}' if received else 'no votes'}",
         guard="the role and leader match the candidate that a quorum supports"
         if detail.has_quorum
         else "a quorum supports the candidate",

@@ -91,6 +91,14 @@ def test_verb_agrees_with_the_other_actors(standing: Standing, count: int, sente
     assert format_lifecycle(lifecycle, 80)[1].endswith(f"initially, {sentence}")
 
 
+def test_faulty_first_step_is_not_called_initial() -> None:
+    events = (LifecycleEvent(0, "server 1 votes twice", (Standing(),)),)
+    assert (
+        format_lifecycle(Lifecycle("", ("s1",), events, turning_point=0), 80)[1].strip()
+        == "server 1 votes twice"
+    )
+
+
 def test_escapes_control_characters() -> None:
     hostile = dataclasses.replace(HELD_TWICE, subject="\x1b[31m\nx", reason="\x1b[0m\r", expected="\u202e")
     assert all(line.isprintable() for line in format_lifecycle(hostile, 80))

@@ -42,6 +42,7 @@ PATH does not exist and names a recording listed by `zabcheck demo`, that exampl
 EPILOG = """\
 Exit codes: 0 conforms, 1 violation or data loss, 2 usage error or no readable input, 3 inconclusive,
             4 outage (when the logs end, there is no leader, or a server cannot start or join)
+
 The first word of the output describes only the protocol, and can be `conforms` with exit code 1 or 4."""
 
 # A longer recording is reduced to the events of its findings in the evidence directory.
