@@ -7,6 +7,7 @@ Earlier votes are dropped, as if the newer one had replaced them in ``QuorumCnxM
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.jdwp import Breakpoint, BreakpointHit
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.server import Server
+
+# Seconds to wait for a vote before assuming that its election connection was never established.
+RECONNECT_DELAY = 2.0
 
 
 def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
@@ -95,8 +99,10 @@ class ElectionSteps:
     def _await_vote(self, server: DebuggedServer, sender: int, expected: Notification) -> BreakpointHit:
         """Wait until the ``expected`` vote is held at ``server``, dropping earlier votes from ``sender``."""
         dropped: list[Notification] = []
+        reconnect_at: float | None = time.monotonic() + RECONNECT_DELAY
 
         def find_vote() -> BreakpointHit | None:
+            nonlocal reconnect_at
             deciding = self._servers[sender].find_hit("decision") if sender in self._servers else None
             if deciding and not self._before.servers[sender].finalizing:
                 deciding.vm.resume(deciding)  # a quorum for a server that is not leading decides nothing
@@ -105,6 +111,9 @@ class ElectionSteps:
                     return hit
                 dropped[:] = [hit.captured["vote"]]
                 server.vm.skip_method(hit)
+            if reconnect_at is not None and time.monotonic() > reconnect_at and sender in self._servers:
+                reconnect_at = None
+                self._ensemble.reconnect_for_votes(sender, server.sid)
             return None
 
         hit: BreakpointHit = server.wait_until(

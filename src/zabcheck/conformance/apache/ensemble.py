@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import socket
 from contextlib import suppress
 from datetime import datetime
 from itertools import combinations
@@ -18,6 +19,7 @@ from zabcheck.conformance.apache.reaper import OrphanReaper
 from zabcheck.conformance.apache.server import DebuggedServer
 from zabcheck.conformance.in_process.client import HISTORY_FILE
 from zabcheck.formats.config import dynamic_files
+from zabcheck.formats.wire.election_messages import encode_initial_message
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
@@ -219,6 +221,18 @@ class DebuggedEnsemble:
     def reset(self, one: int, other: int) -> None:
         """Reset the quorum connection between two servers, leaving their election connection intact."""
         self._processes.reset(one, other, votes=False)
+
+    def reconnect_for_votes(self, one: int, other: int) -> None:
+        """Repeat the lower server's election handshake, so that the higher server opens a new connection to it.
+
+        A partition drops the handshake. Free-running candidates retry after a timeout, but suspended ones cannot, and
+        a queued vote would never leave. On the new connection each server sends its queued vote, or else its last one.
+        """
+        lower, higher = sorted((one, other))
+        proxies = {route.sid: route.proxy for route in self._processes.layout.routes()}
+        source, target = proxies[lower], proxies[higher]
+        with socket.create_connection((target.host, target.election_port)) as connection:
+            connection.sendall(encode_initial_message(lower, source.host, source.election_port))
 
     def heal(self, *pair: int) -> None:
         """End the partition of ``pair``, if given, and restore all links except those partitioned by `cut`."""
