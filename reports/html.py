@@ -30,14 +30,27 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 _VERDICT = ReportColumn("verdict", "verdict")
-_MEANING = ReportColumn("meaning", "prose")
+_MEANING = ReportColumn("description", "prose")
+# The verdicts of a recording's properties, in table order, as the page words them.
+_RECORDING_VERDICTS = {
+    "violated": "violated",
+    "inconclusive": "inconclusive",
+    "holds": "holds",
+    "not decidable": "not checked",
+}
+
+_RECORDING_TITLES = {
+    "conforms": "The recording conforms to the protocol",
+    "violates": "The recording violates the protocol",
+    "inconclusive": "The validation is inconclusive",
+}
 
 
 def build_check_page(result: CheckResult) -> ReportPage:
     """Build the HTML report of an exhaustive search or a simulation."""
     properties = ReportTable(
         "Properties",
-        (_VERDICT, "property", "level", _MEANING),
+        (_VERDICT, "property", "depth", _MEANING),
         tuple(
             (
                 checked.verdict,
@@ -56,7 +69,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
             for name, coverage in result.transitions.items()
         ),
     )
-    search = ReportTable("The search", ("number", "value"), list_search_statistics(result))
+    search = ReportTable("Search statistics", ("statistic", "value"), list_search_statistics(result))
     trace, diagram = result.counterexample or result.witness, None
     if trace:
         diagram = build_trace_diagram(
@@ -76,7 +89,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
         query=result.title,
         diagram=diagram,
         title=f"{result.model}: {result.verdict}{describe_vacuous(result.vacuous)}",
-        summary=result.reason or "every reachable state within these bounds was explored",
+        summary=(result.reason or "All reachable states within the bounds were checked.",),
         remarks=tuple(
             remark for remark in list_context(result) if remark not in list_known_bug_remarks(result)
         ),
@@ -95,7 +108,7 @@ def build_refinement_page(result: RefinementResult) -> ReportPage:
         query=f"refine {result.model}",
         diagram=diagram,
         title=headline,
-        summary=result.reason or "every step within these bounds was followed",
+        summary=(result.reason or "All steps within the bounds were checked.",),
     )
 
 
@@ -133,18 +146,24 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     )
     anomalies = ReportTable(
         "Anomalies",
-        ("kind", "description"),
+        ("kind", ReportColumn("description", "prose")),
         tuple((anomaly.kind, anomaly.text) for anomaly in outcome.anomalies),
     )
     properties = ReportTable(
         "Properties",
-        (_VERDICT, "property", "places", _MEANING),
+        (_VERDICT, "property", "checks", _MEANING),
         tuple(
-            (checked.verdict, checked.property.name, format_count(checked.checked), checked.property.sentence)
+            (verdict, checked.property.name, format_count(checked.checked), checked.property.sentence)
+            for key, verdict in _RECORDING_VERDICTS.items()
             for checked in outcome.properties
+            if checked.verdict == key
         ),
     )
-    notes = ReportTable("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
+    notes = ReportTable(
+        "Notes",
+        (ReportColumn("unparsed or missing input", "prose"),),
+        tuple((note,) for note in outcome.notes),
+    )
     incident = tuple(map(sanitize_line, describe_incident(outcome)))
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
     if diagram and incident:
@@ -155,7 +174,13 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         verdict=outcome.verdict,
         query=" ".join(names),
         diagram=diagram,
-        title=f"The recording {outcome.verdict}" if outcome.verdict != "inconclusive" else "Not decided",
-        summary=": ".join((outcome.reason, *outcome.remarks)),
+        title=incident[0] if incident else _RECORDING_TITLES[outcome.verdict],
+        summary=(*incident[1:], outcome.reason, *outcome.remarks),
         tables=tuple(table for table in (findings, anomalies, properties, notes) if table.rows),
+        needs_attention=needs_attention(outcome),
     )
+
+
+def needs_attention(outcome: Outcome) -> bool:
+    """Return whether the incident is an outage or data loss. Both can occur in a recording that conforms."""
+    return outcome.incident is not None and (outcome.has_lost or outcome.incident.needs_help)

@@ -42,7 +42,7 @@ class Chart:
 def list_search_statistics(result: CheckResult) -> tuple[tuple[str, str], ...]:
     """Return the search statistics as label and value pairs. A simulation has only a step count."""
     if not result.distinct_states:
-        return (("steps of random walks", format_count(result.generated_states)),)
+        return (("random walk steps", format_count(result.generated_states)),)
     levels = result.states_by_depth
     widest = max(range(len(levels)), key=levels.__getitem__, default=0)
     growth = max((after / before for before, after in pairwise(levels) if before), default=0)
@@ -50,15 +50,15 @@ def list_search_statistics(result: CheckResult) -> tuple[tuple[str, str], ...]:
     statistics = (
         ("distinct states", format_count(result.distinct_states)),
         (
-            "states they stand for",
+            "states before symmetry reduction",
             "" if result.symmetric_states is None else format_count(result.symmetric_states),
         ),
         ("generated states", format_count(result.generated_states)),
-        ("successors of a state, on average", f"{result.generated_states / result.distinct_states:.2f}"),
-        ("levels", format_count(result.depth)),
-        ("widest level", f"{widest + 1}, {format_count(levels[widest], 'state')}" if levels else ""),
-        ("largest growth from level to level", f"×{growth:.2f}" if growth else ""),
-        ("states without a step", format_count(result.terminal_states)),
+        ("mean successors per state", f"{result.generated_states / result.distinct_states:.2f}"),
+        ("depth", format_count(result.depth)),
+        ("widest depth", f"{widest + 1} ({format_count(levels[widest], 'state')})" if levels else ""),
+        ("largest growth between depths", f"×{growth:.2f}" if growth else ""),
+        ("terminal states", format_count(result.terminal_states)),
         ("transitions that fired", f"{fired} of {len(result.transitions)}"),
     )
     return tuple((name, value) for name, value in statistics if value)
@@ -70,15 +70,11 @@ def build_search_charts(result: CheckResult) -> tuple[Chart, ...]:
     if levels := result.states_by_depth:
         totals = list(accumulate(levels))
         queue_lengths = list(zip([0, *totals], [*levels, 0], strict=True))
-        states, depth = (
-            format_count(result.distinct_states, "distinct state"),
-            format_count(result.depth, "level"),
-        )
         charts = [
-            _build_bar_chart(f"{states} in {depth}: new on each level", levels, "level", "new state"),
-            _build_bar_chart("All states up to each level", totals, "level", "state"),
+            _build_bar_chart("New states by depth", levels, "depth", "new state"),
+            _build_bar_chart("Cumulative distinct states by depth", totals, "depth", "state"),
             _build_area_chart(
-                "The queue after each level: states that wait when so many are explored",
+                "Queue length by states explored",
                 # Only a complete search ends with an empty queue.
                 queue_lengths if result.verdict == "holds" else queue_lengths[:-1],
                 "state",
@@ -88,7 +84,7 @@ def build_search_charts(result: CheckResult) -> tuple[Chart, ...]:
         ((name, coverage.fired) for name, coverage in result.transitions.items()), key=lambda row: -row[1]
     )
     if fired:
-        charts.append(_build_horizontal_bar_chart("How often each transition fired", fired))
+        charts.append(_build_horizontal_bar_chart("Firings per transition", fired))
     return tuple(charts)
 
 
@@ -176,7 +172,7 @@ def _render_chart_sheet(
 ) -> str:
     """Render a standalone SVG with a title, the statistics, and the charts stacked below them."""
     parts, y = [f"<style>{STYLE}</style>", render_text(0, 16, sanitize_line(title), "title")], TITLE_HEIGHT
-    for line in wrap(sanitize_line(subtitle), 80):
+    for line in wrap(sanitize_line(subtitle), 76):
         parts.append(render_text(0, y + 4, line))
         y += 16
     for name, value in statistics:

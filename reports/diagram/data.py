@@ -66,16 +66,15 @@ class Arrow:
 
 
 @dataclass(frozen=True)
-class BaselineColumn:
-    """A column that compares each step of a counterexample with the same step in the model without the bug."""
+class BaselineDiff:
+    """How each step of a counterexample differs from the same step in the model without the bug."""
 
     title: str
-    notes: tuple[
-        str, ...
-    ]  # per row, `SAME_AS_BASELINE` or the difference; ends where the baseline refuses a step
+    # Per row, `SAME_AS_BASELINE` or the difference. Ends at the first step that the baseline does not enable.
+    notes: tuple[str, ...]
 
 
-SAME_AS_BASELINE = "the same"
+SAME_AS_BASELINE = ""
 
 
 @dataclass(frozen=True)
@@ -92,7 +91,7 @@ class Diagram:
     evidence: frozenset[str] = frozenset()  # the fields that the property read
     cycle_from: int | None = None  # in a lasso, the number of rows before the cycle
     lifecycle: Lifecycle | None = None  # of the transaction or lock concerned; None if it has no events
-    baseline: BaselineColumn | None = None
+    baseline: BaselineDiff | None = None
     notes: tuple[str, ...] = ()  # shown below the headline, such as the name of a known bug
 
     @property

@@ -64,7 +64,7 @@ def render_mermaid(diagram: Diagram) -> str:
     add_note(_wrap_mermaid_text(diagram.headline))
     for number, row in enumerate(diagram.rows, 1):
         if has_cycle and number - 1 == diagram.cycle_from:
-            lines.append("    loop for ever")
+            lines.append("    loop forever")
         if row.remark:
             add_note(_wrap_mermaid_text(row.remark))
         add_arrows(ended=number)

@@ -1,8 +1,8 @@
 // Watch expressions, a subset of Python's syntax. Must agree with reports/tty/watch_expressions.py.
 // All values are the strings that the trace stores. A RangeError during evaluation means "undefined", shown as "?".
 const WORD = "[\\p{L}\\p{N}_]",
-  NO_FIELD = "no field is called so",
-  UNREADABLE = "this cannot be read from here on: ";
+  NO_FIELD = "unknown field",
+  UNREADABLE = "invalid syntax at: ";
 const FALSY_VALUES = ["False", "None", "0", "", "⟨⟩", "{}", "[]", "()"];
 
 const escapeRegExp = (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
@@ -21,7 +21,7 @@ function splitElements(value) {
     } else if (depth) parts[parts.length - 1] += value[i];
     if ("⟨{([".includes(value[i])) depth++;
   }
-  throw new RangeError("it has no parts");
+  throw new RangeError("not a sequence or set");
 }
 
 // Compares two integers or zxids, component by component. Returns a negative number, zero or a positive number.
@@ -33,7 +33,7 @@ function compareNumeric(...values) {
 }
 
 function parseInteger(value) {
-  if (!/^-?\d+$/.test(value)) throw new RangeError("it is no number");
+  if (!/^-?\d+$/.test(value)) throw new RangeError("not an integer");
   return BigInt(value);
 }
 
@@ -87,7 +87,7 @@ function compileExpression(text, fields) {
   let position = 0;
   const accept = (...operators) => (operators.includes(tokens[position]?.sign) ? tokens[position++].sign : undefined);
   const expect = (sign) => {
-    if (!accept(sign)) throw new SyntaxError(`${sign} is missing`);
+    if (!accept(sign)) throw new SyntaxError(`expected '${sign}'`);
   };
 
   function parseOr() {
@@ -158,7 +158,7 @@ function compileExpression(text, fields) {
       expect("]");
       operand = (state) => {
         const element = splitElements(container(state)).at(Number(parseInteger(index(state))));
-        if (element === undefined) throw new RangeError("it has no such part");
+        if (element === undefined) throw new RangeError("index out of range");
         return element;
       };
     }
@@ -178,7 +178,7 @@ function compileExpression(text, fields) {
       return inner;
     }
     const { field, word } = tokens[position++] ?? {};
-    if (field === undefined && word === undefined) throw new SyntaxError("something is missing");
+    if (field === undefined && word === undefined) throw new SyntaxError("expected a field or a value");
     return (state) => (field === undefined ? word : state.get(field));
   }
 

@@ -2,7 +2,7 @@
 // Returns a function that folds ranges of rows in a sequence diagram and its step list. Each folded range keeps one
 // row, with a button that unfolds it.
 function createRowFolder(svg, stepList) {
-  const ROW_HEIGHT = 30,
+  const ROW_HEIGHT = 34,
     HEADER_HEIGHT = 40; // must match svg.py
   const shapes = [...svg.querySelectorAll("[y], [y1], [cy], [d]")].map((element) => ({
     element,
@@ -73,7 +73,7 @@ function createRowFolder(svg, stepList) {
       unfoldButton.type = "button";
       unfoldButton.className = "more";
       unfoldButton.textContent = `⋯ ${last - first + 1} steps`;
-      unfoldButton.title = `show steps ${first} to ${last}`;
+      unfoldButton.title = `Show steps ${first} to ${last}`;
       unfoldButton.addEventListener("click", () => onUnfold(first));
       stepList.children[first - 1].append(unfoldButton);
     }

@@ -56,7 +56,7 @@ def build_outcome_diagram(outcome: Outcome) -> Diagram:
             )
         )
     return Diagram(
-        headline=f"{sanitize_name(first.property)} is {'not decided' if first.doubt else 'violated'}",
+        headline=f"{sanitize_name(first.property)} is {'inconclusive' if first.doubt else 'violated'}",
         clause=sanitize_line(first.observed),
         facts=tuple(
             (name, sanitize_line(text)) for name, text in list_finding_facts(first, with_observation=False)
@@ -76,7 +76,7 @@ def _build_row(
     # `ProcessStopped` is defined in a layer that reports may not import, so compare its JSON kind.
     is_stop = event_types.get_kind_name(type(event)) == "Stopped"
     detail = sanitize_line(format_event_fields(event))
-    location = "the last sign of life before it starts again" if is_stop else event.at or event.track
+    location = "inferred from the server's last activity" if is_stop else event.at or event.track
     # For each finding with this event as evidence: was the violation detected here?
     is_violation_at = {
         finding.property: event == finding.events[-1] for finding in findings if event in finding.events
@@ -94,7 +94,7 @@ def _build_row(
         if isinstance(event, _DURABLE_EVENTS)
         else (),
         down=down | {lane} if is_stop else down - {lane},
-        remark=sanitize_line(f"shows {', '.join(is_violation_at)}") if is_violation_at else "",
+        remark=sanitize_line(f"Evidence for {', '.join(is_violation_at)}") if is_violation_at else "",
         description=sanitize_line(description),
     )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.diagram.data import SAME_AS_BASELINE, Arrow, BaselineColumn, Diagram, Row, RowChange
+from zabcheck.reports.diagram.data import SAME_AS_BASELINE, Arrow, BaselineDiff, Diagram, Row, RowChange
 from zabcheck.reports.text.lifecycle import format_root_cause
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.tty.trace import FieldLabels, format_conclusion
@@ -21,7 +21,7 @@ def build_trace_diagram(trace: Trace, sentence: str = "", conclusion: str = "is 
     ``sentence`` describes the trace's property; ``conclusion`` follows the property's name in the headline.
     """
     builder, lifecycle = _RowBuilder(trace.lanes, trace.initial), trace.followed
-    facts = [("property", sanitize_line(sentence))] if sentence and trace.clause else []
+    facts = [("Property", sanitize_line(sentence))] if sentence and trace.clause else []
     facts += [(builder.format_field(name), sanitize_line(value)) for name, value in trace.evidence]
     return Diagram(
         headline=f"{sanitize_name(trace.property)} {conclusion}",
@@ -39,20 +39,20 @@ def build_trace_diagram(trace: Trace, sentence: str = "", conclusion: str = "is 
         evidence=frozenset(builder.format_field(name) for name, _ in trace.evidence),
         cycle_from=trace.cycle_from,
         lifecycle=lifecycle if lifecycle and lifecycle.moments else None,
-        baseline=_build_baseline_column(trace.compared, trace.steps) if trace.compared else None,
+        baseline=_build_baseline_diff(trace.compared, trace.steps) if trace.compared else None,
     )
 
 
-def _build_baseline_column(comparison: BaselineComparison, steps: tuple[Step, ...]) -> BaselineColumn:
+def _build_baseline_diff(comparison: BaselineComparison, steps: tuple[Step, ...]) -> BaselineDiff:
     """Compare each step with the bug-free baseline, up to the first step that the baseline does not enable."""
     notes = [
         SAME_AS_BASELINE if step.words == baseline_step.words else sanitize_line(baseline_step.words)
         for step, baseline_step in zip(steps, comparison.steps, strict=False)
     ]
     if comparison.refused:
-        instead = f"; it does this instead: {comparison.instead}" if comparison.instead else ""
-        notes.append(sanitize_line(f"not possible{instead}"))
-    return BaselineColumn(sanitize_line(comparison.title), tuple(notes))
+        instead = f"; instead, {comparison.instead}" if comparison.instead else ""
+        notes.append(sanitize_line(f"this step is not enabled{instead}"))
+    return BaselineDiff(sanitize_line(comparison.title), tuple(notes))
 
 
 def build_scenario_diagram(scenario: ScenarioResult) -> Diagram:

@@ -38,8 +38,9 @@ def render_index_page(query: str, failed: Iterable[tuple[str, Case]]) -> bytes:
     ]
     html = TEMPLATES.get_template("index.html").render(
         verdict="failed",
+        needs_attention=False,
         query=sanitize_line(query),
-        title=f"{format_count(len(cases), 'check')} not as expected",
+        title=f"{format_count(len(cases), 'check')} did not pass",
         cases=cases,
         diagram_name="picture.svg",
         csp_directive="img-src 'self' file:",

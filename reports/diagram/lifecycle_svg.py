@@ -37,14 +37,15 @@ if TYPE_CHECKING:
 STYLE = resources.files("zabcheck.reports.diagram").joinpath("lifecycle.css").read_text(encoding="utf-8")
 
 # Sizes in pixels.
-TEXT_COLUMN_WIDTH = 400
+TEXT_COLUMN_WIDTH = 460
 LANE_WIDTH = 176
 NARROW_WIDTH = 343  # total width of the layout for phones, which puts each sentence above the lanes
 MIN_LANE_WIDTH = 86  # in the narrow layout; with many lanes, the browser scales the diagram down
 GAP = 6
 LINE_HEIGHT = 18
 CHAR_WIDTH = 6.9  # average for a wide font
-BADGE_CHAR_WIDTH = 6.7
+BOLD_WIDTH_FACTOR = 1.16  # bold text is this much wider
+BADGE_CHAR_WIDTH = 6.9
 MARGIN = 12
 
 
@@ -85,14 +86,14 @@ class _LifecycleRenderer:
         self._y = 0
         self._parts: list[str] = []
         for line, text in enumerate(title):
-            css_class, scale = ("soft", 1) if line else ("title", 1.6)
+            css_class, scale = ("soft", 1) if line else ("title", 1.7)
             self._draw_text(text, css_class, max_width=self._width, scale=scale)
         self._y += LINE_HEIGHT // 2 * bool(title)
         self._draw_rows()
         if lifecycle.expected:
             self._y += LINE_HEIGHT // 2
             expected = f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}"
-            self._draw_text(expected, "good", max_width=self._width * 0.94)
+            self._draw_text(expected, "good", max_width=self._width / BOLD_WIDTH_FACTOR)
 
     def render(self, style: str) -> str:
         """Return the ``<svg>`` element, with the lifecycle's text form as its accessible label."""
@@ -117,7 +118,8 @@ class _LifecycleRenderer:
 
     def _draw_rows(self) -> None:
         """Draw the heading, the lane titles, and one row per lifecycle event."""
-        self._draw_text(format_lifecycle_heading(self._lifecycle), "strong", max_width=self._width * 0.94)
+        heading = format_lifecycle_heading(self._lifecycle)
+        self._draw_text(heading, "strong", max_width=self._width / BOLD_WIDTH_FACTOR)
         self._y += 4
         for lane, name in enumerate(self._lifecycle.lanes):
             title = abbreviate(format_actor(name), int(self._lane_width / CHAR_WIDTH))
@@ -143,7 +145,8 @@ class _LifecycleRenderer:
         self._parts.append(render_text(0, self._y + LINE_HEIGHT - 5, format_event_time(event), "soft"))
         self._draw_text(sentence, x=gutter, max_width=text_width)
         if is_root_cause := event.number == self._lifecycle.turning_point:
-            self._draw_text(format_root_cause(self._lifecycle), "bad", x=gutter, max_width=text_width * 0.94)
+            root_cause = format_root_cause(self._lifecycle)
+            self._draw_text(root_cause, "bad", x=gutter, max_width=text_width / BOLD_WIDTH_FACTOR)
         self._y += 6
         cells = self._build_cells(previous, event)
         cell_top = self._y if self._narrow else top
@@ -195,11 +198,11 @@ class _LifecycleRenderer:
         if new.place:
             return "durable" if new.durable else "fleeting", sanitize_line(new.place)
         if old.place:
-            return ("lost", "LOST") if was_relied_on else ("gone", "gone")
+            return ("lost", "LOST") if was_relied_on else ("gone", "removed")
         if not (new.active and was_relied_on) or old.active:
             return None
         missing = f"without {self._subject}"
-        return "lost", missing if _measure_badge(missing) < self._lane_width - 2 * GAP else "lacks it"
+        return "lost", missing if _measure_badge(missing) < self._lane_width - 2 * GAP else "missing"
 
     @property
     def _chars_per_lane(self) -> int:
@@ -240,7 +243,7 @@ class _LifecycleRenderer:
         """Draw a line across all lanes that marks a change of the subject's global status, such as "committed"."""
         self._y += 2
         y, right = self._y + LINE_HEIGHT // 2, self._width - GAP
-        width = round(len(status) * CHAR_WIDTH) + 16
+        width = round(len(status) * CHAR_WIDTH * BOLD_WIDTH_FACTOR) + 20
         middle = self._left + (right - self._left) // 2
         self._parts += [
             render_element(

@@ -68,13 +68,17 @@
     return node;
   }
 
-  // Returns a row for createTable: the message's endpoints, text and fate.
-  function describeMessage(arrow, number) {
-    const endpoints = `${diagram.lanes[arrow.sender] ?? "?"} → ${diagram.lanes[arrow.receiver] ?? "?"}`;
-    const ended =
-      arrow.ended === null ? "in transit at the end" : `${arrow.received ? "received" : "lost"} in step ${arrow.ended}`;
-    const fate = arrow.ended !== number ? ended : `${arrow.received ? "received" : "lost"}, sent in step ${arrow.sent}`;
-    return [[endpoints, arrow.text, arrow.sent === arrow.ended ? "" : fate], ""];
+  // Returns a list item with the message's text, endpoints and fate.
+  function renderMessage(arrow, number) {
+    const endpoints = `${diagram.lanes[arrow.sender] ?? "?"} → ${diagram.lanes[arrow.receiver] ?? "?"}`,
+      where = (row) => (row === number ? "here" : row ? `in ${diagram.unit} ${row}` : "before the first step"),
+      end = arrow.ended === null ? "still in transit" : `${arrow.received ? "received" : "lost"} ${where(arrow.ended)}`,
+      fate = arrow.sent === arrow.ended ? "" : `, sent ${where(arrow.sent)}, ${end}`;
+    const item = createElement("li"),
+      text = createElement("code");
+    text.append(...allowLineBreaks(arrow.text));
+    item.append(text, createElement("span", endpoints + fate, "soft"));
+    return item;
   }
 
   // Highlights a row and shows its details.
@@ -90,7 +94,7 @@
         !!row && (diagram.arrows[i].sent === number || diagram.arrows[i].ended === number),
       ),
     );
-    const title = row ? `${number}  ${row.name}` : "Before the first step";
+    const title = row ? `${number}  ${row.name}` : "Initial state";
     const parts = [createElement("h2", title)];
     if (row) {
       if (row.remark) parts.push(createElement("p", row.remark, "remark"));
@@ -98,21 +102,14 @@
       if (row.detail) parts.push(createElement("p", row.detail));
       if (row.sentence) parts.push(createElement("p", row.sentence, "soft"));
       const baselineNote = diagram.beside?.notes[number - 1];
-      if (baselineNote && baselineNote !== diagram.same_as_baseline)
-        parts.push(createElement("p", `${diagram.beside.title}: ${baselineNote}`, "remark"));
+      if (baselineNote) parts.push(createElement("p", `≠ ${diagram.beside.title}: ${baselineNote}`, "remark"));
       if (row.down.length)
-        parts.push(
-          createElement("p", `does not run: ${row.down.map((lane) => diagram.lanes[lane]).join(", ")}`, "soft"),
-        );
+        parts.push(createElement("p", `Down: ${row.down.map((lane) => diagram.lanes[lane]).join(", ")}`, "soft"));
       const arrows = getArrowsAt(number);
       if (arrows.length) {
-        parts.push(
-          createElement("h3", "Messages"),
-          createTable(
-            ["from → to", "message", "fate"],
-            arrows.map((a) => describeMessage(a, number)),
-          ),
-        );
+        const list = createElement("ul");
+        list.append(...arrows.map((arrow) => renderMessage(arrow, number)));
+        parts.push(createElement("h3", "Messages"), list);
       }
     }
     if (diagram.initial.length) parts.push(...renderState(number, row));
@@ -136,12 +133,13 @@
       if (!changed && (onlyChanged || (owner !== undefined && !visibleLanes.includes(owner)))) continue;
       const cell = createElement("span");
       if (changed) cell.append(createElement("del", before.get(field)), " ");
-      cell.append(value, durable.has(field) ? " (on disk)" : "");
+      cell.append(...allowLineBreaks(value), durable.has(field) ? " (on disk)" : "");
       const evidence = number === diagram.rows.length && diagram.evidence.includes(field);
-      const name = createElement("button", field, "field");
+      const name = createElement("button", undefined, "field");
+      name.append(...allowLineBreaks(field));
       name.type = "button";
       name.tabIndex = -1;
-      name.title = "watch it along the run";
+      name.title = "Watch this field";
       name.addEventListener("click", () => {
         watchColumns.watch(field);
         applyFilters();
@@ -149,15 +147,16 @@
       body.push([[name, cell], `${changed ? "changed" : ""} ${evidence ? "evidence" : ""}`.trim()]);
     }
     body.sort(([, a], [, b]) => (b.length > 0) - (a.length > 0));
-    const heading = createElement("h3", "State after it: what changed comes first");
-    const toggle = createElement("button", onlyChanged ? "show all fields" : "only what changed");
+    const heading = createElement("h3", row ? "State after this step" : "State");
+    const toggle = createElement("button", onlyChanged ? "Show all fields" : "Show changed fields only");
     toggle.type = "button";
     toggle.addEventListener("click", () => {
       onlyChanged = !onlyChanged;
       selectRow(current);
       queryOne(".detail button").focus();
     });
-    return [heading, toggle, createTable(["field", "value"], body)];
+    const notation = queryAll(":not(.detail) > .notation").map((legend) => legend.cloneNode(true));
+    return [heading, toggle, createTable(["field", "value"], body), ...notation];
   }
 
   function matchesFilters(row, i) {
@@ -204,7 +203,7 @@
     );
     const total = diagram.rows.length;
     queryOne(".count").textContent =
-      visible.length === total ? `${total} ${diagram.unit}` : `${visible.length} of ${total} ${diagram.unit}`;
+      `${visible.length === total ? "" : `${visible.length} of `}${total} ${diagram.unit}${total === 1 ? "" : "s"}`;
     visible = visible.filter((number) => !folded.some(([first, last]) => first <= number && number <= last));
     selectRow(current);
   }
@@ -220,7 +219,7 @@
     const pane = queryOne(".time"),
       top = target.parentElement.offsetTop;
     if (top < pane.scrollTop + 40) pane.scrollTop = top - 60;
-    else if (top + 60 > pane.scrollTop + pane.clientHeight) pane.scrollTop = top - pane.clientHeight + 90;
+    else if (top + 70 > pane.scrollTop + pane.clientHeight) pane.scrollTop = top - pane.clientHeight + 110;
     if (focus) target.focus({ preventScroll: true });
   }
 
@@ -252,7 +251,8 @@
     } else if (event.key === "/") {
       event.preventDefault();
       textFilter.focus();
-    } else if (keys[event.key] && !(event.key.startsWith("Arrow") && event.target === detail)) {
+    } else if (keys[event.key] && (!event.key.startsWith("Arrow") || event.target.closest(".time"))) {
+      // Outside the diagram, the arrow keys keep scrolling the page or the detail pane.
       event.preventDefault();
       goToRow(keys[event.key](), true);
     }
@@ -291,11 +291,6 @@
     applyFilters();
   });
   queryOne(".run details").addEventListener("toggle", () => goToRow(current));
-  if (diagram.beside && !isNarrow)
-    watchColumns.add(
-      diagram.beside.title,
-      diagram.beside.notes.map((note) => [note, note !== diagram.same_as_baseline]),
-    );
   applyFilters();
   goToRow(diagram.begin);
 

@@ -24,6 +24,7 @@ from zabcheck.format_versions import EXPORT
 from zabcheck.reports import json_keys
 from zabcheck.reports.diagram import lifecycle_svg
 from zabcheck.reports.diagram.data import SAME_AS_BASELINE
+from zabcheck.reports.diagram.notation import explain_trace_notation
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
@@ -35,11 +36,11 @@ if TYPE_CHECKING:
 
 _RESOURCES = resources.files("zabcheck.reports.diagram")
 _RECORDING_LEGEND = (
-    "✕ the place of a finding · ● another event that shows it · ○ something became of the transaction"
+    "✕ violation · ● evidence for a finding · ○ related event · cylinder: disk write · dotted lane: down"
 )
 _TRACE_LEGEND = (
-    "● a step · ✕ a fault · ○ back again · a small disk: what is on disk was written · solid arrows are received in "
-    "the row in which they cross · dashed ones were lost (✕) or are still in transit at the end"
+    "● step · ✕ fault · ○ restart · cylinder: disk write · dotted lane: down · solid arrow: message, received in the "
+    "row where it crosses · dashed line: message lost (✕) or still in transit"
 )
 
 
@@ -73,14 +74,15 @@ class ReportPage:
     query: str
     diagram: Diagram | None
     title: str = ""  # title and summary are used only without a diagram
-    summary: str = ""
+    summary: tuple[str, ...] = ()  # paragraphs
     remarks: tuple[str, ...] = ()  # qualify the verdict, such as the bounds of a pass
     tables: tuple[ReportTable, ...] = ()
     charts: tuple[Chart, ...] = ()
+    needs_attention: bool = False  # an outage or data loss, which a recording can show although it conforms
 
 
 # Concatenated into one script in this order.
-SCRIPTS = ("folding.js", "expression.js", "watch_columns.js", "page.js")
+SCRIPTS = ("line_breaks.js", "folding.js", "expression.js", "watch_columns.js", "page.js")
 
 
 def render_page(page: ReportPage) -> bytes:
@@ -94,9 +96,12 @@ def render_page(page: ReportPage) -> bytes:
             verdict=page.verdict,
             query=sanitize_line(page.query),
             title=diagram.headline if diagram else sanitize_line(page.title),
-            sentences=_list_summary_sentences(diagram) if diagram else (sanitize_line(page.summary),),
+            needs_attention=page.needs_attention,
+            sentences=_list_summary_sentences(diagram) if diagram else map(sanitize_line, page.summary),
             remarks=tuple(map(sanitize_line, page.remarks)),
-            facts=diagram.facts if diagram else (),
+            notation=explain_trace_notation(diagram) if diagram else (),
+            baseline=_describe_baseline(diagram),
+            baseline_differences=_find_baseline_differences(diagram),
             lifecycles=_render_lifecycles(diagram),
             diagram=diagram,
             step_names=sorted({row.name for row in diagram.rows}) if diagram else (),
@@ -122,6 +127,21 @@ def _list_summary_sentences(diagram: Diagram) -> tuple[str, ...]:
     return diagram.notes if is_repeated else (*diagram.notes, diagram.clause)
 
 
+def _find_baseline_differences(diagram: Diagram | None) -> dict[int, str]:
+    """Map the number of each step that differs in the model without the bug to its behavior there."""
+    notes = diagram.baseline.notes if diagram and diagram.baseline else ()
+    return {number: note for number, note in enumerate(notes, 1) if note != SAME_AS_BASELINE}
+
+
+def _describe_baseline(diagram: Diagram | None) -> str:
+    """Return a sentence on the first step that differs in the model without the bug, if there is one."""
+    differences = _find_baseline_differences(diagram)
+    if not (diagram and diagram.baseline and differences):
+        return ""
+    title, first = diagram.baseline.title, min(differences)
+    return f"{title[:1].upper()}{title[1:]}, the trace first differs at step {first}: {differences[first]}"
+
+
 def _render_lifecycles(diagram: Diagram | None) -> tuple[Markup, ...]:
     """Render the lifecycle diagram in its wide and its narrow layout. CSS shows one of them."""
     if diagram is None or diagram.lifecycle is None:
@@ -136,7 +156,8 @@ def _read_resource(name: str) -> str:
     return _RESOURCES.joinpath(name).read_text(encoding="utf-8")
 
 
-FRAME_STYLE = _read_resource("frame.css")  # colours and the frame around a diagram; shared with the explorer
+FRAME_STYLE = _read_resource("frame.css")  # colors and the frame around a diagram; shared with the explorer
+LINE_BREAKS_SCRIPT = _read_resource("line_breaks.js")  # shared with the explorer
 PAGE_STYLE = FRAME_STYLE + _read_resource("page.css")  # excludes the styles of the SVG diagrams
 
 # Loads the explorer's templates too.
@@ -164,10 +185,10 @@ def _build_step_table(diagram: Diagram | None) -> tuple[ReportTable, ...]:
     if diagram is None:
         return ()
     if diagram.is_model_trace:
-        title, header = "Steps", ("step", "taken by", "changes")
+        title, header = "State changes", ("transition", "actor", "changes")
         details = ["; ".join(map(_format_change, row.changes)) for row in diagram.rows]
     else:
-        title, header = "Events", ("event", "track", "observation and place")
+        title, header = "Event details", ("event", "lane", "fields and location")
         details = [f"{row.detail} ({row.sentence})" for row in diagram.rows]
     rows = tuple(
         (str(number), row.name, ", ".join(diagram.lanes[lane] for lane in row.lanes), detail)
@@ -185,10 +206,9 @@ def _embed_diagram_json(diagram: Diagram) -> Markup:
     document = serialize(diagram, json_keys.DIAGRAM) | {
         "followed": None,  # page.js needs only the step numbers, in "story"
         "owners": _map_fields_to_lanes(diagram),
-        "unit": "steps" if diagram.is_model_trace else "events",
+        "unit": "step" if diagram.is_model_trace else "event",
         "begin": _choose_initial_row(diagram),
         "story": _list_lifecycle_steps(diagram),
-        "same_as_baseline": SAME_AS_BASELINE,
     }
     text = json.dumps(document, ensure_ascii=False, separators=(",", ":"), default=sorted)
     return Markup(text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e"))  # noqa: S704

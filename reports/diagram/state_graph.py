@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 # Sizes in pixels.
 MIN_NODE_WIDTH, MIN_NODE_HEIGHT, GAP = 26, 20, 14
 LEVEL_SPACING = 64
-CHAR_WIDTH = 6.2
+CHAR_WIDTH = 6.7
 
 MAX_LABEL_FIELDS = 6
 
@@ -91,7 +91,7 @@ def _escape_dot(text: str) -> str:
 def render_svg(graph: StateGraph) -> str:
     """Render the graph as SVG, with tooltips for the details of nodes and edges."""
     layout = _LayeredLayout(graph)
-    title = f"State graph of {graph.model}: {len(graph.nodes)} nodes, {len(graph.edges)} steps"
+    title = f"State graph of {graph.model}: {len(graph.nodes)} nodes, {len(graph.edges)} edges"
     parts = [
         f"<title>{escape_text(sanitize_line(title))}</title><style>{STYLE}</style>",
         *layout.render_elements(),

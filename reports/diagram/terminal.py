@@ -23,8 +23,9 @@ MAX_LANE_WIDTH = 40
 
 def print_diagram(console: Console, diagram: Diagram) -> None:
     """Print a legend and ``diagram``, fitted to the console's width."""
-    fault = "fault" if diagram.is_model_trace else "the place of the violation"
-    print_heading(console, "Diagram", f"● step  ✕ {fault}  ◆ writes to disk  ┊ does not run  ╳ lost")
+    fault = "fault" if diagram.is_model_trace else "violation"
+    step = "step" if diagram.is_model_trace else "event"
+    print_heading(console, "Diagram", f"● {step}  ✕ {fault}  ◆ disk write  ┊ down  ╳ lost message")
     for line in _TextRenderer(diagram, console.width).render():
         print_truncated(console, line)
 
@@ -52,7 +53,9 @@ class _TextRenderer:
         lines.append(Text(left + titles, style="bold"))
         for number, row in enumerate(diagram.rows, 1):
             if diagram.cycle_from == number - 1:
-                lines.append(Text(f"{'':>{self._number_width + 2}}then for ever:", style="bold red"))
+                lines.append(
+                    Text(f"{'':>{self._number_width + 2}}cycle (repeats forever):", style="bold red")
+                )
             indent = " " * (self._number_width + 2)
             remark_lines = wrap(row.remark, self._width, initial_indent=indent, subsequent_indent=indent)
             lines += (Text(line, style="dim") for line in remark_lines)
@@ -60,7 +63,10 @@ class _TextRenderer:
             self._previously_down = row.down
         if diagram.ends_in_stuttering:
             lines.append(
-                Text(f"{'':>{self._number_width + 2}}then nothing more has to happen", style="bold red")
+                Text(
+                    f"{'':>{self._number_width + 2}}stuttering (no further step is required)",
+                    style="bold red",
+                )
             )
         return lines
 

@@ -22,7 +22,7 @@ function createWatchColumns(diagram, headerContainer, columnContainer) {
       column = document.createElement("ol");
     header.type = "button";
     header.textContent = header.title = title;
-    header.setAttribute("aria-label", `stop watching ${title}`);
+    header.setAttribute("aria-label", `Stop watching ${title}`);
     header.addEventListener("click", () => {
       header.remove();
       column.remove();
@@ -43,7 +43,6 @@ function createWatchColumns(diagram, headerContainer, columnContainer) {
   }
 
   return {
-    add,
     // Watches every field that is named `text` or ends with it, such as `role` for all servers, or else an expression.
     watch(text) {
       const matching = fields.filter((field) => field === text || field.endsWith(`.${text}`));

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from importlib.resources import files
 
-from zabcheck.reports.diagram.page import FRAME_STYLE, TEMPLATES
+from zabcheck.reports.diagram.page import FRAME_STYLE, LINE_BREAKS_SCRIPT, TEMPLATES
 from zabcheck.reports.diagram.svg import STYLE
 
 _SCRIPTS = {
@@ -24,8 +24,10 @@ def load_page_files(page: str) -> dict[str, tuple[str, bytes]]:
     """Return the media type and content of each URL path of ``page``, which is ``model`` or ``recording``."""
     scripts = _SCRIPTS[page]
     contents = {name: _read_resource(name) for name in (*scripts, "explorer.css")}
-    contents["diagram.css"] = FRAME_STYLE + STYLE
-    contents[""] = TEMPLATES.get_template(f"{page}.html").render(page=page, scripts=scripts)
+    contents |= {"diagram.css": FRAME_STYLE + STYLE, "line_breaks.js": LINE_BREAKS_SCRIPT}
+    contents[""] = TEMPLATES.get_template(f"{page}.html").render(
+        page=page, scripts=("line_breaks.js", *scripts)
+    )
     return {
         f"/{name}": (f"{_MEDIA_TYPES[name.rpartition('.')[2] or 'html']}; charset=utf-8", content.encode())
         for name, content in contents.items()

@@ -26,7 +26,7 @@ function setStatus(message, isError = false) {
   byId("status").classList.toggle("wrong", isError);
 }
 
-// Scrolls a list to centre its current item, without scrolling the page.
+// Scrolls a list to center its current item, without scrolling the page.
 function scrollToCurrent(list) {
   const item = list.querySelector("[aria-current]");
   if (item) list.scrollTop = item.offsetTop - (list.clientHeight - item.offsetHeight) / 2;
@@ -41,8 +41,9 @@ function createListItem(...content) {
 // Returns a table row with `name` as its header cell and `title` as that cell's tooltip.
 function createLabelledRow(name, title, content, classes = "") {
   const row = createElement("tr", "", classes);
-  const label = createElement("th", name);
+  const label = createElement("th");
   const cell = createElement("td");
+  label.append(...allowLineBreaks(name));
   label.scope = "row";
   label.title = title;
   cell.append(...content);
@@ -119,6 +120,6 @@ async function initializePage(setUp, renderLocation) {
 }
 
 function setTitle(title) {
-  document.title = `${title}: zabcheck explore`;
+  document.title = `${title} · zabcheck explore`;
   byId("title").textContent = title;
 }

@@ -59,12 +59,13 @@ function render() {
   renderTrace();
   renderEnabledSteps();
   renderState();
+  renderNotation();
   renderProperties();
   renderBookmarks();
 }
 
 function summarizeChanges(changes) {
-  if (!changes.length) return "nothing changes";
+  if (!changes.length) return "no state change";
   const preview = changes
     .slice(0, 3)
     .map((change) => `${change.field} → ${truncate(change.after)}`)
@@ -80,20 +81,19 @@ function renderEnabledSteps() {
   const items = matching.map((step) => {
     const button = createElement("button", "", step.name === cursor.path[cursor.position] ? "next" : "");
     button.title = about.transitions[step.transition] || "";
-    button.append(
-      createElement("span", step.name, "name"),
-      createElement("span", summarizeChanges(step.changes), "effect"),
-    );
+    const effect = createElement("span", "", "effect");
+    effect.append(...allowLineBreaks(summarizeChanges(step.changes)));
+    button.append(createElement("span", step.name, "name"), effect);
     button.addEventListener("click", () => takeStep(step.name));
     return createListItem(button);
   });
   if (!items.length) {
     items.push(
-      createElement("li", state.enabled.length ? "No step matches." : "No step is possible: the run ends here."),
+      createElement("li", state.enabled.length ? "No step matches the filter." : "This state is terminal."),
     );
   }
   byId("steps").replaceChildren(...items);
-  byId("steps-title").textContent = `Steps from here (${state.enabled.length})`;
+  byId("steps-title").textContent = `Enabled steps (${state.enabled.length})`;
 }
 
 // Returns the map entry that a field belongs to: "servers[s1]" for "servers[s1].peers[s2].ack", "" at the top level.
@@ -133,7 +133,7 @@ function renderState() {
 
 function createFieldRow(field, group, value, change) {
   const name = field.slice(group.length).replace(/^\./, "");
-  const content = change ? [createElement("del", change.before), " ", value] : [value];
+  const content = [...(change ? [createElement("del", change.before), " "] : []), ...allowLineBreaks(value)];
   return createLabelledRow(name, field, content, change ? "changed" : "");
 }
 
@@ -141,11 +141,23 @@ function createEmptyRow() {
   const row = createElement("tr");
   const cell = createElement(
     "td",
-    byId("changed").checked ? "The last step changed no such field." : "No field matches.",
+    byId("changed").checked ? "The last step changed no matching field." : "No field matches the filter.",
   );
   cell.colSpan = 2;
   row.append(cell);
   return row;
+}
+
+function renderNotation() {
+  byId("notation").replaceChildren(
+    ...state.notation.map(([example, meaning]) => {
+      const entry = createElement("div"),
+        term = createElement("dt");
+      term.append(createElement("code", example));
+      entry.append(term, " ", createElement("dd", meaning));
+      return entry;
+    }),
+  );
 }
 
 function renderProperties() {
@@ -194,7 +206,7 @@ function addBookmark() {
     ...loadBookmarks().filter((bookmark) => bookmark.hash !== formatHash(cursor)),
     { name, hash: formatHash(cursor) },
   ]);
-  setStatus("This place is bookmarked.");
+  setStatus("Bookmark added.");
 }
 
 function renderBookmarks() {
@@ -207,7 +219,7 @@ function renderBookmarks() {
         const link = createElement("a", bookmark.name);
         link.href = bookmark.hash;
         const remove = createElement("button", "×");
-        remove.setAttribute("aria-label", `Remove the bookmark ${bookmark.name}`);
+        remove.setAttribute("aria-label", `Remove bookmark ${bookmark.name}`);
         remove.addEventListener("click", () =>
           saveBookmarks(loadBookmarks().filter((other) => other.hash !== bookmark.hash)),
         );
@@ -218,14 +230,15 @@ function renderBookmarks() {
 
 // -- Random walks and searches --
 
-// Asks `endpoint` for steps that continue from the current state, and moves to their end.
+// Requests steps from `endpoint` that continue from the current state, and moves to their end.
 async function extendPath(endpoint, body, busyMessage) {
   document.body.setAttribute("aria-busy", "true");
   setStatus(busyMessage);
   try {
     const result = await callApi(endpoint, { root: cursor.root, path: getPathPrefix(), ...body });
     if (!result.steps) setStatus(result.reason, true);
-    else if (!result.steps.length) setStatus(endpoint === "seek" ? "It is so here." : "No step is possible here.");
+    else if (!result.steps.length)
+      setStatus(endpoint === "seek" ? "The current state matches the target." : "No step is enabled.");
     else
       navigate({
         root: cursor.root,
@@ -243,9 +256,9 @@ const walkRandomly = () =>
   extendPath(
     "wander",
     { steps: Math.max(1, Number(byId("count").value) || 1), seed: Math.floor(Math.random() * 2 ** 31) },
-    "Walking …",
+    "Taking random steps…",
   );
-const searchForProperty = () => extendPath("seek", { property: byId("goal").value }, "Looking …");
+const searchForProperty = () => extendPath("seek", { property: byId("goal").value }, "Searching…");
 
 const keyActions = {
   ArrowLeft: () => goToPosition(cursor.position - 1),
@@ -264,7 +277,7 @@ function createPropertyOptions(isSafety, label) {
     ...Object.keys(about.properties)
       .filter((name) => about.properties[name].demand === isSafety)
       .map((name) => {
-        const option = createElement("option", isSafety ? `${name} is false` : name);
+        const option = createElement("option", isSafety ? `${name} is violated` : name);
         option.value = name;
         return option;
       }),
@@ -279,8 +292,8 @@ initializePage((description) => {
   byId("question").textContent = about.title;
   renderSummary(about.story, (position) => formatHash({ ...about.start, position }));
   byId("goal").replaceChildren(
-    createPropertyOptions(false, "Where it is true"),
-    createPropertyOptions(true, "Where it is violated"),
+    createPropertyOptions(false, "Reach a goal"),
+    createPropertyOptions(true, "Violate a property"),
   );
   bindActions(keyActions, { wander: walkRandomly, seek: searchForProperty, mark: addBookmark, root: keyActions.Home });
   byId("filter").addEventListener("input", () => state && renderEnabledSteps());

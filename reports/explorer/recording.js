@@ -15,7 +15,7 @@ const goToEvent = (index) => navigateToHash(`#${index}`, renderLocation);
 
 async function renderLocation() {
   if (!about.count) {
-    setStatus("There are no events.");
+    setStatus("The recording has no events.");
     return;
   }
   currentIndex = parseHash(location.hash) ?? about.start;
@@ -42,12 +42,14 @@ function renderEventList() {
   enableNavigation(findPreviousIndex() !== undefined, findNextIndex() !== undefined);
   const items = visibleEvents.map((event) => {
     const button = createElement("button", "", findingIndices.has(event.index) ? "marked" : "");
-    button.append(createElement("span", event.label, "track"), createElement("code", event.text));
+    const text = createElement("code");
+    text.append(...allowLineBreaks(event.text));
+    button.append(createElement("span", event.label, "track"), text);
     if (event.index === currentIndex) button.setAttribute("aria-current", "true");
     button.addEventListener("click", () => goToEvent(event.index));
     return createListItem(button);
   });
-  if (!items.length) items.push(createElement("li", "No event matches."));
+  if (!items.length) items.push(createElement("li", "No event matches the filter."));
   byId("events").replaceChildren(...items);
   scrollToCurrent(byId("events"));
 }
@@ -55,7 +57,7 @@ function renderEventList() {
 function renderEventFields({ wall, ...fields }) {
   // `time` shows the same clock, formatted
   const body = createElement("tbody");
-  body.append(...Object.entries(fields).map(([name, value]) => createLabelledRow(name, name, [value])));
+  body.append(...Object.entries(fields).map(([name, value]) => createLabelledRow(name, name, allowLineBreaks(value))));
   byId("event").replaceChildren(body);
 }
 
@@ -64,7 +66,7 @@ function renderFindings() {
   const items = about.findings.map((finding, i) => {
     const details = createElement("details");
     const name = createElement("summary");
-    name.append(createElement("strong", finding.property), finding.doubt ? " is not decided" : " is violated");
+    name.append(createElement("strong", finding.property), finding.doubt ? " is inconclusive" : " is violated");
     const links = createElement("ul");
     links.append(
       ...finding.places.map(({ index, label }) => {
@@ -76,7 +78,7 @@ function renderFindings() {
     details.append(
       name,
       ...finding.facts.map(([label, text]) => createElement("p", `${label}: ${text}`)),
-      createElement("p", "shown by"),
+      createElement("p", "Evidence:"),
       links,
     );
     details.open = i === 0;
@@ -84,7 +86,7 @@ function renderFindings() {
     item.className = finding.doubt ? "doubt" : "";
     return item;
   });
-  if (!items.length) items.push(createElement("li", "none", "none"));
+  if (!items.length) items.push(createElement("li", "No violations found.", "none"));
   byId("findings").replaceChildren(...items);
 }
 
@@ -98,7 +100,7 @@ function highlightCurrentFinding() {
 // Shows each property's verdict for the recording up to the current event.
 async function validatePrefix() {
   const at = currentIndex;
-  setStatus("Judging …");
+  setStatus("Validating…");
   await renderLatest(
     "event",
     () => callApi("judge", { at }),
@@ -111,13 +113,13 @@ async function validatePrefix() {
           const checkCount = property.checked ? ` (${property.checked})` : "";
           return createPropertyItem(
             property.name,
-            `${property.verdict}${checkCount}`,
+            `${property.verdict === "not decidable" ? "not checked" : property.verdict}${checkCount}`,
             classes,
             about.properties[property.name],
           );
         }),
       );
-      byId("judged-title").textContent = `Decided up to event ${at + 1}`;
+      byId("judged-title").textContent = `Verdicts up to event ${at + 1}`;
       byId("judged-part").hidden = false;
       setStatus("");
     },
@@ -134,7 +136,9 @@ const keyActions = {
 initializePage((description) => {
   about = description;
   setTitle(about.title);
-  byId("about").textContent = [`${about.verdict}: ${about.reason}`, about.limit].filter(Boolean).join("; ");
+  byId("about").textContent = `${about.verdict}: ${about.reason}`;
+  byId("diagnosis-text").textContent = about.limit;
+  byId("diagnosis").hidden = !about.limit;
   for (const finding of about.findings) finding.places.forEach(({ index }) => findingIndices.add(index));
   renderFindings();
   renderSummary(about.story, (index) => `#${index}`);

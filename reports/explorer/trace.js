@@ -12,7 +12,9 @@ function renderTrace() {
     ...cursor.path.map((name, i) => {
       const button = createElement("button", "", i >= cursor.position ? "step later" : "step");
       button.title = name;
-      button.append(createElement("span", String(i + 1), "number"), " ", createElement("code", name, "name"));
+      const label = createElement("code", "", "name");
+      label.append(...allowLineBreaks(name));
+      button.append(createElement("span", String(i + 1), "number"), " ", label);
       if (i + 1 === cursor.position) button.setAttribute("aria-current", "step");
       button.addEventListener("click", () => goToPosition(i + 1));
       return createListItem(button);

@@ -1526,7 +1526,7 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.reports.diagram.data": (
         "zabcheck.reports.diagram.data",
-        "Beside=BaselineColumn Changed=RowChange Kind=RowKind SAME=SAME_AS_BASELINE",
+        "Beside=BaselineDiff Changed=RowChange Kind=RowKind SAME=SAME_AS_BASELINE",
     ),
     "zabcheck.reports.diagram.events": (
         "zabcheck.reports.diagram.from_recording",
@@ -1558,8 +1558,10 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.reports.diagram.svg": (
         "zabcheck.reports.diagram.svg",
         (
-            "CHARACTER=CHAR_WIDTH FOOT=FOOTER_HEIGHT HEAD=HEADER_HEIGHT LANE=LANE_WIDTH NAMES=NAME_COLUMN_WIDTH "
-            "ROW=ROW_HEIGHT SIDE=SIDE_PADDING SLOT=SLOT_SPACING TITLE=TITLE_HEIGHT "
+            "CHARACTER=CHAR_WIDTH FOOT=FOOTER_HEIGHT HEAD=HEADER_HEIGHT "
+            "LANE=zabcheck.reports.diagram.layout:LANE_WIDTH NAMES=NAME_COLUMN_WIDTH ROW=ROW_HEIGHT "
+            "SIDE=zabcheck.reports.diagram.layout:SIDE_PADDING "
+            "SLOT=zabcheck.reports.diagram.layout:SLOT_SPACING TITLE=TITLE_HEIGHT "
             "TOLD=DESCRIPTION_COLUMN_WIDTH drawn=render_sequence_svg heads=render_lane_header_svg"
         ),
     ),

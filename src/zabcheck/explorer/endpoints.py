@@ -39,5 +39,5 @@ def require_int(request: dict[str, Any], key: str, maximum: int) -> int:
     """Return ``request[key]``. Raise `UsageError` unless it is an integer from 0 to ``maximum``."""
     value = request.get(key)
     if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= maximum:
-        raise UsageError(f"{key} must be a whole number from 0 to {maximum}")
+        raise UsageError(f"'{key}' must be an integer from 0 to {maximum}")
     return value

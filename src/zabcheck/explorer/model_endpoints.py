@@ -13,6 +13,7 @@ from zabcheck.checker.stepping.stepper import SAFETY_KINDS
 from zabcheck.explorer.endpoints import Endpoints, require_int
 from zabcheck.reports import json_keys
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
+from zabcheck.reports.diagram.notation import explain_notation
 from zabcheck.reports.diagram.svg import render_lane_header_svg, render_sequence_svg
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -88,6 +89,7 @@ class ModelEndpoints(Endpoints):
             "taken": list(state.taken),
             "stopped": state.stopped,
             "fields": [[sanitize_line(field), sanitize_line(value)] for field, value in state.fields],
+            "notation": explain_notation(state.fields),
             "changed": _serialize_changes(state.changed),
             "enabled": [
                 {
@@ -104,8 +106,8 @@ class ModelEndpoints(Endpoints):
         """Return the sequence diagram of the requested path, and its lane header, as SVG."""
         root, path = _parse_path(request)
         if len(path) > _MAX_DIAGRAM_STEPS:
-            raise UsageError(f"a run of more than {_MAX_DIAGRAM_STEPS:,} steps is not drawn")
-        diagram = build_trace_diagram(self._explorer.build_trace(root, path), conclusion="a run")
+            raise UsageError(f"cannot draw a trace of more than {_MAX_DIAGRAM_STEPS:,} steps")
+        diagram = build_trace_diagram(self._explorer.build_trace(root, path), conclusion="trace")
         return {
             "picture": render_sequence_svg(diagram, standalone=False, style=False),
             "heads": render_lane_header_svg(diagram),
@@ -120,7 +122,7 @@ class ModelEndpoints(Endpoints):
         """Return a shortest extension of the path that violates or reaches a property, or why none was found."""
         name = request.get("property")
         if not isinstance(name, str):
-            raise UsageError("property must be the name of one")
+            raise UsageError("'property' must be a property name")
         result = self._explorer.find_shortest_path(
             *_parse_path(request), name, self._search_seconds, self.closing.is_set
         )
@@ -135,7 +137,7 @@ def _parse_path(request: dict[str, Any]) -> tuple[int, list[str]]:
         or len(path) > _MAX_PATH_LENGTH
         or not all(isinstance(name, str) for name in path)
     ):
-        raise UsageError("path must be a list of the names of steps")
+        raise UsageError(f"'path' must be a list of at most {_MAX_PATH_LENGTH:,} step names")
     return require_int(request, "root", 2**31), path
 
 

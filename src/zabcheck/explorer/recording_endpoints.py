@@ -10,6 +10,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.explorer.endpoints import Endpoints, require_int
 from zabcheck.reports.commands.validate import build_finding_document
 from zabcheck.reports.explorer.summary import serialize_violation_summary
+from zabcheck.reports.html import needs_attention
 from zabcheck.reports.text.events import (
     describe_event,
     format_date,
@@ -71,7 +72,7 @@ class RecordingEndpoints(Endpoints):
         tracks = {event.track: format_track_title(event) for event in reversed(self._events)}
         outcome, limits = self._outcome, [*describe_incident(self._outcome)[1:]]
         if len(self._events) == MAX_EVENTS:
-            limits.append(f"only the first {MAX_EVENTS:,} events are shown")
+            limits.append(f"Only the first {MAX_EVENTS:,} events are shown.")
         findings = [
             self._serialize_finding(finding) for finding in merge_duplicate_findings(outcome.findings)
         ]
@@ -92,9 +93,13 @@ class RecordingEndpoints(Endpoints):
         }
 
     def _summarize_violation(self, outcome: Outcome) -> dict[str, Any] | None:
-        """Return the summary of the first violation, with links into the timeline, if it has a lifecycle."""
+        """Return the summary of the first violation with links into the timeline, or else of an outage or data loss."""
         if outcome.first is None or outcome.followed is None:
-            return None
+            return (
+                serialize_violation_summary(describe_incident(outcome)[0], None)
+                if needs_attention(outcome)
+                else None
+            )
         headline = next(iter(describe_incident(outcome)), f"{outcome.first.property} is violated")
         return serialize_violation_summary(headline, self._renumber_lifecycle(outcome.followed))
 
@@ -147,7 +152,7 @@ class RecordingEndpoints(Endpoints):
         """Return the events around index ``at``, filtered by the request's optional ``track`` and ``text``."""
         track, text = request.get("track", ""), request.get("text", "")
         if not isinstance(track, str) or not isinstance(text, str):
-            raise UsageError("track and text must be words")
+            raise UsageError("'track' and 'text' must be strings")
         at, needle = require_int(request, "at", MAX_EVENTS), text.casefold()
         view = self._find_view(min(at, len(self._events) - 1))
 
@@ -193,7 +198,7 @@ class RecordingEndpoints(Endpoints):
         """Validate the recording up to and including the requested event, and return each property's verdict."""
         last = self._parse_index(request)
         if self._recording.model_name is not None:
-            raise UsageError("a recording of a model's own steps is judged as a whole only")
+            raise UsageError("an exported model trace can only be validated as a whole")
         view = self._find_view(last)
         events = [
             (i, event)

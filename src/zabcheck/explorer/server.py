@@ -78,18 +78,18 @@ class PageHandler(BaseHTTPRequestHandler):
             return
         length = self.headers.get("Content-Length", "")
         if not (length.isascii() and length.isdigit() and int(length) <= _MAX_BODY_BYTES):
-            self._send_error_json(413, "a question has a length, of at most 8 MiB")
+            self._send_error_json(413, "the request needs a Content-Length of at most 8 MiB")
             return
         body = self.rfile.read(int(length))
         if self.headers.get_content_type() != "application/json":
-            self._send_error_json(415, "a question is JSON")
+            self._send_error_json(415, "the request's Content-Type must be application/json")
             return
         try:
             request = json.loads(body)
         except (ValueError, RecursionError):
             request = None
         if not isinstance(request, dict):
-            self._send_error_json(400, "a question is a JSON object")
+            self._send_error_json(400, "the request body must be a JSON object")
             return
         try:
             response = self.server.endpoints.dispatch(self.path.removeprefix("/api/"), request)
@@ -100,7 +100,7 @@ class PageHandler(BaseHTTPRequestHandler):
             self._send_error_json(500, f"internal error: {type(error).__name__}: {error}")
             return
         if response is None:
-            self._send_error_json(404, "there is no such question")
+            self._send_error_json(404, "unknown endpoint")
         else:
             self._send_json(200, response)
 
@@ -110,7 +110,7 @@ class PageHandler(BaseHTTPRequestHandler):
         hosts = self.server.hosts
         if self.headers.get("Host") in hosts and (origin is None or origin.removeprefix("http://") in hosts):
             return True
-        self._send_error_json(403, "this is for its own page only")
+        self._send_error_json(403, "the request's Host or Origin header does not match this server")
         return False
 
     def _send_error_json(self, status: int, message: str) -> None:

@@ -49,7 +49,7 @@ def test_serves_until_signalled(start: Callable[..., subprocess.Popen[str]], sig
         assert fetch_about(read_url(process))["title"] == "two-phase-commit --rms 2"
         process.send_signal(signum)
         out, err = process.communicate(timeout=60)
-    assert (process.returncode, out, err) == (0, "", "zabcheck: ended\n")
+    assert (process.returncode, out, err) == (0, "", "zabcheck: explorer stopped\n")
 
 
 def test_opens_the_counterexample_of_a_result(

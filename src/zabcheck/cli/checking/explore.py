@@ -32,13 +32,15 @@ if TYPE_CHECKING:
     from zabcheck.explorer.endpoints import Endpoints
 
 DESCRIPTION = """\
-Go through a model in a browser, step by step: what can be done in a state, what it changes, and
-which properties are true there. The page is served on this machine alone. MODEL may also be a
-result of check --json: then its counterexample, or its witness, is the run to go through. Or it is
-a recording, as zabcheck validate takes it: then one goes through its events and the findings."""
+Browse a model, a counterexample or a recording in a web UI, served on 127.0.0.1.
+
+For a model, the page shows the current state, the enabled steps and the value of each property.
+MODEL can also be a result file from `zabcheck check --json FILE`, which opens its counterexample
+or witness, or the paths of a recording, which opens its events and findings. A recording takes
+the --release, --config and --redact options of `zabcheck validate`."""
 
 EPILOG = """\
-exit status: 0 ended by Ctrl-C or SIGTERM, 2 wrong usage, bad input, or a port that cannot be used"""
+Exit codes: 0 stopped by Ctrl-C or SIGTERM, 2 usage or input error, or the port is unavailable"""
 
 DEFAULT_PORT = 8642
 DEFAULT_SEARCH_SECONDS = 10.0
@@ -50,8 +52,10 @@ def build_parser() -> CommandParser:
     add_query_options(parser)
     _add_port_option(parser)
     add_model_file_option(parser)
-    add_option(parser, "--of FILE", "alias of --model")
-    add_time_limit(parser.add_argument_group("limits (of each search for a state)"))
+    add_option(parser, "--of FILE", "alias for --model")
+    add_time_limit(
+        parser.add_argument_group(f"limits (per path search; default {DEFAULT_SEARCH_SECONDS:g} s)")
+    )
     return parser
 
 
@@ -59,7 +63,7 @@ def _add_port_option(parser: CommandParser) -> None:
     add_option(
         parser,
         "--port N",
-        f"0 is any that is free (default {DEFAULT_PORT})",
+        f"port to listen on; 0 picks a free port (default {DEFAULT_PORT})",
         type=IntegerParser(0, 65535),
         default=DEFAULT_PORT,
     )
@@ -67,13 +71,17 @@ def _add_port_option(parser: CommandParser) -> None:
 
 def run(arguments: Sequence[str]) -> int:
     """Serve the explorer for a model, a stored result or a recording until interrupted."""
+    endpoints, args = load_endpoints(arguments)
+    return _serve(endpoints, args.port, quiet=args.quiet)
+
+
+def load_endpoints(arguments: Sequence[str]) -> tuple[Endpoints, argparse.Namespace]:
+    """Parse the command's arguments, and return them with the endpoints for the model, result or recording."""
     parser = build_parser()
     word = parser.find_model_argument(arguments)
     if word is not None and _is_recording(word):
-        endpoints, args = _load_recording_endpoints(arguments)
-    else:
-        endpoints, args = _load_model_endpoints(parser, word, arguments)
-    return _serve(endpoints, args.port, quiet=args.quiet)
+        return _load_recording_endpoints(arguments)
+    return _load_model_endpoints(parser, word, arguments)
 
 
 def _is_recording(word: str) -> bool:
@@ -93,7 +101,10 @@ def _load_model_endpoints(
     if result is None:
         model, args = parser.parse_and_load_model(arguments)
         if args.of:
-            raise UsageError("--model goes with a result of check --json")
+            raise UsageError(
+                "--model applies only to a result file from `zabcheck check --json FILE`",
+                hint="to explore your own model, run `zabcheck explore FILE.py`",
+            )
         query = build_query(model, args)
     else:
         model = load_result_model(str(word), result.model, parser.parse_known_args(arguments)[0].of)
@@ -113,7 +124,8 @@ def _load_model_endpoints(
     )
     if root is None:
         raise UsageError(
-            f"{word}: the model has no initial state as in this result; it was of another version"
+            f"{word}: the trace's initial state is not an initial state of the model",
+            hint="the model has changed since this file was written; run the check again",
         )
     summary = (
         serialize_violation_summary(result.violation_summary, stored_trace.followed)
@@ -151,15 +163,15 @@ def _serve(endpoints: Endpoints, port: int, *, quiet: bool) -> ExitStatus:
         server = PageServer(endpoints, port)
     except OSError as error:
         raise UsageError(
-            f"--port: cannot listen on {LOOPBACK}:{port}: {error.strerror}; --port 0 takes a free one"
+            f"cannot listen on {LOOPBACK}:{port}: {error.strerror}", hint="use --port 0 to pick a free port"
         ) from error
     with server:
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         try:
-            print_stderr(f"zabcheck: exploring on {server.address} (Ctrl-C ends)")
+            print_stderr(f"zabcheck: explorer running on {server.address} (press Ctrl-C to stop)")
             server.serve_forever()
         except KeyboardInterrupt:
             endpoints.closing.set()
             if not quiet:
-                print_stderr("zabcheck: ended")
+                print_stderr("zabcheck: explorer stopped")
     return ExitStatus.HOLDS

@@ -1,0 +1,58 @@
+"""Regenerates the screenshots in docs/images: ``python docs/site/screenshots.py``.
+
+Needs Chromium on the PATH, and Playwright from the development dependencies.
+"""
+
+from __future__ import annotations
+
+import shutil
+import sys
+import tempfile
+import threading
+from pathlib import Path
+
+from playwright.sync_api import Page, sync_playwright
+
+from zabcheck.cli.checking.explore import load_endpoints
+from zabcheck.cli.main import main
+from zabcheck.explorer.server import PageServer
+
+IMAGES = Path(__file__).parents[1] / "images"
+# Grayscale antialiasing keeps the PNG files small.
+CHROMIUM_ARGUMENTS = ("--no-sandbox", "--disable-gpu", "--disable-lcd-text", "--disable-background-networking")
+
+
+def capture_report(tab: Page, report: Path) -> None:
+    """Capture the sequence diagram of an HTML report, with the root cause selected."""
+    tab.goto(report.as_uri())
+    tab.evaluate("scrollTo(0, document.querySelector('.run').offsetTop - 12)")
+    tab.screenshot(path=IMAGES / "report.png")
+
+
+def capture_explorer(tab: Page, result: Path) -> None:
+    """Capture the explorer at the root cause of a counterexample."""
+    with PageServer(load_endpoints([str(result)])[0], 0) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        tab.goto(server.address)
+        tab.wait_for_selector("#run > svg")
+        tab.click("#story .mistake a")
+        tab.wait_for_selector("#run .row.chosen")
+        tab.check("#changed")
+        tab.screenshot(path=IMAGES / "explorer.png")
+        server.shutdown()
+
+
+def capture_all() -> None:
+    """Check the default ZooKeeper model, and capture both pages of its counterexample at 1280 × 900."""
+    chromium = shutil.which("chromium") or sys.exit("chromium is not installed")
+    with tempfile.TemporaryDirectory() as directory, sync_playwright() as playwright:
+        report, result = Path(directory, "report.html"), Path(directory, "result.json")
+        main(["check", "zookeeper", "--quiet", "--html", str(report), "--json", str(result)])
+        browser = playwright.chromium.launch(executable_path=chromium, args=CHROMIUM_ARGUMENTS)
+        tab = browser.new_page(viewport={"width": 1280, "height": 900}, color_scheme="light")
+        capture_report(tab, report)
+        capture_explorer(tab, result)
+
+
+if __name__ == "__main__":
+    capture_all()
