@@ -10,7 +10,7 @@ from zabcheck.reports.commands.check_summary import (
     describe_verdict,
     list_known_bug_remarks,
 )
-from zabcheck.reports.commands.guarantees import describe_vacuous, list_context
+from zabcheck.reports.commands.guarantees import list_context
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -88,8 +88,11 @@ def build_check_page(result: CheckResult) -> ReportPage:
         verdict=result.verdict,
         query=result.title,
         diagram=diagram,
-        title=f"{result.model}: {result.verdict}{describe_vacuous(result.vacuous)}",
-        summary=(result.reason or "All reachable states within the bounds were checked.",),
+        title=describe_verdict(result),
+        # The title of an incomplete result already gives the reason.
+        summary=()
+        if result.verdict == "incomplete"
+        else (result.reason or "All reachable states within the bounds were checked.",),
         remarks=tuple(
             remark for remark in list_context(result) if remark not in list_known_bug_remarks(result)
         ),

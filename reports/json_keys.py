@@ -153,7 +153,7 @@ BUG: Keys = ("name", "sentence", "needs", "caught_by", "source", "affects", "har
 # reports/diagram/data.py, as embedded in HTML reports for page.js
 
 DIAGRAM_ROW: Keys = (
-    *("name", "detail", "sentence", "kind", "lanes", "fault"),
+    *("name", "detail", "sentence", "kind", "lanes", "fault", "time"),
     *(JsonKey("changes", (*CHANGE, "durable")), "down", "remark", JsonKey("story", attribute="description")),
 )
 DIAGRAM_ARROW: Keys = ("sender", "receiver", "text", "sent", "ended", "received")

@@ -19,7 +19,12 @@ from zabcheck.explorer.server import PageServer
 
 IMAGES = Path(__file__).parents[1] / "images"
 # Grayscale antialiasing keeps the PNG files small.
-CHROMIUM_ARGUMENTS = ("--no-sandbox", "--disable-gpu", "--disable-lcd-text", "--disable-background-networking")
+CHROMIUM_ARGUMENTS = (
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-lcd-text",
+    "--disable-background-networking",
+)
 
 
 def capture_report(tab: Page, report: Path) -> None:

@@ -41,11 +41,12 @@ class Row:
     down: frozenset[int] = frozenset()  # lanes whose actor is not running after this row
     remark: str = ""  # commentary shown above the row
     description: str = ""  # the effect of this particular step, if the model narrates it
+    time: str = ""  # of a recorded event
 
     @property
     def label(self) -> str:
         """The text shown next to the row."""
-        return self.description or self.name
+        return f"{self.time} {self.description or self.name}".lstrip()
 
     @property
     def durable_writes(self) -> tuple[str, ...]:

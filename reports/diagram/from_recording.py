@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports.diagram.data import Arrow, Diagram, Row, RowChange
@@ -46,15 +47,8 @@ def build_outcome_diagram(outcome: Outcome) -> Diagram:
             descriptions.get(number) or f"{format_event_source(event)} {format_event_details(event)}"
         )
         down = rows[-1].down if rows else frozenset()
-        rows.append(
-            _build_row(
-                event,
-                f"{format_time_of_day(time)} {description}".strip(),
-                outcome.findings,
-                lane_indices[_get_lane(event)],
-                down,
-            )
-        )
+        row = _build_row(event, description.strip(), outcome.findings, lane_indices[_get_lane(event)], down)
+        rows.append(replace(row, time=format_time_of_day(time)))
     return Diagram(
         headline=f"{sanitize_name(first.property)} is {'inconclusive' if first.doubt else 'violated'}",
         clause=sanitize_line(first.observed),

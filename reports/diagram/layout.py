@@ -10,6 +10,7 @@ import math
 import re
 from collections import defaultdict
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING
 
@@ -47,8 +48,7 @@ class Route:
     side: int  # -1 if the message runs left of the sender's lane, 1 if right
     last_row: int  # one past the final row for a message in transit
     offset: int  # pixels from the sender's lane
-    label: str = ""  # empty if another route's label covers this message
-    insets: tuple[int, int] = (0, 0)  # pixels that the label keeps clear of the lanes in `span`
+    label: str = ""  # empty if another message's label takes its place
 
     @property
     def crosses(self) -> bool:
@@ -72,6 +72,13 @@ class LaneLayout:
     def __init__(self, diagram: Diagram, preferred_width: int, max_width: int) -> None:
         self.titles = [abbreviate(title, MAX_TITLE_LENGTH) for title in diagram.lanes]
         self.routes = _add_labels(list(_route_messages(diagram)))
+        self._offsets: dict[
+            tuple[int, int, int], int
+        ] = {}  # by lane, side and row: the outermost slot in use
+        for route in self.routes:
+            for row in range(route.arrow.sent + 1, route.last_row + 1):
+                key = route.sender, route.side, row
+                self._offsets[key] = max(self._offsets.get(key, 0), route.offset)
         # A single lane still needs a gap for its messages.
         titles = [*self.titles, "", ""][: max(len(self.titles), 2 if self.routes else 1)]
         halves = [math.ceil(len(title) * TITLE_CHAR_WIDTH / 2) + 6 for title in titles]
@@ -82,9 +89,20 @@ class LaneLayout:
         self.width = self.positions[-1] + right
 
     def get_label_range(self, route: Route) -> tuple[int, int]:
-        """Return the x coordinates between which the label of ``route`` must lie."""
-        left, right = route.span
-        return self.positions[left] + route.insets[0], self.positions[right] - route.insets[1]
+        """Return the x coordinates between which the label of ``route`` must lie.
+
+        The label stays within the widest gap if it fits there, so that no lane runs through it.
+        """
+        ranges = [
+            (
+                self.positions[lane] + self._get_inset(lane, 1, route),
+                self.positions[lane + 1] - self._get_inset(lane + 1, -1, route),
+            )
+            for lane in range(*route.span)
+        ]
+        left, right = max(ranges, key=lambda bounds: bounds[1] - bounds[0])
+        fits = _measure_two_lines(route.label) * CHAR_WIDTH <= right - left
+        return (left, right) if fits else (ranges[0][0], ranges[-1][1])
 
     def wrap_label(self, route: Route) -> list[str]:
         """Return the label of ``route`` as at most two lines that fit its range."""
@@ -100,12 +118,16 @@ class LaneLayout:
             return [abbreviate(route.label, length)]
         return [route.label[: ends[-1]], abbreviate(route.label[ends[-1] :].lstrip(), length)]
 
+    def _get_inset(self, lane: int, side: int, route: Route) -> int:
+        """Return the distance that the label of ``route`` keeps from ``lane`` to clear the messages beside it."""
+        return self._offsets.get((lane, side, route.last_row), LANE_CLEARANCE) + LABEL_PADDING
+
     def _choose_gaps(self, preferred_total: int, max_total: int) -> list[int]:
         """Return the width of each gap between lanes, for the most readable labels that fit."""
         gaps = self._fit_gaps(len)
         if sum(gaps) > preferred_total:
             for limit in (math.inf, *_ABBREVIATED_LENGTHS):
-                gaps = self._fit_gaps(lambda label, limit=limit: min(_measure_two_lines(label), limit))  # type: ignore[misc]
+                gaps = self._fit_gaps(partial(_measure_two_lines, limit=limit))
                 if sum(gaps) <= max_total:
                     break
         while gaps and sum(gaps) < preferred_total and min(gaps) < LANE_WIDTH:
@@ -118,7 +140,8 @@ class LaneLayout:
         labelled = (route for route in self.routes if route.label)
         for route in sorted(labelled, key=lambda route: route.span[1] - route.span[0]):
             left, right = route.span
-            missing = measure(route.label) * CHAR_WIDTH + sum(route.insets) + 1 - sum(gaps[left:right])
+            insets = self._get_inset(left, 1, route) + self._get_inset(right, -1, route)
+            missing = measure(route.label) * CHAR_WIDTH + insets + 1 - sum(gaps[left:right])
             for gap in range(left, right):
                 gaps[gap] += max(math.ceil(missing / (right - left)), 0)
         return gaps
@@ -144,26 +167,22 @@ def _route_messages(diagram: Diagram) -> Iterator[Route]:
 
 
 def _add_labels(routes: Sequence[Route]) -> list[Route]:
-    """Label the routes. Of those that end in the same row and span, the first gets a label for all."""
-    groups: dict[tuple[int, tuple[int, int]], list[Route]] = defaultdict(list)
-    offsets: dict[tuple[int, int, int], int] = {}  # by lane, side and row: the outermost slot in use
-    for route in routes:
-        groups[route.last_row, route.span].append(route)
-        for row in range(route.arrow.sent + 1, route.last_row + 1):
-            key = route.sender, route.side, row
-            offsets[key] = max(offsets.get(key, 0), route.offset)
+    """Label the routes, with at most one label per row and gap.
 
-    def label_route(route: Route) -> Route:
-        group = groups[route.last_row, route.span]
-        left, right = (
-            offsets.get((lane, side, route.last_row), LANE_CLEARANCE) + LABEL_PADDING
-            for lane, side in zip(route.span, (1, -1), strict=True)
-        )
-        return (
-            replace(route, label=_format_label(group), insets=(left, right)) if route is group[0] else route
-        )
-
-    return list(map(label_route, routes))
+    Messages with the same span and fate share a label. A received message takes precedence over a lost one.
+    """
+    groups: dict[tuple[bool, int, tuple[int, int]], list[int]] = defaultdict(list)
+    for index, route in enumerate(routes):
+        groups[not route.crosses, route.last_row, route.span].append(index)
+    labelled = list(routes)
+    occupied: set[tuple[int, int]] = set()  # row and gap
+    for (_, row, span), indices in sorted(groups.items()):
+        cells = {(row, gap) for gap in range(*span)}
+        if occupied.isdisjoint(cells):
+            occupied |= cells
+            label = _format_label([routes[index] for index in indices])
+            labelled[indices[0]] = replace(routes[indices[0]], label=label)
+    return labelled
 
 
 def _format_label(group: Sequence[Route]) -> str:
@@ -181,5 +200,6 @@ def _split_evenly(label: str) -> list[str]:
     return min(splits, key=lambda lines: max(map(len, lines)), default=[label])
 
 
-def _measure_two_lines(label: str) -> int:
-    return max(map(len, _split_evenly(label)))
+def _measure_two_lines(label: str, limit: float = math.inf) -> float:
+    """Return the length of the longer line of the split ``label``, but at most ``limit``."""
+    return min(max(map(len, _split_evenly(label))), limit)

@@ -1,9 +1,9 @@
 // Line breaking for field paths and state values. Shared by the HTML report and the explorer.
 "use strict";
 
-// Returns `text` as nodes that can wrap before a member or subscript, after "(" and after "=", but not within a word.
+// Returns `text` as nodes that can wrap before a member or subscript or after "(" or "/", but not within a word.
 function allowLineBreaks(text) {
   return text
-    .split(/(?=\.\p{L}|\[)|(?<=\((?!\))|\p{L}=)/u)
+    .split(/(?=\.\p{L}|\[)|(?<=\((?!\))|\w\/)/u)
     .flatMap((part, i) => (i ? [document.createElement("wbr"), part] : [part]));
 }

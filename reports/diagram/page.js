@@ -17,6 +17,7 @@
       row.detail,
       row.sentence,
       row.story,
+      row.time,
       ...row.changes.flatMap((c) => [c.field, c.before, c.after]),
       ...getArrowsAt(i + 1).map((a) => a.text),
     ]
@@ -98,7 +99,7 @@
     const parts = [createElement("h2", title)];
     if (row) {
       if (row.remark) parts.push(createElement("p", row.remark, "remark"));
-      if (row.story) parts.push(createElement("p", row.story));
+      if (row.story) parts.push(createElement("p", `${row.time} ${row.story}`.trim()));
       if (row.detail) parts.push(createElement("p", row.detail));
       if (row.sentence) parts.push(createElement("p", row.sentence, "soft"));
       const baselineNote = diagram.beside?.notes[number - 1];

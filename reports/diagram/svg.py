@@ -251,16 +251,12 @@ class _SequenceRenderer:
         return render_element("circle", css_class, cx=x, cy=y, r=5)
 
     def _render_disk_icon(self, lane: int, number: int, row: Row) -> str:
-        """Render a disk icon beside a step with durable writes, on the side where no message arrives."""
-        arrives_from_left = any(
-            a.ended == number
-            and a.received
-            and a.receiver == lane
-            and a.sender is not None
-            and a.sender < lane
-            for a in self._diagram.arrows
-        )
-        left, top = self._lane_x(lane) + (12 if arrives_from_left else -22), self._row_y(number) - 6
+        """Render a disk icon beside a step with durable writes, on a side without an arriving or departing message."""
+        routes = self._layout.routes
+        arrivals = {-r.side for r in routes if r.crosses and r.last_row == number and r.receiver == lane}
+        departures = {r.side for r in routes if r.arrow.sent == number and r.sender == lane}
+        left = self._lane_x(lane) + (12 if -1 in (arrivals or departures) else -22)
+        top = self._row_y(number) - 6
         body = f"M{left},{top + 2.5} V{top + 9} A5,2.4 0 0 0 {left + 10},{top + 9} V{top + 2.5}"
         tooltip = f"<title>{escape_text('Written to disk: ' + ', '.join(row.durable_writes))}</title>"
         lid = render_element("ellipse", "disk", cx=left + 5, cy=top + 2.5, rx=5, ry=2.4)

@@ -27,8 +27,8 @@ function setStatus(message, isError = false) {
 }
 
 // Scrolls a list to center its current item, without scrolling the page.
-function scrollToCurrent(list) {
-  const item = list.querySelector("[aria-current]");
+function scrollToCurrent(list, selector = "[aria-current]") {
+  const item = list.querySelector(selector);
   if (item) list.scrollTop = item.offsetTop - (list.clientHeight - item.offsetHeight) / 2;
 }
 

@@ -93,6 +93,7 @@ function renderEnabledSteps() {
     );
   }
   byId("steps").replaceChildren(...items);
+  scrollToCurrent(byId("steps"), ".next");
   byId("steps-title").textContent = `Enabled steps (${state.enabled.length})`;
 }
 

@@ -9,9 +9,10 @@ import pytest
 from tests.explorer.conftest import serve, wait_for_position
 from tests.explorer.test_page import open_explorer
 from tests.reports.geometry import (
+    find_abbreviated_labels,
     find_broken_words,
+    find_clipped_steps,
     find_layout_problems,
-    find_shortened_text,
     list_visible_lanes,
 )
 from zabcheck.checker import native_available
@@ -51,7 +52,7 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
             wait_for_position(tab, f"step {position} of {steps}")
             assert list_visible_lanes(tab) == ["s1", "s2", "s3"]
             assert find_layout_problems(tab) == {}
-            assert find_shortened_text(tab) == []
+            assert find_abbreviated_labels(tab) == find_clipped_steps(tab) == []
             assert find_broken_words(tab, "#state, #steps, #taken") == []
             assert "1.1=-1" in tab.locator("#notation dt").all_inner_texts()
         assert page.axe() == []
@@ -59,7 +60,12 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("name", "scope"),
-    [("zookeeper", {"election": "fine"}), ("zookeeper", {"servers": 5}), ("zab", {"servers": 5}), ("lock", {})],
+    [
+        ("zookeeper", {"election": "fine"}),
+        ("zookeeper", {"servers": 5}),
+        ("zab", {"servers": 5}),
+        ("lock", {}),
+    ],
 )
 def test_random_trace_shows_all_lanes(page: Page, name: str, scope: dict[str, object]) -> None:
     model = models()[name]

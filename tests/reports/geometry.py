@@ -82,9 +82,16 @@ def find_layout_problems(tab: Tab) -> dict[str, list[str]]:
     return {name: problems for name, script in scripts.items() if (problems := tab.evaluate(script))}
 
 
-def find_shortened_text(tab: Tab) -> list[str]:
-    """Return the message labels that are abbreviated and the step names that are clipped."""
-    return [*tab.evaluate(_FIND_ABBREVIATED_LABELS), *tab.evaluate(_FIND_CLIPPED_STEPS)]
+def find_abbreviated_labels(tab: Tab) -> list[str]:
+    """Return the message labels that do not show their whole text."""
+    labels: list[str] = tab.evaluate(_FIND_ABBREVIATED_LABELS)
+    return labels
+
+
+def find_clipped_steps(tab: Tab) -> list[str]:
+    """Return the step names that do not fit their row."""
+    names: list[str] = tab.evaluate(_FIND_CLIPPED_STEPS)
+    return names
 
 
 def find_broken_words(tab: Tab, selector: str) -> list[str]:

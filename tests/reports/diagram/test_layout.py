@@ -58,11 +58,22 @@ def test_messages_that_end_together_share_a_label() -> None:
     assert list_labels(lay_out(2, *in_transit)) == [["3 in transit"], [], []]
 
 
+def test_received_message_keeps_its_label_beside_a_lost_one() -> None:
+    lost = Arrow(1, 0, "old vote", 1, 2, received=False)
+    assert list_labels(lay_out(3, lost, deliver(2, 0, "new vote"))) == [[], ["new vote"]]
+
+
 @given(st.integers(1, 9), st.data())
 def test_labels_fit_between_their_lanes(lanes: int, data: st.DataObject) -> None:
     lane = st.none() | st.integers(0, lanes - 1)
     arrows = st.builds(
-        Arrow, lane, lane, st.text("ab (,)", max_size=90), st.integers(0, 3), st.integers(3, ROWS), st.booleans()
+        Arrow,
+        lane,
+        lane,
+        st.text("ab (,)", max_size=90),
+        st.integers(0, 3),
+        st.integers(3, ROWS),
+        st.booleans(),
     )
     layout = lay_out(lanes, *data.draw(st.lists(arrows, max_size=8)))
     for route, lines in zip(layout.routes, list_labels(layout), strict=True):

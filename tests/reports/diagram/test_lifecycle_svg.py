@@ -56,7 +56,7 @@ def test_uncommitted_transaction_is_not_marked_lost() -> None:
     uncommitted = tuple(dataclasses.replace(event, status="") for event in LOST.moments)
     svg = lifecycle_svg.render_lifecycle_svg(dataclasses.replace(LOST, moments=uncommitted))
     assert list_texts(svg, "lost") == []
-    assert list_texts(svg, "gone") == ["gone"]
+    assert list_texts(svg, "gone") == ["removed"]
 
 
 @pytest.mark.parametrize("lifecycle", [LOST, HELD_TWICE])

@@ -86,7 +86,7 @@ def test_print_layout_is_light_and_shows_all_steps(page: Page, page_file: Path) 
         assert names.count() == tab.locator(".diagram .row").count() > 0
         seen = tab.locator(".step:visible .name")
         assert all(seen.nth(i).bounding_box()["width"] > 5 for i in (0, seen.count() - 1))  # type: ignore[index]
-        table_rows = tab.locator("section:has(h2:text-matches('^(Steps|Events)$')) tbody tr")
+        table_rows = tab.locator("section:has(h2:text-matches('^(State changes|Event details)$')) tbody tr")
         assert table_rows.count() == names.count()
 
 
@@ -107,4 +107,4 @@ def test_finding_links_to_its_diagram_rows(page: Page, tmp_path: Path) -> None:
     link = tab.locator("td.rows a").first
     link.click()
     assert tab.locator(".steps [aria-current]").get_attribute("data-row") == link.inner_text()
-    assert "shows CommitSupport" in tab.inner_text(".detail")
+    assert "Evidence for CommitSupport" in tab.inner_text(".detail")

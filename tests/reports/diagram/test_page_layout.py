@@ -7,14 +7,18 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.reports.geometry import (
+    find_abbreviated_labels,
     find_broken_words,
     find_layout_problems,
-    find_shortened_text,
     list_visible_lanes,
 )
 from tests.traces import outages
 from zabcheck.checker import native_available
+from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.cli.main import main
+from zabcheck.model import models
+from zabcheck.reports.diagram.from_trace import build_trace_diagram
+from zabcheck.reports.diagram.page import ReportPage, render_page
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -44,7 +48,7 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
     assert list_visible_lanes(tab) == SERVERS
     assert tab.locator(".message .label").count() > 10
     assert find_layout_problems(tab) == {}
-    assert find_shortened_text(tab) == []
+    assert find_abbreviated_labels(tab) == []
     for step in tab.locator(".step").all():
         step.click()
         assert find_broken_words(tab, ".detail") == []
@@ -67,26 +71,36 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     "command",
-    ["demo lost-write", "demo orphan-discarded", "check zab --variant leader-keeps-its-history --property P1s"],
+    [
+        "demo lost-write",
+        "demo orphan-discarded",
+        "check zab --variant leader-keeps-its-history --property P1s",
+    ],
 )
 def test_shows_three_servers_and_complete_labels(page: Page, tmp_path: Path, command: str) -> None:
     tab = open_report(page, tmp_path, command)
     assert list_visible_lanes(tab)[:3] == SERVERS
     assert tab.locator(".message .label").count() > 0
     assert find_layout_problems(tab) == {}
-    assert find_shortened_text(tab) == []
+    assert find_abbreviated_labels(tab) == []
 
 
-@pytest.mark.parametrize(
-    ("command", "lanes"),
-    [
-        ("simulate zab --servers 5 --variant leader-keeps-its-history --property P1s --seed 1", 5),
-        ("check lock --variant LOCKVARIANT", 3),
-    ],
-)
-def test_other_models_show_all_lanes(page: Page, tmp_path: Path, command: str, lanes: int) -> None:
-    tab = open_report(page, tmp_path, command)
-    assert len(list_visible_lanes(tab)) == tab.locator(".heads .title").count() >= lanes
+def test_recipe_shows_all_clients(page: Page, tmp_path: Path) -> None:
+    tab = open_report(page, tmp_path, "check lock --variant herd")
+    assert len(list_visible_lanes(tab)) == tab.locator(".heads .title").count() >= 3
+    assert find_layout_problems(tab) == {}
+
+
+@pytest.mark.parametrize("election", ["coarse", "fine"])
+def test_shows_five_servers(page: Page, tmp_path: Path, election: str) -> None:
+    model = models()["zookeeper"]
+    explorer = Explorer(model, model.scope(servers=5, election=election))
+    diagram = build_trace_diagram(explorer.build_trace(0, explorer.walk_randomly(0, (), 60, seed=1)))
+    file = tmp_path / "report.html"
+    file.write_bytes(render_page(ReportPage("violated", model.name, diagram)))
+    tab = page.open(file.as_uri())
+    assert list_visible_lanes(tab) == [*SERVERS, "s4", "s5"]
+    assert tab.locator(".message .label").count() > 10
     assert find_layout_problems(tab) == {}
 
 

@@ -47,9 +47,8 @@ def open_report(page: Page, file: Path, data: bytes) -> Any:
 
 
 def open_unfolded(page: Page, file: Path, data: bytes) -> Any:
-    """Open a report with its diagram expanded and no steps folded."""
+    """Open a report with no steps folded."""
     tab = open_report(page, file, data)
-    tab.locator(".run summary").click()
     tab.locator(".fold").click()
     return tab
 
@@ -124,7 +123,7 @@ def test_opens_with_lifecycle_diagram_for_viewport(page: Page, file: Path, sampl
     )
     assert [story.is_visible() for story in tab.locator(".story").all()] == [True, False]
     assert ROOT_CAUSE_LABEL in (tab.locator(".story").first.text_content() or "")
-    assert not tab.locator(".step").first.is_visible()
+    assert tab.locator(".story").first.bounding_box()["y"] < tab.locator(".time").bounding_box()["y"]
     page.tab.set_viewport_size({"width": 375, "height": 800})
     assert [story.is_visible() for story in tab.locator(".story").all()] == [False, True]
     assert page.axe() == []
@@ -132,7 +131,6 @@ def test_opens_with_lifecycle_diagram_for_viewport(page: Page, file: Path, sampl
 
 def test_folds_steps_between_lifecycle_events(page: Page, file: Path, violated: CheckResult) -> None:
     tab = open_report(page, file, render_page(build_check_page(violated)))
-    tab.locator(".run summary").click()
     seen = tab.locator(".step:visible").count()
     folded = [int(text.split()[1]) for text in tab.locator(".more").all_inner_texts()]
     assert min(folded) > 1
@@ -250,5 +248,5 @@ def test_passing_check_shows_summary_and_charts(page: Page, file: Path, samples:
     tab = open_report(page, file, render_page(build_check_page(samples.holds)))
     golden(tab.locator("header").inner_text())
     assert tab.locator(".charts section:first-child .bar").count() == 3
-    assert tab.locator(".charts h2").count() == 4
+    assert tab.locator(".charts h3").count() == 4
     assert page.axe() == []
