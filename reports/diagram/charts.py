@@ -56,7 +56,10 @@ def list_search_statistics(result: CheckResult) -> tuple[tuple[str, str], ...]:
         ("generated states", format_count(result.generated_states)),
         ("mean successors per state", f"{result.generated_states / result.distinct_states:.2f}"),
         ("depth", format_count(result.depth)),
-        ("widest depth", f"{widest + 1} ({format_count(levels[widest], 'state')})" if levels else ""),
+        (
+            "most new states at one depth",
+            f"{format_count(levels[widest])} (depth {widest + 1})" if levels else "",
+        ),
         ("largest growth between depths", f"×{growth:.2f}" if growth else ""),
         ("terminal states", format_count(result.terminal_states)),
         ("transitions that fired", f"{fired} of {len(result.transitions)}"),

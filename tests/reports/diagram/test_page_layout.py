@@ -85,6 +85,20 @@ def test_shows_three_servers_and_complete_labels(page: Page, tmp_path: Path, com
     assert find_abbreviated_labels(tab) == []
 
 
+def test_geometric_checks_detect_a_bad_layout(page: Page, tmp_path: Path) -> None:
+    tab = open_report(page, tmp_path, "demo orphan-discarded")
+    tab.evaluate("""() => {
+        document.querySelector(".steps").style.cssText = "width: 600px; padding-top: 9px";
+        document.querySelector(".time").style.gridTemplateColumns = "600px max-content max-content";
+        document.querySelector(".detail th").style.width = "40px";
+        document.querySelector(".message .label").textContent = "Ack(…)";
+    }""")
+    assert "s3" not in list_visible_lanes(tab)
+    assert set(find_layout_problems(tab)) == {"horizontal scrolling", "unreadable labels", "misaligned rows"}
+    assert find_abbreviated_labels(tab) == ["Ack(…)"]
+    assert find_broken_words(tab, ".detail") != []
+
+
 def test_recipe_shows_all_clients(page: Page, tmp_path: Path) -> None:
     tab = open_report(page, tmp_path, "check lock --variant herd")
     assert len(list_visible_lanes(tab)) == tab.locator(".heads .title").count() >= 3
