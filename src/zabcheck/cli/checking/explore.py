@@ -40,7 +40,8 @@ or witness, or the paths of a recording, which opens its events and findings. A 
 the --release, --config and --redact options of `zabcheck validate`."""
 
 EPILOG = """\
-Exit codes: 0 stopped by Ctrl-C or SIGTERM, 2 usage or input error, or the port is unavailable"""
+Exit codes: 0 stopped by Ctrl-C or SIGTERM,
+            2 usage or input error, or the port is unavailable"""
 
 DEFAULT_PORT = 8642
 DEFAULT_SEARCH_SECONDS = 10.0
@@ -53,9 +54,7 @@ def build_parser() -> CommandParser:
     _add_port_option(parser)
     add_model_file_option(parser)
     add_option(parser, "--of FILE", "alias for --model")
-    add_time_limit(
-        parser.add_argument_group(f"limits (per path search; default {DEFAULT_SEARCH_SECONDS:g} s)")
-    )
+    add_time_limit(parser.add_argument_group("limits (per path search)"), f"{DEFAULT_SEARCH_SECONDS:g}")
     return parser
 
 
@@ -63,7 +62,7 @@ def _add_port_option(parser: CommandParser) -> None:
     add_option(
         parser,
         "--port N",
-        f"port to listen on; 0 picks a free port (default {DEFAULT_PORT})",
+        f"port to listen on; 0 picks a free port (default: {DEFAULT_PORT})",
         type=IntegerParser(0, 65535),
         default=DEFAULT_PORT,
     )
