@@ -423,7 +423,7 @@ PROPERTIES = {
         "A former leader is re-elected before any other epoch is established, and commits its old proposal."
     ),
     "OldProposalCommitted": Entry(
-        "A proposal from an earlier epoch ends the initial history of a later epoch."
+        "An epoch starts with a transaction that a client requested in an earlier epoch."
     ),
     "TwoEpochsEstablished": Entry("Two epochs have been established."),
     "EmptyDiff": Entry("An up-to-date learner is sent an empty DIFF."),

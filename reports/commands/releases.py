@@ -117,7 +117,6 @@ def print_release_table(
     best = next(release["name"] for release in releases if release["upgrade_to"] is None)
     headline = f"ZooKeeper {best} and later have every released fix for the cataloged bugs."
     print_wrapped(console, Text(headline, style="bold"), indent=0)
-    console.print()
     print_wrapped(
         console, Text(f"{'Release':<20}{'Bugs':<8}{'Data bugs':<13}Upgrade to", style="dim"), indent=0
     )
@@ -136,10 +135,9 @@ def print_release_table(
         names = [release["name"] for release in group]
         span = " to ".join(dict.fromkeys((names[0], names[-1])))
         print_wrapped(console, Text(f"{span:<20}{bug_count:<8}{data_bug_count:<13}{upgrade}"), indent=0)
-    console.print()
     note = (
-        f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model. "
-        "The catalog contains only the bugs that zabcheck models, not every ZooKeeper bug."
+        "Counts include only the bugs that zabcheck models. "
+        f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model."
     )
     print_fields(console, (Field("Note", note),), len("Details"))
     print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))
