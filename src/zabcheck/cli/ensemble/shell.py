@@ -90,7 +90,7 @@ class EnsembleShell:
         loop = asyncio.get_running_loop()
 
         def execute(command: str) -> str:
-            self._log(command)
+            self._log(f"fault injection: {command}")
             return asyncio.run_coroutine_threadsafe(self._execute(command), loop).result()
 
         folder = self._ensemble.layout.folder

@@ -162,8 +162,10 @@ class WorkloadRunner:
         """Describe the number of clients and rounds, and count the clients' claims by kind."""
         result = self._result
         clients, rounds = format_count(self._scope.clients, "client"), format_count(result.rounds, "round")
-        claims = (format_count(number, f"'{claim}' claim") for claim, number in result.claims.items())
-        return f"{clients}, {rounds}, {', '.join(claims) or 'no progress'}"
+        claims = (
+            f"a client {claim} ({format_count(number, 'time')})" for claim, number in result.claims.items()
+        )
+        return f"{clients}, {rounds}; {'; '.join(claims) or 'no progress'}"
 
     def _list_statistics(self, outcome: Outcome) -> Iterator[Field]:
         """Yield summary lines on the injected faults, client errors and validator verdict."""
