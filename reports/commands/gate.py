@@ -133,7 +133,7 @@ def summarize_gate(
     return Summary(
         f"gate {decide_gate_verdict(counts)}",
         _describe_counts(counts) + (f" ({vacuous} vacuous)" if vacuous else ""),
-        print_body=lambda console: _print_entries(console, entries, verbose=False),
+        print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Evidence", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if explained > 1 else (),
     )
@@ -142,7 +142,7 @@ def summarize_gate(
 def print_gate(console: Console, summary: Summary, entries: Sequence[GateEntry]) -> None:
     """Print the verdict and the full details of every check."""
     print_verdict(console, summary)
-    _print_entries(console, entries, verbose=True)
+    _print_cases(console, entries, verbose=True)
     print_fields(console, summary.caveats)
 
 
@@ -158,7 +158,7 @@ def _describe_counts(counts: Mapping[str, int]) -> str:
     )
 
 
-def _print_entries(console: Console, entries: Sequence[GateEntry], *, verbose: bool) -> None:
+def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: bool) -> None:
     """Print a block for each unsuccessful check, most severe first, and then a line for each passed check.
 
     Without ``verbose``, only the first failure is explained, and its explanation is shortened.
