@@ -250,7 +250,7 @@ OTHERS = (NextEvent, Rest, Use)
 def fault_of(request: Any) -> str:
     """Return why a yielded value is not a valid request, or "" if it is valid."""
     if not isinstance(request, (*READS, *WRITES, *LOCAL, *OTHERS)):
-        return "this is not one of the requests in zabcheck.model.recipes.requests"
+        return "yield one of the requests in zabcheck.model.recipes.requests"
     parts = request.requests if isinstance(request, Multi) else (request,)
     paths = [part.path for part in parts if hasattr(part, "path")]
     folders = [path.folder if isinstance(path, Child) else path for path in paths]

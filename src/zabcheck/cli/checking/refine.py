@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.dsl.model import Model, PropertyKind
+from zabcheck.checker.dsl.scope import format_flags, list_main_bounds
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Limits, Options, Problem
 from zabcheck.checker.exploration.refinement_mapping import RefinementProperty
@@ -75,12 +76,14 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.tty.summary import Field
 
     result = replace(result, subject=query.subject)
+    bounds = Field("Bounds", format_flags(list_main_bounds(query.varied_scope)))
     writer.write_and_show(
         serialize_refinement(result),
         lambda console: print_refinement(console, result),
         page=lambda: build_refinement_page(result),
         brief=replace(
             summarize_refinement(result),
+            details=(bounds,) if result.verdict == "holds" else (),
             caveats=tuple(Field("Note", remark) for remark in query.remarks),
             next_commands=(("Details", format_command(args, "--verbose")),),
         ),
