@@ -33,8 +33,8 @@ def after(client, results):
 
 
 def test_every_recipe_and_variant_is_listed() -> None:
-    rows = re.findall(r"^\| `([a-z][a-z-]+)` \| .* \| (.*) \|$", RECIPES_PAGE, re.MULTILINE)
-    listed = {name: re.findall(r"`([a-z-]+)`", variants) for name, variants in rows}
+    items = re.findall(r"\*\*`([a-z-]+)`\.\*\* [^*]*?Variants:([^.]*)\.", RECIPES_PAGE)
+    listed = {name: re.findall(r"`([a-z-]+)`", variants) for name, variants in items}
     assert listed == {name: list(shipped(name).variants) for name in RECIPES}
 
 
