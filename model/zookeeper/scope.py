@@ -233,7 +233,7 @@ def describe_release(scope: Scope) -> str:
     """Name the modeled release for reports. The pseudo-release ``fixed`` has no version number."""
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
-    return "ZooKeeper" if scope.changed else "ZooKeeper with known bugs fixed"
+    return "ZooKeeper" if scope.changed else "ZooKeeper (known bugs fixed)"
 
 
 def server(scope: Scope) -> tuple[int, ...]:

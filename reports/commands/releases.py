@@ -1,6 +1,7 @@
 """Output of ``zabcheck releases`` and ``zabcheck bugs``: affected releases, symptoms and fixes.
 
-The functions take the commands' JSON objects, so that text and JSON have one source.
+The functions take the commands' JSON objects, so that text and JSON have one source. Only ``harm`` differs: it holds
+the label for text instead of the enumerated value.
 """
 
 from __future__ import annotations
@@ -10,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
-from zabcheck.model.zookeeper.catalog.defects import Harm
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.console import print_heading, print_wrapped
 from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands
@@ -73,9 +73,7 @@ def print_bug_list(console: Console, bugs: Iterable[JsonObject], unmodeled: Mapp
     print_wrapped(console, Text("Known ZooKeeper bugs, most severe first", style="bold"), indent=0)
     print_fields(console, (CATALOG_NOTE,))
     for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
-        _print_bug_group(
-            console, Harm(harm).label.capitalize(), {bug["name"]: bug["history"] for bug in group}
-        )
+        _print_bug_group(console, harm.capitalize(), {bug["name"]: bug["history"] for bug in group})
     _print_bug_group(console, "Reconfiguration bugs that are not modeled", unmodeled)
     console.print()
     print_next_commands(console, (("Details", "zabcheck bugs NAME"),))
@@ -103,7 +101,7 @@ def print_bug(console: Console, bug: JsonObject) -> None:
 
 def _print_bug_overview(console: Console, bug: JsonObject) -> None:
     title = Text(bug["name"], style="bold cyan").append(
-        f"  {Harm(bug['harm']).label}; {bug['remedy']}", style="not bold default"
+        f"  {bug['harm']}; {bug['remedy']}", style="not bold default"
     )
     print_wrapped(console, title, indent=0, hanging=4)
     fields = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))

@@ -36,7 +36,7 @@ def run_bugs(arguments: Sequence[str]) -> int:
         records = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
         writer.write_and_show(
             records,
-            lambda console: print_bug_list(console, records, UNMODELED_BUGS),
+            lambda console: print_bug_list(console, _label_harms(records), UNMODELED_BUGS),
             names=list_names(records),
         )
         return ExitStatus.HOLDS
@@ -57,7 +57,9 @@ def run_bugs(arguments: Sequence[str]) -> int:
         )
     record = describe_bug(bug)
     line = f"{bug.name}: {bug.harm.label}; {record['remedy']}"
-    writer.write_and_show([record], lambda console: print_bug(console, record), names=(line,))
+    writer.write_and_show(
+        [record], lambda console: print_bug(console, *_label_harms([record])), names=(line,)
+    )
     return ExitStatus.HOLDS
 
 
@@ -93,10 +95,18 @@ def run_releases(arguments: Sequence[str]) -> int:
     selected = next(release for release in release_records if release["name"] == name) | {
         "known_bugs": bugs_by_release[name]
     }
+    labeled = selected | {"known_bugs": _label_harms(bugs_by_release[name])}
     writer.write_and_show(
-        [selected], lambda console: print_release(console, selected), names=(summarize_release(selected),)
+        [selected], lambda console: print_release(console, labeled), names=(summarize_release(selected),)
     )
     return ExitStatus.HOLDS
+
+
+def _label_harms(records: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return copies of the bug records for text output, with each ``harm`` value replaced by its label."""
+    from zabcheck.model.zookeeper.catalog.bugs import Harm
+
+    return [record | {"harm": Harm(record["harm"]).label} for record in records]
 
 
 def sort_by_severity(known_bugs: Sequence[Bug]) -> list[Bug]:
