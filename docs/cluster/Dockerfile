@@ -1,4 +1,4 @@
-# From the root of the repository:  docker build -f docs/cluster/Dockerfile -t zabcheck-mpi .
+# Build from the repository root:  docker build -f docs/cluster/Dockerfile -t zabcheck-mpi .
 FROM python:3.11-bookworm
 RUN apt-get update && apt-get install -y --no-install-recommends openmpi-bin openssh-server \
     && mkdir -p /run/sshd \

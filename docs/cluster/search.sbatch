@@ -1,6 +1,6 @@
 #!/bin/bash
-# From a folder that all nodes share:  sbatch search.sbatch zab --timeouts 4 --symmetry
-# The verdict is in the job's output and in result-JOB.json. A job that loses a rank is queued again, up to three times.
+# Submit from a directory that all nodes share:  sbatch search.sbatch zab --timeouts 4 --symmetry
+# The result goes to the job's output and to result-JOB.json. A job that loses a rank is requeued up to three times.
 #SBATCH --job-name=zabcheck
 #SBATCH --nodes=4
 #SBATCH --ntasks-per-node=8

@@ -1,5 +1,7 @@
-# kubectl apply -f search.yaml; it needs the image of the Dockerfile, and a ReadWriteMany claim named zabcheck.
-# The verdict is in the launcher's log and in result.json. A job that ends without one is started again.
+# Usage: kubectl apply -f search.yaml
+# Requires a ReadWriteMany PersistentVolumeClaim named zabcheck, and the image built from the Dockerfile.
+# Replace zabcheck-mpi with the name of that image in your registry.
+# The result goes to the launcher's log and to result.json. A job that ends without a result is restarted.
 apiVersion: kubeflow.org/v2beta1
 kind: MPIJob
 metadata:

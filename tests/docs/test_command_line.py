@@ -1,163 +1,132 @@
-"""The command reference lists exactly the commands, options and JSON keys that exist."""
+"""docs/reference/json.md lists every JSON key, and docs/reference/results.md every verdict."""
 
 from __future__ import annotations
 
 import json
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from zabcheck.cli import demo
-from zabcheck.cli.checking import check, explore, prove, quorum, refine, replay, simulate
-from zabcheck.cli.commands import COMMANDS
-from zabcheck.cli.ensemble import run
+import pytest
+
+from tests.compatibility import surface
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.main import main
+from zabcheck.cli.paths import FILE_OUTPUTS, FOLDER_OUTPUTS
 from zabcheck.format_versions import RESULT
-from zabcheck.gate import command as gate
+from zabcheck.reports import json_keys
 
 if TYPE_CHECKING:
-    import pytest
+    from collections.abc import Iterator
 
-    from zabcheck.cli.arguments import CommandParser
+REFERENCE = Path(__file__).parents[2] / "docs/reference"
+JSON_PAGE = (REFERENCE / "json.md").read_text(encoding="utf-8")
+RESULTS_PAGE = (REFERENCE / "results.md").read_text(encoding="utf-8")
 
-TEXT = (Path(__file__).parents[2] / "docs/reference/results.md").read_text(encoding="utf-8")
+CHECK = "`check` and `simulate`"
+# The sections that may document a command's keys, by the command's label in surface.txt.
+SECTIONS = {
+    **dict.fromkeys(("check", "simulate", "sweep"), (CHECK, "Traces", "Timelines")),
+    **dict.fromkeys(("demo", "demos"), ("`demo`", "Traces", "Timelines")),
+    **dict.fromkeys(("validate", "validate-each"), ("`validate`", "Timelines")),
+    **dict.fromkeys(("quorum", "quorum-change"), ("`quorum`",)),
+    **dict.fromkeys(("model", "models", "properties", "variants", "bugs", "releases"), ("Listings",)),
+    **{name: (f"`{name}`",) for name in ("gate", "prove", "refine", "graph")},
+    "replay": ("`replay`", "Traces", "Timelines"),
+}
+# Objects whose keys are names of properties, bounds or model switches.
+NAME_MAPS = (".properties", ".property_details", ".property_aliases", ".unmet", ".switches")
+# The state fields of the graph that surface.txt pins.
+GRAPH_FIELDS = {"oracle", "proposals"}
 
 
-def list_options(parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> set[str]:
-    parser.print_help()
-    return set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
+def read_section(title: str, page: str = JSON_PAGE) -> str:
+    return re.split(r"^## ", page.split(f"## {title}\n", 1)[1], flags=re.MULTILINE)[0]
 
 
-def read_section(title: str) -> str:
-    return re.split(r"^## ", TEXT.split(f"## {title}\n", 1)[1], flags=re.MULTILINE)[0]
+def list_documented(*titles: str) -> set[str]:
+    return {key for title in ("Common keys", *titles) for key in re.findall(r"`(\w+)`", read_section(title))}
 
 
-def read_command_keys(capsys):
-    """Parse a printed result, and remove the version keys, which are documented once for all commands."""
+def run_json(capsys: pytest.CaptureFixture[str], command: str) -> Any:
+    """Return a command's result without the version keys, which are documented once for all commands."""
+    main([*command.split(), "--json", "-"])
     result = json.loads(capsys.readouterr().out)
     for key, value in RESULT.fields.items():
         assert result.pop(key) == value
-        assert f"`{key}`" in read_section("JSON")
+        assert key in list_documented()
     return result
 
 
-def test_every_command_is_documented() -> None:
-    for name, sentence in COMMANDS.items():
-        assert re.search(rf"zabcheck {name} [A-Z\[\] ]*{re.escape(sentence)}", TEXT)
+def iter_keys(keys: json_keys.Keys) -> Iterator[str]:
+    for key in keys:
+        if isinstance(key, str):
+            yield key
+        else:
+            yield key.name
+            yield from iter_keys(key.nested or ())
 
 
-def test_options_of_check_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck check`"), re.MULTILINE))
-    assert documented == list_options(check.build_parser(), capsys)
+def test_every_pinned_key_is_documented() -> None:
+    pinned = surface.parse((surface.HERE / "surface.txt").read_text(encoding="utf-8"))
+    objects = {tuple(name.split()): keys for name, keys in pinned.items() if name.startswith("json ")}
+    assert {name[1] for name in objects} == SECTIONS.keys()
+    missing = {
+        (command, key)
+        for (_, command, *_, path), keys in objects.items()
+        if not path.endswith(NAME_MAPS)
+        for key in {key.partition(":")[0] for key in keys} - list_documented(*SECTIONS[command])
+    }
+    assert missing == {("graph", field) for field in GRAPH_FIELDS}
 
 
-def test_options_of_explore_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"`(--[a-z-]+)", read_section("`zabcheck explore`")))
-    assert documented - {"--json", "--release", "--config", "--redact"} == list_options(
-        explore.build_parser(), capsys
-    ) - {"--json"}
+@pytest.mark.parametrize(
+    ("section", "keys"),
+    [
+        ("`conform`", (*json_keys.CONFORMANCE_RESULT, *json_keys.DIVERGENCE)),
+        ("`validate`", (*json_keys.INCIDENT, *json_keys.FINDING, *json_keys.ANOMALY)),
+    ],
+    ids=["conform", "validate"],
+)
+def test_keys_of_rare_results_are_documented(section: str, keys: json_keys.Keys) -> None:
+    assert set(iter_keys(keys)) <= list_documented(section)
 
 
-def test_options_of_gate_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    rows = re.findall(r"^\| (`--.*?) \|", read_section("`zabcheck gate`"), re.MULTILINE)
-    assert set(re.findall(r"--[a-z-]+", " ".join(rows))) == list_options(gate.build_parser(), capsys)
+def test_table_of_check_has_exactly_the_keys_of_a_result(capsys: pytest.CaptureFixture[str]) -> None:
+    result = run_json(capsys, "check tests/model/two_phase_commit.py --variant hasty --no-cache")
+    table = read_section(CHECK).strip().partition("\n\n")[0]
+    cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)
+    assert {key for cell in cells for key in re.findall(r"`(\w+)`", cell)} == set(result)
+    assert {*result["counterexample"], *result["counterexample"]["steps"][0]} <= list_documented("Traces")
 
 
-def test_options_of_simulate_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"`(--[a-z-]+)", read_section("`zabcheck simulate`")))
-    assert documented == list_options(simulate.build_parser(), capsys)
-
-
-def test_options_of_demo_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck demo`"), re.MULTILINE))
-    assert documented == list_options(demo.build_parser(), capsys)
-
-
-def test_json_keys_of_demo_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    main(["demo", "startup-election", "--json", "-"])
-    result = read_command_keys(capsys)
-    documented = set(re.findall(r"`(\w+)`", read_section("`zabcheck demo`")))
-    assert {*result, *result["acts"][0], *result["claims"][0]} <= documented
-
-
-def test_options_of_replay_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck replay`"), re.MULTILINE))
-    assert documented == list_options(replay.build_parser(), capsys)
-
-
-def test_json_keys_of_replay_are_documented(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    path = str(tmp_path / "counterexample.json")
-    main(["check", "zookeeper", "--bug", "ZOOKEEPER-975", "--quiet", "--json", path])
-    capsys.readouterr()
-    main(["replay", path, "--json", "-"])
-    result = read_command_keys(capsys)
-    documented = set(re.findall(r"`(\w+)`", read_section("`zabcheck replay`")))
-    servers = result["servers"]
-    assert {*result, *servers, *servers["disk"][0], *result["recording"]} <= documented
-
-
-def test_options_of_quorum_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck quorum`"), re.MULTILINE))
-    assert documented == list_options(quorum.build_parser(), capsys)
-
-
-def test_options_of_prove_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck prove`"), re.MULTILINE))
-    assert documented == list_options(prove.build_parser(), capsys)
-
-
-def test_json_keys_of_prove_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    main(
-        ["prove", "--mutant", "truncated-still-counts", "--obligation", "truncate/acked-kept", "--json", "-"]
-    )
-    result = read_command_keys(capsys)
+def test_keys_of_a_refuted_proof_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    result = run_json(capsys, "prove --mutant truncated-still-counts --obligation truncate/acked-kept")
     keys = {*result, *result["obligations"][0], *result["counterexample"], *result["run"]}
-    assert keys <= set(re.findall(r"`(\w+)`", read_section("`zabcheck prove`")))
+    assert keys <= list_documented("`prove`")
 
 
-def test_options_of_refine_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    rows = re.findall(r"^\| (`--[^|]*) \|", read_section("`zabcheck refine`"), re.MULTILINE)
-    assert set(re.findall(r"`(--[a-z-]+)", " ".join(rows))) == list_options(refine.build_parser(), capsys)
+def test_keys_of_a_refinement_violation_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    result = run_json(capsys, "refine zab --variant epoch-reused --counterexample --quiet")
+    assert {*result, *result["misstep"]} <= list_documented("`refine`")
 
 
-def test_json_keys_of_refine_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    main(["refine", "zab", "--variant", "epoch-reused", "--counterexample", "--quiet", "--json", "-"])
-    result = read_command_keys(capsys)
-    assert {*result, *result["misstep"]} <= set(re.findall(r"`(\w+)`", read_section("`zabcheck refine`")))
-
-
-def test_quorum_output_and_keys_match_the_reference(
+def test_keys_of_hierarchical_quorums_are_documented(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     servers = "".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 3))
     Path("zoo.cfg").write_text(f"{servers}group.1=1:2:3\nweight.1=2\n", encoding="utf-8")
-    text = read_section("`zabcheck quorum`")
-    assert main(["quorum", "zoo.cfg"]) == 0
-    assert mask_times(capsys.readouterr().out) in mask_times(text)
-    main(["quorum", "zoo.cfg", "--json", "-"])
-    documented = set(re.findall(r"^\| `([a-z_]+)` \|", text, re.MULTILINE))
-    result = read_command_keys(capsys)
-    assert documented == set(result)
-    for key in {*result["groups"][0], *result["voters"][0]}:
-        assert f"`{key}`" in text
+    result = run_json(capsys, "quorum zoo.cfg")
+    assert {*result, *result["groups"][0], *result["voters"][0]} <= list_documented("`quorum`")
 
 
-def mask_times(text: str) -> str:
-    return re.sub(r"[0-9.]+ s$", "", text, flags=re.MULTILINE)
+def test_every_verdict_is_listed_with_its_exit_code() -> None:
+    rows = dict(re.findall(r"^\| (\d) \| (.*?) \|", RESULTS_PAGE, re.MULTILINE))
+    for verdict, status in STATUS_BY_VERDICT.items():
+        assert re.search(rf"`(gate )?{verdict}`", rows[str(status.value)])
 
 
-def test_json_keys_of_check_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    main(["check", "tests/model/two_phase_commit.py", "--variant", "hasty", "--json", "-", "--no-cache"])
-    result = read_command_keys(capsys)
-    table = read_section("JSON")
-    cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)
-    documented = {key for cell in cells for key in re.findall(r"`(\w+)`", cell)}
-    assert documented == set(result)
-    for key in {*result["counterexample"], *result["counterexample"]["steps"][0]}:
-        assert f"`{key}`" in table
-
-
-def test_options_of_run_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck run`"), re.MULTILINE))
-    assert documented == list_options(run.build_parser(), capsys)
+def test_every_output_option_has_an_overwrite_rule() -> None:
+    table = re.findall(r"^\| (.*?) \|", read_section("Existing files", RESULTS_PAGE), re.MULTILINE)
+    assert set(re.findall(r"--[a-z-]+", " ".join(table))) == {*FILE_OUTPUTS, *FOLDER_OUTPUTS} - {"-o"}

@@ -49,7 +49,6 @@ FILES = {  # the input files that a page shows, identified by their first charac
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
     "docs/guides/kazoo.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
     "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
-    "docs/reference/results.md": {"zoo.cfg": "server.1="},
 }
 
 
