@@ -78,7 +78,7 @@ class RequestedReports:
         verdict: Verdict = "mistaken" if status == ExitStatus.BAD_INPUT else "undecided"
         location = LOCATION_PREFIX.match(message)
         locations = (Location(location["file"], int(location["line"])),) if location else ()
-        case = Case("question", verdict, message, locations=locations)
+        case = Case("command", verdict, message, locations=locations)
         suites = [Suite(self._title, (case,), subject=self._input_name)]
         if self._github:
             print_stderr(render_github_annotations(suites).rstrip("\n"))

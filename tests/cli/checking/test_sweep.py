@@ -84,8 +84,11 @@ def test_one_incomplete_scope_makes_the_sweep_incomplete(model: str, zabcheck, g
 
 
 @pytest.mark.slow
-def test_interrupt_lists_the_unchecked_scopes(model: str, tmp_path: Path, capsys, golden) -> None:
+def test_interrupt_lists_the_unchecked_scopes(
+    model: str, tmp_path: Path, capsys, golden, monkeypatch
+) -> None:
     """With ``--most 9`` the model is infinite and interrupts itself. Steps of 5 avoid the violation at 3."""
+    monkeypatch.setenv("COLUMNS", "120")
     report = tmp_path / "report.xml"
     command = ["check", model, "--most", "1,9,2", "--step", "5", "--engine", "interpreted"]
     assert main([*command, "--junit", str(report)]) == 3
