@@ -19,24 +19,24 @@ CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/
 .PHONY: check test test-all test-servers test-clients newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
-check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab in those bounds
+check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab with those options
 	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE),failover)
 
 SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10
 QUICK := $(SPREAD) -m "not (slow or servers or browser)"
 
-test: .venv-dev/tests  ## every property, command and reader once
+test: .venv-dev/tests  ## the quick tests
 	$(DEV) -m pytest $(QUICK) $(ARGS)
 
-test-all: .venv-dev/installed test-servers  ## everything
+test-all: .venv-dev/installed test-servers  ## all tests
 	$(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS)
 
 # Each file stays in one worker, so that its shared servers start once.
-test-servers: .venv-dev/installed  ## servers of ours and of Apache ZooKeeper, killed and cut off
+test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers $(ARGS)
 
-test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## clients that others wrote
+test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)
 
 newest:  ## the same as `make test`, with the newest packages instead of the locked ones
@@ -50,18 +50,18 @@ lint: .venv-dev/installed
 	$(DEV) -m ruff format --check
 	$(DEV) -m mypy
 
-docs: .venv-docs/installed  ## the site, in site/; fails where a link leads nowhere
+docs: .venv-docs/installed  ## build the site in site/ and check its links
 	.venv-docs/bin/python docs/site/pages.py .site
 	.venv-docs/bin/zensical build --strict
 	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir "$(CURDIR)/site" 'site/**/*.html'
 
-dist: .venv-dev/installed  ## the source distribution, and a wheel made from it that runs on other Linux systems
+dist: .venv-dev/installed  ## the source distribution, and a portable wheel built from it
 	rm -rf build dist
 	ZABCHECK_CORE=required $(DEV) -m build
 	PATH="$(CURDIR)/.venv-dev/bin:$$PATH" auditwheel repair --wheel-dir dist dist/*.whl
 	rm dist/*-linux_*.whl
 
-# Without --capture=sys pytest would keep the report of a sanitizer to itself.
+# Without --capture=sys pytest would swallow a sanitizer's report.
 sanitize: sanitize-address sanitize-thread
 
 sanitize-address: FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-wrapv
@@ -69,7 +69,7 @@ sanitize-address: RUN = LD_PRELOAD=$$(gcc -print-file-name=libasan.so) ASAN_OPTI
 sanitize-thread: FLAGS = -fsanitize=thread
 sanitize-thread: RUN = $(FIXED_ADDRESSES) LD_PRELOAD=$$(gcc -print-file-name=libtsan.so)
 
-# The thread sanitizer of older compilers stops at the address randomisation of newer kernels.
+# The thread sanitizer of older compilers fails under the address randomization of newer kernels.
 FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 
 sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
@@ -93,7 +93,7 @@ clean:
 	.venv/bin/python $(PIP) .
 	@touch $@
 
-# The clients that no distribution packages, as locked in tests/real/clients/; Spark is the jars of pyspark.
+# The clients that no distribution packages, pinned in tests/real/clients/. Spark comes from pyspark.
 $(CLIENTS)/node_modules: tests/real/clients/package-lock.json
 	mkdir -p $(CLIENTS)
 	cp tests/real/clients/package*.json $(CLIENTS)
@@ -107,7 +107,7 @@ $(CLIENTS)/jars: tests/real/clients/spark.txt
 	rm -r $(CLIENTS)/download
 	@touch "$@"
 
-# The versions and hashes of requirements/; what `make test` needs is there before the rest.
+# Pinned packages. Those for `make test` are installed first, so that it starts sooner.
 .venv-dev/tests: requirements/test.txt $(CORE_SOURCES)
 	rm -f checker/_core*.so
 	$(PYTHON) -m venv .venv-dev
@@ -124,10 +124,10 @@ $(CLIENTS)/jars: tests/real/clients/spark.txt
 	.venv-docs/bin/python $(LOCKED) $<
 	@touch $@
 
-# No address of an index, no path and no name of this machine: they are anybody's files.
+# The lock files must not contain an index URL or a local path.
 LOCK := .venv-dev/bin/uv pip compile -q --no-config --upgrade --universal --generate-hashes --no-header --no-annotate
 
-lock: .venv-dev/installed  ## the newest versions that fit together, from now on
+lock: .venv-dev/installed  ## upgrade the pinned versions
 	$(LOCK) pyproject.toml --extra dev -o requirements/dev.txt
 	$(LOCK) pyproject.toml --extra test -c requirements/dev.txt -o requirements/test.txt
 	$(LOCK) --group docs -o requirements/docs.txt

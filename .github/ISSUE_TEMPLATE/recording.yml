@@ -1,32 +1,32 @@
-name: A recording that was misjudged
-description: zabcheck validate accuses servers that did nothing wrong, misses what went wrong, or cannot read a file
+name: Wrong result from validate
+description: zabcheck validate reports a false violation, misses a real one, or cannot read a file
 body:
   - type: markdown
     attributes:
       value: |
-        Everybody can read this. `--redact` replaces hosts, paths and values in what zabcheck prints and writes; it changes no
-        file of the recording, so attach the page and not the logs.
+        Issues are public. `--redact` replaces hosts, paths and values in zabcheck's output, but can miss some, so review it.
+        The recording itself is not redacted: attach the report, not the logs.
   - type: textarea
     id: printed
     attributes:
-      label: What zabcheck validate --redact printed
+      label: Output of zabcheck validate --redact
       render: text
     validations:
       required: true
   - type: textarea
     id: happened
     attributes:
-      label: What really happened
+      label: Actual course of the incident
     validations:
       required: true
   - type: textarea
     id: page
     attributes:
-      label: The page that zabcheck validate --redact --html page.html writes
-      description: Zip it, and drop it here.
+      label: HTML report from zabcheck validate --redact --html report.html
+      description: Attach the report as a zip file.
   - type: input
     id: release
     attributes:
-      label: The release of ZooKeeper, and zabcheck --version
+      label: ZooKeeper release and zabcheck --version
     validations:
       required: true

@@ -1,19 +1,19 @@
-name: A wrong verdict of a model
-description: zabcheck says "holds" or "violated", and the protocol or the code is otherwise
+name: Wrong verdict from check
+description: zabcheck reports "holds" or "violated", but the protocol or the code behaves differently
 body:
   - type: textarea
     id: command
     attributes:
-      label: The command and what it printed
-      description: With --verbose. If the model is your own, its file as well.
+      label: Command and output
+      description: Use --verbose. Include the model file if it is your own.
       render: text
     validations:
       required: true
   - type: textarea
     id: why
     attributes:
-      label: Why that is wrong
-      description: The step that no server takes, or the run that is missing; a line of ZooKeeper's code, a JIRA issue or a log is the best reason.
+      label: Why the verdict is wrong
+      description: Name the impossible step or the missing behavior. If you can, cite ZooKeeper's source, a JIRA issue or a log.
     validations:
       required: true
   - type: input

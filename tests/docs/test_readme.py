@@ -1,4 +1,4 @@
-"""The README's dependencies, links and picture are up to date."""
+"""The list of dependencies, the links and the README's diagram are up to date."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from zabcheck.cli.main import main
 
 ROOT = Path(__file__).parents[2]
 README = (ROOT / "README.md").read_text(encoding="utf-8")
-CONSOLE = re.findall(r"```console\n(.*?)```", README, re.DOTALL)
 
 
 def test_every_dependency_has_its_reason() -> None:
@@ -22,19 +21,19 @@ def test_every_dependency_has_its_reason() -> None:
     groups = chain(file["project"]["optional-dependencies"].values(), file["dependency-groups"].values())
     wanted = [*file["project"]["dependencies"], *chain(*groups)]
     names = {re.split(r"[=<>~\[; ]", item)[0] for item in wanted} - {"zabcheck"}
-    table = README.split("## Dependencies")[1].split("## ")[0]
+    table = (ROOT / "docs/development/dependencies.md").read_text(encoding="utf-8")
     documented = {
         name
         for cell in re.findall(r"^\| ([a-z0-9, -]+) \|", table, re.MULTILINE)
         for name in cell.split(", ")
     }
-    assert documented - {"package"} == names
+    assert documented == names
 
 
 def test_relative_links_resolve() -> None:
     for folder, text in (
         (ROOT, README),
-        *((p.parent, p.read_text(encoding="utf-8")) for p in ROOT.glob("docs/*.md")),
+        *((p.parent, p.read_text(encoding="utf-8")) for p in ROOT.glob("docs/**/*.md")),
     ):
         for target in re.findall(r"\]\((?!http)([^)#]+)", text):
             assert (folder / target).exists(), target
@@ -49,4 +48,4 @@ def test_the_picture_matches_the_export(
     capsys.readouterr()
     if pytestconfig.getoption("rewrite"):
         committed.write_bytes(exported.read_bytes())
-    assert exported.read_bytes() == committed.read_bytes(), "--rewrite draws it anew"
+    assert exported.read_bytes() == committed.read_bytes(), "--rewrite regenerates the diagram"
