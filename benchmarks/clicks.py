@@ -28,8 +28,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--walks", type=int, default=20, help="how many")
-    parser.add_argument("--steps", type=int, default=60, help="how long each is, at most")
+    parser.add_argument("--walks", type=int, default=20, help="number of walks")
+    parser.add_argument("--steps", type=int, default=60, help="maximum steps per walk")
     arguments = parser.parse_args()
     for name, model in models().items():
         with PageServer(ModelEndpoints(Explorer(model, model.scope()), name), 0) as server:

@@ -1,4 +1,4 @@
-"""Prints the tables of docs/guides/model-checking.md.
+"""Measures the presets `failover` and `fle`, and finds the smallest bounds that catch each mutant.
 
 python benchmarks/failover.py            # time and memory of the presets, with a cold cache
 python benchmarks/failover.py --mutants  # the smallest bounds that catch each mutant; about ten minutes

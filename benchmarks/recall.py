@@ -53,7 +53,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         recordings = unpacked(Path(name) / "recordings")
         for legal in (False, True):
-            print("\nlegal changes" if legal else "changes that no correct ensemble makes")
+            print("\nlegal changes" if legal else "illegal changes")
             print(f"{'class':52} made reject undec accept  argument")
             for mutation in MUTATIONS:
                 if mutation.legal == legal and mutation.kind in arguments.only:

@@ -2,7 +2,7 @@
 
     make bench                                                 # a server alone, and three
     .venv/bin/python benchmarks/server.py --servers 3          # three only
-    .venv/bin/python benchmarks/server.py --long 1000000       # ours alone, looked at every 100,000 transactions
+    .venv/bin/python benchmarks/server.py --long 1000000       # the reference server, sampled every 100,000 writes
 
 Throughput depends on the machine's other load; CPU time per request does much less. All ensembles run at the same time
 and are loaded alternately, after a minute of JIT warm-up each. They share one configuration, fsync every transaction
@@ -67,7 +67,7 @@ class ReferenceEnsemble(LocalEnsemble):
 class UntracedEnsemble(LocalEnsemble):
     """An ensemble of reference servers with tracing disabled."""
 
-    name = "zabcheck, nothing recorded"
+    name = "zabcheck, recording off"
 
     def command(self, sid: int) -> list[str]:
         return [sys.executable, "-c", UNTRACED_MAIN, *super().command(sid)[3:]]
@@ -249,11 +249,11 @@ def measure_round(ensemble: LocalEnsemble, clients: int, seconds: float) -> Iter
         pipelined = load.load(kind, PIPELINE_DEPTH, seconds=seconds)
         cpu_seconds = sum(map(read_cpu_time, pids)) - before
         yield f"{label}/s, pipelined", pipelined.rate
-        yield f"  CPU us of all servers for each of the {label}", cpu_seconds / len(pipelined.latencies) * 1e6
+        yield f"  CPU microseconds of all servers per op, {label}", cpu_seconds / len(pipelined.latencies) * 1e6
         one = load.load(kind, 1, seconds=seconds)
         yield f"{label}/s, one at a time", one.rate
         yield f"  milliseconds, median of {label}", one.percentile(50)
-        yield f"  milliseconds, 99 of 100 {label}", one.percentile(99)
+        yield f"  milliseconds, 99th percentile of {label}", one.percentile(99)
     load.close()
 
 
@@ -278,7 +278,7 @@ def compare(
             found = [measure_recovery(ensemble, arguments.rounds) for ensemble in ensembles]
             rows["seconds to recover, median"] = found
     print(f"\n{servers} server{'s' if servers > 1 else ''}, {arguments.clients} clients")
-    print(f"{'':46}" + "".join(f"{kind.name:>28}" for kind in kinds) + "   ours, of it")  # type: ignore[attr-defined]
+    print(f"{'':46}" + "".join(f"{kind.name:>28}" for kind in kinds) + "   zabcheck / other")  # type: ignore[attr-defined]
     for row, values in rows.items():
         shown = "".join(f"{value:>28,.2f}" for value in values)
         print(f"{row:46}{shown}   " + "  ".join(f"{values[0] / value:.2f}" for value in values[1:]))
@@ -359,9 +359,9 @@ def main() -> None:
     parser.add_argument(
         "--warm", type=float, default=60.0, help="seconds of load before anything is measured"
     )
-    parser.add_argument("--seconds", type=float, default=3.0, help="of each measurement")
-    parser.add_argument("--rounds", type=int, default=3, help="turns of each, and leaders that are killed")
-    parser.add_argument("--long", type=int, default=0, metavar="TRANSACTIONS", help="ours alone, for so long")
+    parser.add_argument("--seconds", type=float, default=3.0, help="duration of each measurement")
+    parser.add_argument("--rounds", type=int, default=3, help="number of measurements and of leader kills")
+    parser.add_argument("--long", type=int, default=0, metavar="TRANSACTIONS", help="measure only the reference server, over this many writes")
     arguments = parser.parse_args()
     for servers in arguments.servers:
         if arguments.long:

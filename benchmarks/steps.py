@@ -43,9 +43,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--steps", type=int, default=60, help="how long the walks are")
-    parser.add_argument("--walks", type=int, default=10, help="how many")
-    parser.add_argument("--seconds", type=float, default=5, help="the limit for each")
+    parser.add_argument("--steps", type=int, default=60, help="steps per walk")
+    parser.add_argument("--walks", type=int, default=10, help="number of walks")
+    parser.add_argument("--seconds", type=float, default=5, help="time limit per walk")
     given = parser.parse_args()
     for name, (declared, scope) in SCOPES.items():
         for seen, observed in SEEN.items():

@@ -115,7 +115,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--records", type=int, default=1_000_000, help="of each server")
+    parser.add_argument("--records", type=int, default=1_000_000, help="records per server")
     arguments = parser.parse_args()
     whole = arguments.records * len(SERVERS)
     with tempfile.TemporaryDirectory() as name:

@@ -1,6 +1,6 @@
 """Measures the engines' speed and memory on the model `zab`, and optionally TLC's.
 
-    make bench                                             # every figure in docs/benchmarks.md
+    make bench                                             # all benchmarks
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
 
 Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolute times. `--spec` is
@@ -133,7 +133,7 @@ def main() -> None:
         )
         for scope in LARGE:
             print_row(
-                "native, 1 worker, nothing learned",
+                "native, 1 worker, cold cache",
                 scope,
                 run(scope, "--workers", "1", "--no-cache", cache=cache),
             )

@@ -22,28 +22,28 @@ PAGES = {
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))
 }
 NOT_RUN = {  # with the reason
-    "pip install *": "there may be no network",
-    "sudo apt-get install *": "as above",
-    ".venv-dev/bin/pip install *": "as above",
-    "make *": "it installs; .ci/run does it",
-    "CC=* make dist": "as above",
-    "python3 -m venv *": "as above",
-    "python docs/found/*": "real servers, stopped at the worst moment; tests/real does the like",
-    ".venv-dev/bin/python -m tests.implementation.campaign *": "a campaign; tests/implementation has a short one",
-    "mpirun *": "Open MPI; tests/checker/native_engine/test_mpi.py has it",
-    "zabcheck check zab * --max-memory 20G*": "billions of states",
-    "zabcheck check zab * --epochs 4 * --max-memory 18G --no-cache": "as above",
-    "zabcheck check zookeeper * --election fine * --max-memory 19000M --no-cache": "as above",
-    "zabcheck run *": "it runs until somebody ends it; tests/cli/ensemble/test_run.py does",
-    "zabcheck explore *": "as above; tests/cli/checking/test_explore.py does",
-    "zabcheck completion *": "it writes into the home folder; tests/cli/test_completion.py has the shells",
-    "zabcheck replay * --on apache": "servers of Apache ZooKeeper; tests/cli/checking/test_replay_apache.py has them",
-    "zabcheck conform *": "as above",
-    "zabcheck prove": "a minute; tests/cli/checking/test_prove.py asks for parts of it",
-    "zabcheck prove --mutant *": "as above",
-    "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",
+    "pip install *": "needs a package index",
+    "sudo apt-get install *": "needs a package index",
+    ".venv-dev/bin/pip install *": "needs a package index",
+    "make *": "installs packages; .ci/run covers it",
+    "CC=* make dist": "installs packages",
+    "python3 -m venv *": "installs packages",
+    ". .venv/bin/activate": "a shell builtin",
+    "zabcheck gate zabcheck.toml": "needs the repository's gate file; .ci/checks runs it",
+    "python docs/found/*": "needs real servers; tests/real covers the scenarios",
+    "mpirun *": "needs Open MPI; see tests/checker/native_engine/test_mpi.py",
+    "zabcheck check * --max-memory 18G*": "explores a billion states",
+    "zabcheck run *": "runs until interrupted; see tests/cli/ensemble/test_run.py",
+    "zabcheck explore *": "runs until interrupted; see tests/cli/checking/test_explore.py",
+    "zabcheck completion *": "writes to the home directory; see tests/cli/test_completion.py",
+    "zabcheck replay * --on apache": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
+    "zabcheck conform *": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
+    "zabcheck prove": "takes a minute; tests/cli/checking/test_prove.py proves subsets",
+    "zabcheck prove --mutant *": "takes a minute; see tests/cli/checking/test_prove.py",
+    "zabcheck validate /var/lib/zookeeper *": "needs a server's data directory",
 }
 FILES = {  # the input files that a page shows, identified by their first characters
+    "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
@@ -59,6 +59,18 @@ def list_commands(text: str) -> Iterator[tuple[str, str]]:
     """Yield each command of a page, without its trailing comment, and the output shown below it."""
     for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):
         yield from re.findall(r"^\$ (.*?)(?:\s+#.*)?\n((?:(?!\$ ).*\n)*)", block, re.MULTILINE)
+
+
+def walk_page(page: str) -> Iterator[tuple[str, str]]:
+    """Yield the commands of a page as `list_commands` does, writing each input file when the page shows it."""
+    files, written = FILES.get(page, {}), set()
+    for block in re.finditer(r"```\w+\n(.*?)```", PAGES[page], re.DOTALL):
+        for name, start in files.items():
+            if block[1].startswith(start):
+                Path(name).write_text(block[1], encoding="utf-8")
+                written.add(name)
+        yield from list_commands(block[0])
+    assert written == set(files)
 
 
 def find_skip_reason(command: str) -> str | None:
@@ -81,7 +93,7 @@ def rewrite(page: str, command: str, shown: str, printed: str) -> None:
     (ROOT / page).write_text(place.sub(lambda found: found[1] + printed, text, count=1), encoding="utf-8")
 
 
-@pytest.mark.slow  # CI takes the README, which is the first
+@pytest.mark.slow  # .ci/checks runs the README and the tutorial
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 @pytest.mark.parametrize(
     "page",
@@ -102,11 +114,8 @@ def test_commands_print_the_documented_output(
     """The commands run in order, because one may read another's output."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "learned"))
-    for name, start in FILES.get(page, {}).items():
-        (text,) = re.findall(rf"```\w+\n({re.escape(start)}.*?)```", PAGES[page], re.DOTALL)
-        Path(name).write_text(text, encoding="utf-8")
-    for command, shown in list_commands(PAGES[page]):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "tables"))
+    for command, shown in walk_page(page):
         if find_skip_reason(command) is None:
             program, *arguments = shlex.split(command)
             assert program == "zabcheck", command
