@@ -135,6 +135,7 @@ FINDING: Keys = (
     *("property", "server", "observed", "allowed", "guard", "events"),
     *("known_bug", "doubt", "minimal", "zxid", "cause"),
 )
+PROBLEM: Keys = ("kind", "status", "servers", "detail", "at")
 ANOMALY: Keys = ("kind", "text", "events")
 REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "at", "to", "address")
 REPLACED_DISK: Keys = ("server", "when", "had", "has")

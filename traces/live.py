@@ -24,7 +24,7 @@ from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN, sor
 from zabcheck.traces.readers.logs.tail import LINES_PER_POLL, LogTailer
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
-from zabcheck.traces.validate import add_ingest_remarks
+from zabcheck.traces.validate import add_ingest_remarks, list_ingest_problems
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -167,6 +167,7 @@ class LiveValidator:
         """
         memo = {id(self._validator.members): self._validator.members}
         outcome = add_advice(deepcopy(self._validator, memo).build_outcome(), self.recording.conflict_kind)
+        outcome = outcome.add_problems(*list_ingest_problems(self.recording))
         incident = outcome.incident
         if incident is None or incident.leader is None:
             return outcome

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast, runtime_checkable
 
 from zabcheck.traces.coverage import CoverageTracker
 from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, Unrecognised, get_kind_name
@@ -15,6 +15,7 @@ from zabcheck.traces.results.finding import load_renderer
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason, Outcome, PropertyOutcome
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
 from zabcheck.traces.rules.base import ValidationContext
+from zabcheck.traces.rules.capture_usage import CaptureUsageRule
 from zabcheck.traces.rules.client.lock_queues import LockQueueRule
 from zabcheck.traces.rules.client.recipe_safety import RecipeSafetyRule
 from zabcheck.traces.rules.client.session_consistency import SessionConsistencyRule
@@ -38,9 +39,17 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Verdict
+    from zabcheck.traces.results.status import Problem
     from zabcheck.traces.results.trace_property import TraceProperty
     from zabcheck.traces.rules.base import Rule
     from zabcheck.traces.rules.role_tracker import RoleTracker
+
+
+@runtime_checkable
+class ProblemSource(Protocol):
+    """A rule whose results affect the overall status."""
+
+    def list_problems(self) -> Iterable[Problem]: ...
 
 
 def _get_canonical_track(finding: Finding) -> str:
@@ -98,6 +107,7 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
             dict.fromkeys(remark for outcome in outcomes for remark in outcome.finding_remarks)
         ),
         notes=tuple(dict.fromkeys(note for outcome in outcomes for note in outcome.notes)),
+        problems=tuple(dict.fromkeys(problem for outcome in outcomes for problem in outcome.problems)),
         incident=max(
             (outcome.incident for outcome in outcomes if outcome.incident),
             key=lambda incident: incident.needs_help,
@@ -126,6 +136,7 @@ class Validator:
     def __post_init__(self) -> None:
         self.context = context = ValidationContext(self.members)
         epoch_rule, disk_rule = EpochRule(context), DiskConsistencyRule(context)
+        self.capture_usage = CaptureUsageRule(context)
         # `finish` runs in this order. DurabilityRule reads the findings of earlier rules, LockQueueRule reads the
         # discarded zxids, and the two rules appended below revise the findings of all others.
         self._rules: list[Rule] = [
@@ -141,6 +152,7 @@ class Validator:
             SessionConsistencyRule(context),
             RecipeSafetyRule(context),
             LockQueueRule(context),
+            self.capture_usage,
         ]
         self._membership = MembershipRule(
             context, self._rules, unknown_membership_reason=self.unknown_membership_reason
@@ -263,6 +275,12 @@ class Validator:
             notes=tuple(self.notes),
             incident=self._server_status.summarize_incident(
                 load_renderer().describe_doubt(membership_doubt) if membership_doubt else None
+            ),
+            problems=tuple(
+                problem
+                for rule in self._rules
+                if isinstance(rule, ProblemSource)
+                for problem in rule.list_problems()
             ),
         )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -14,7 +15,10 @@ from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.ingest.redaction import RedactedRecording
+from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
+from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rule_engine import Validator, merge_outcomes
 from zabcheck.traces.step_matching.adapter import validate_step_recording
 
@@ -31,6 +35,14 @@ DEFAULT_MAX_STATES = 1_000_000
 MAX_LISTED_CONFIGS = 3
 # In events.
 LIMIT_CHECK_INTERVAL = 4096
+# The names of captures, including those that tcpdump rotates, and of transaction logs.
+BINARY_EVIDENCE_PATTERN = re.compile(
+    r"(?:\.p?cap(?:ng)?[0-9]*|(?:^|/)version-2/log\.[0-9a-f]+)(?:\.(?:gz|bz2|xz|zst|lz4))?$"
+)
+PROBLEM_BY_CONFLICT = {
+    ConflictKind.DIFFERENT_CONFIGS: ProblemKind.CONFLICTING_SERVER_LISTS,
+    ConflictKind.DUPLICATE_ID: ProblemKind.DUPLICATE_ID,
+}
 
 
 def validate_recording(
@@ -72,18 +84,51 @@ def validate_recording(
         outcomes.append(shrink_findings(validator, validator.build_outcome(unfinished)))
         if unfinished:
             break
+        outcomes[-1] = outcomes[-1].add_problems(*_find_unused_captures(recording, validator))
     outcome = add_advice(merge_outcomes(outcomes), recording.conflict_kind)
     return add_ingest_remarks(
         recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
     )
 
 
-def add_ingest_remarks(recording: OpenRecording, outcome: Outcome) -> Outcome:
-    """Add the recording's read errors, notes and configuration history to the outcome's remarks.
+def _find_unused_captures(recording: OpenRecording, validator: Validator) -> Iterator[Problem]:
+    """Yield a problem for each capture in which ``validator`` saw no packet between servers."""
+    captures = recording.files.captures
+    for index in validator.capture_usage.find_unused_captures(len(captures)):
+        yield _build_file_problem(
+            recording, captures[index].name, "no packet between servers could be decoded"
+        )
 
-    A conforming verdict becomes inconclusive if any file could not be read.
+
+def _build_file_problem(recording: OpenRecording, path: str, reason: str) -> Problem:
+    if isinstance(recording, RedactedRecording):
+        path = recording.redactor.redact_file_path(path)
+    return Problem(ProblemKind.UNUSABLE_FILE, detail=reason, at=path)
+
+
+def list_ingest_problems(recording: OpenRecording) -> Iterator[Problem]:
+    """Yield the problems that are known before any event is read: conflicting and unusable files."""
+    if recording.conflict_kind:
+        yield Problem(
+            PROBLEM_BY_CONFLICT[recording.conflict_kind], detail=recording.membership_conflict or ""
+        )
+    for error in recording.read_errors:
+        if error != recording.membership_conflict:
+            yield Problem(ProblemKind.UNUSABLE_FILE, detail=error)
+    for path in filter(BINARY_EVIDENCE_PATTERN.search, recording.files.unrecognized):
+        yield _build_file_problem(
+            recording, path, "the content does not have the format that the name implies"
+        )
+
+
+def add_ingest_remarks(recording: OpenRecording, outcome: Outcome) -> Outcome:
+    """Add the recording's read errors, notes and configuration history to the outcome's remarks and problems.
+
+    A conforming verdict becomes inconclusive if any file could not be used.
     """
-    if recording.read_errors and outcome.verdict == "conforms":
+    outcome = outcome.add_problems(*list_ingest_problems(recording))
+    has_unusable_file = any(problem.kind is ProblemKind.UNUSABLE_FILE for problem in outcome.problems)
+    if (recording.read_errors or has_unusable_file) and outcome.verdict == "conforms":
         reason = InconclusiveReason(InconclusiveCause.UNREADABLE_INPUT)
         outcome = replace(outcome, verdict="inconclusive", reason=str(reason), inconclusive_reason=reason)
     return replace(

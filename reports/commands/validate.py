@@ -1,4 +1,4 @@
-"""Terminal and JSON output of ``zabcheck validate``: the verdict first, then findings and anomalies."""
+"""Terminal and JSON output of ``zabcheck validate``: the status first, then findings and anomalies."""
 
 from __future__ import annotations
 
@@ -18,15 +18,16 @@ from zabcheck.reports.text.events import (
     serialize_event,
 )
 from zabcheck.reports.text.humanize import format_count, format_duration, format_rate, join_with_and
-from zabcheck.reports.text.incident import (
-    describe_data_harm,
-    describe_incident,
-    format_headline,
-    list_incident_fields,
-    list_violated_properties,
-)
+from zabcheck.reports.text.incident import describe_data_harm, list_violated_properties
 from zabcheck.reports.text.lifecycle import format_lifecycle
 from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.text.status import (
+    describe_outcome,
+    format_first_line,
+    format_status_headline,
+    get_first_word,
+    list_status_fields,
+)
 from zabcheck.reports.tty.console import (
     VERDICT_STYLES,
     print_heading,
@@ -55,15 +56,15 @@ _MAX_EVENTS_PER_FINDING = 12
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     """Build the short report on the inputs ``names``: whether there is a leader, whether data was lost, and why."""
     # A lifecycle already shows the findings, so lines that restate one are omitted.
-    details = list(starmap(Field, list_incident_fields(outcome, with_finding=not outcome.followed)))
+    details = list(starmap(Field, list_status_fields(outcome, with_finding=not outcome.followed)))
     omitted_remarks = outcome.finding_remarks if outcome.followed else ()
     if first := outcome.first:
         if not outcome.followed:
             details += (Field("Actual", first.observed), Field("Expected", first.allowed))
         details.append(Field("Likely bug", describe_known_bug(first)))
     return Summary(
-        outcome.verdict,
-        sanitize_line(f"{' '.join(names)}: {format_headline(outcome)}"),
+        get_first_word(outcome),
+        sanitize_line(format_first_line(outcome, names)),
         details=tuple(field for field in details if field.text),
         print_body=partial(_show_lifecycle, outcome=outcome) if outcome.followed else None,
         caveats=(
@@ -82,7 +83,7 @@ def _explain_verdict(outcome: Outcome) -> Iterator[Field]:
     if violated := list_violated_properties(outcome):
         if describe_data_harm(outcome):
             yield Field("Violated", join_with_and(violated))
-    elif outcome.reason != format_headline(outcome):
+    elif outcome.reason != format_status_headline(outcome):
         yield Field("Undecided" if outcome.verdict == "inconclusive" else "Protocol", outcome.reason)
 
 
@@ -121,7 +122,7 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
     print_fields(
         console,
         (
-            *starmap(Field, list_incident_fields(outcome)),
+            *starmap(Field, list_status_fields(outcome)),
             *_explain_verdict(outcome),
             *(Field("Note", remark) for remark in outcome.remarks),
         ),
@@ -216,8 +217,13 @@ def build_validation_document(
     }
     properties |= aliases
     return {
+        "status": outcome.status.value,
         "recording": list(names),
-        "answer": list(describe_incident(outcome)),
+        "answer": list(describe_outcome(outcome)),
+        "problems": [
+            serialize(problem, json_keys.PROBLEM) | {"kind": problem.kind.name.lower()}
+            for problem in outcome.problems
+        ],
         "incident": None if outcome.incident is None else serialize(outcome.incident, json_keys.INCIDENT),
         "verdict": outcome.verdict,
         "reason": outcome.reason,

@@ -19,6 +19,7 @@ from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, sanitize_line
 VERDICT_STYLES = {
     **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), "green"),
     **dict.fromkeys(("violated", "unreached", "violates", "refuted", "failed", "mistaken"), "bold red"),
+    **dict.fromkeys(("data loss", "diverged", "outage"), "bold red"),
     **dict.fromkeys(("incomplete", "not checked", "inconclusive", "unknown", "undecided"), "yellow"),
     "not decidable": "dim",
 }

@@ -95,6 +95,6 @@ def _measure_labels(lines: Sequence[tuple[str, str] | str]) -> int:
 
 def print_verdict(console: Console, summary: Summary) -> None:
     """Print the coloured verdict and the headline."""
-    style = VERDICT_STYLES[summary.verdict.rpartition(" ")[2]]
+    style = VERDICT_STYLES.get(summary.verdict) or VERDICT_STYLES[summary.verdict.rpartition(" ")[2]]
     line = Text().append(summary.verdict, style=style).append(f": {summary.headline}", style="bold")
     print_wrapped(console, line, indent=0, hanging=2)

@@ -1,4 +1,4 @@
-"""The outcome of validating a recording: the verdict, the result for each property, and the coverage."""
+"""The outcome of validating a recording: the status, the verdict, the result for each property, and the coverage."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from zabcheck.model.properties import RECORDING_GLOSSARY
 from zabcheck.traces.results.finding import load_renderer
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lifecycle import Lifecycle
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.status import Problem
     from zabcheck.traces.results.trace_property import TraceProperty
 
 # Final statuses of a transaction that the initial history of a later epoch omits.
@@ -133,6 +135,27 @@ class Outcome:
     """the typed form of `reason`; ``None`` unless the verdict is ``inconclusive``"""
     finding_remarks: tuple[str, ...] = ()
     """the subset of `remarks` that restate a finding"""
+    problems: tuple[Problem, ...] = ()
+    """the reasons for `status` other than the verdict and the incident"""
+
+    @property
+    def status(self) -> Status:
+        """The overall result: the most severe of the verdict, the incident and the problems."""
+        incident = self.incident
+        conditions = {
+            Status.DATA_LOSS: self.has_lost or (self.violates("P1s") and not self.has_returned),
+            Status.VIOLATION: self.verdict == "violates",
+            Status.OUTAGE: incident is not None and incident.needs_help,
+            Status.INCONCLUSIVE: self.verdict == "inconclusive"
+            or (incident is not None and incident.leader is None),
+            Status.HEALTHY: True,
+        }
+        reported = {problem.status for problem in self.problems}
+        return next(status for status in Status if status in reported or conditions.get(status))
+
+    def add_problems(self, *problems: Problem) -> Outcome:
+        """Return a copy that also has ``problems``, without duplicates."""
+        return replace(self, problems=tuple(dict.fromkeys((*self.problems, *problems))))
 
     @property
     def has_lost(self) -> bool:

@@ -28,6 +28,10 @@ STATUS_BY_VERDICT = {
     **dict.fromkeys(("violated", "violates", "refuted", "failed"), ExitStatus.VIOLATED),
     **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), ExitStatus.UNDECIDED),
     "mistaken": ExitStatus.BAD_INPUT,
+    # The overall statuses of a recording, besides "inconclusive".
+    "healthy": ExitStatus.HOLDS,
+    **dict.fromkeys(("data loss", "diverged", "violation"), ExitStatus.VIOLATED),
+    "outage": ExitStatus.OUTAGE,
 }
 
 

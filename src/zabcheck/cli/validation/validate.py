@@ -34,16 +34,17 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 DESCRIPTION = """\
-Validate a recording of a ZooKeeper ensemble: report outages, data loss and protocol violations.
+Validate a recording of a ZooKeeper ensemble: report outages, data loss, divergence and violations.
 A recording consists of server logs, data directories, packet captures, client histories or zabcheck
 event files. All PATHs form one recording unless --each is given; - is standard input. If the only
 PATH does not exist and names a recording listed by `zabcheck demo`, that example is used."""
 
 EPILOG = """\
-Exit codes: 0 conforms, 1 violation or data loss, 2 usage error or no readable input, 3 inconclusive,
-            4 outage (when the logs end, there is no leader, or a server cannot start or join)
+Exit codes: 0 healthy, 1 data loss, diverged replicas or violation, 2 usage error or no readable input,
+            3 inconclusive, 4 outage (at the end there is no leader, or a server cannot start or join)
 
-The first word of the output describes only the protocol, and can be `conforms` with exit code 1 or 4."""
+The output starts with the status. It starts with `conforms` for healthy, and with `violates` whenever
+a property is violated."""
 
 # A longer recording is reduced to the events of its findings in the evidence directory.
 MAX_EVIDENCE_EVENTS = 1_000_000
@@ -199,10 +200,5 @@ def _show_read_progress(interrupts: InterruptHandler) -> Iterator[Callable[[int,
 
 
 def compute_exit_status(outcome: Outcome) -> ExitStatus:
-    """Return the exit status of a validation. Data loss counts as a violation, and a violation outranks an outage."""
-    if outcome.has_lost:
-        return ExitStatus.VIOLATED
-    outage = outcome.incident is not None and outcome.incident.needs_help
-    return (
-        ExitStatus.OUTAGE if outage and outcome.verdict != "violates" else STATUS_BY_VERDICT[outcome.verdict]
-    )
+    """Return the exit status for the overall status of a validation."""
+    return STATUS_BY_VERDICT[outcome.status]

@@ -1,0 +1,142 @@
+"""The overall status of a recording as text: the first word, the headline, and a labelled line per problem."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.model.formatting import join_with_and
+from zabcheck.reports.text.incident import describe_data_harm, format_headline, list_incident_fields
+from zabcheck.traces.results.status import ProblemKind, Status
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.results.status import Problem
+
+# The JSON report lists all problems.
+MAX_PROBLEM_FIELDS = 4
+
+# The clause of the headline for one server, and for several if it differs.
+CLAUSES_BY_KIND: dict[ProblemKind, tuple[str, ...]] = {
+    ProblemKind.ONLY_COPY: (
+        "the leader lacks data that only {servers} has",
+        "the leader lacks data that only {servers} have",
+    ),
+    ProblemKind.TREES_DIFFER: ("{servers} has a different data tree", "{servers} have different data trees"),
+    ProblemKind.DIGEST_MISMATCH: ("the data of {servers} does not match the stored digests",),
+    ProblemKind.LOGGED_DIGEST_MISMATCH: ("{servers} logged a digest mismatch",),
+    ProblemKind.TWO_LEADERS: ("split brain: {servers} lead at the same time",),
+    ProblemKind.STANDALONE_BESIDE_ENSEMBLE: (
+        "split brain: {servers} runs standalone beside the ensemble",
+        "split brain: {servers} run standalone beside the ensemble",
+    ),
+    ProblemKind.NO_LEADER: ("no leader",),
+    ProblemKind.NOT_SERVING: ("{servers} does not serve clients", "{servers} do not serve clients"),
+    ProblemKind.FATAL_EXIT: ("{servers} exited on a fatal error",),
+    ProblemKind.UNUSABLE_FILE: ("part of the input could not be used",),
+    ProblemKind.CONFLICTING_SERVER_LISTS: ("the server lists differ",),
+    ProblemKind.DUPLICATE_ID: ("several servers have the same id",),
+    ProblemKind.UNACCOUNTED_SERVER: ("the state of {servers} is unknown",),
+    ProblemKind.LEADER_UNKNOWN: ("the leader is unknown",),
+}
+
+
+def get_first_word(outcome: Outcome) -> str:
+    """Return the start of the terminal output: the status, or the verdict's word where scripts rely on that."""
+    status = outcome.status
+    if status is Status.VIOLATION or outcome.verdict == "violates":
+        return "violates"
+    return "conforms" if status is Status.HEALTHY else status.value
+
+
+def format_first_line(outcome: Outcome, names: Sequence[str]) -> str:
+    """Return the text after `get_first_word`. It names the status unless that word does."""
+    status, headline = outcome.status, format_status_headline(outcome)
+    if status is Status.HEALTHY:
+        headline = f"{status}, {headline}"
+    elif status is not Status.VIOLATION and outcome.verdict == "violates":
+        headline = f"{status}: {headline}"
+    return f"{' '.join(names)}: {headline}"
+
+
+def format_status_line(outcome: Outcome) -> str:
+    """Return ``STATUS: HEADLINE``, with which every report other than the terminal's starts."""
+    return f"{outcome.status}: {format_status_headline(outcome)}"
+
+
+def format_status_headline(outcome: Outcome, *, with_violations: bool = True) -> str:
+    """Return the reasons for the status, most severe first. Without any, name the leader.
+
+    Violated properties are included only if ``with_violations`` is true.
+    """
+    incident, clauses = outcome.incident, list(_describe_problems(outcome))
+    headline = format_headline(outcome, with_violations=with_violations)
+    if describe_data_harm(outcome):
+        clauses.insert(0, (outcome.status, headline))
+    elif with_violations and outcome.verdict == "violates":
+        clauses.append((Status.VIOLATION, headline))
+    elif incident and incident.needs_help:
+        clauses.append((Status.OUTAGE, headline))
+    if any(status is not Status.INCONCLUSIVE for status, _ in clauses):
+        # Missing evidence does not qualify a definite result, and has its own labelled lines.
+        clauses = [clause for clause in clauses if clause[0] is not Status.INCONCLUSIVE]
+    return "; ".join(text for _, text in sorted(clauses, key=lambda clause: clause[0].rank)) or headline
+
+
+def _describe_problems(outcome: Outcome) -> Iterator[tuple[Status, str]]:
+    """Yield one clause per kind of problem, except for outages that the incident's headline covers."""
+    incident = outcome.incident
+    for kind in ProblemKind:
+        problems = [problem for problem in outcome.problems if problem.kind is kind]
+        servers = sorted({sid for problem in problems for sid in problem.servers})
+        if not problems:
+            continue
+        is_covered = incident and (incident.is_outage or (servers and {*servers} <= {*incident.out}))
+        if not (problems[0].status is Status.OUTAGE and is_covered):
+            yield problems[0].status, _format_clause(kind, servers)
+
+
+def _format_clause(kind: ProblemKind, sids: Sequence[int]) -> str:
+    servers = f"server{'s' * (len(sids) > 1)} {join_with_and(sids)}" if sids else "the server"
+    return CLAUSES_BY_KIND[kind][-1 if len(sids) > 1 else 0].format(servers=servers)
+
+
+def describe_problem(problem: Problem) -> str:
+    """Return a problem with its evidence, as one clause."""
+    if problem.kind is ProblemKind.UNUSABLE_FILE:
+        return ": ".join(filter(None, (problem.at, problem.detail)))
+    clause = _format_clause(problem.kind, problem.servers)
+    return f"{clause}{f': {problem.detail}' * bool(problem.detail)}{f' ({problem.at})' * bool(problem.at)}"
+
+
+def list_status_fields(outcome: Outcome, *, with_finding: bool = True) -> list[tuple[str, str]]:
+    """Return the (label, text) pairs of the problems that have evidence, followed by those of the incident."""
+    incident_fields = list_incident_fields(outcome, with_finding=with_finding)
+    shown = [*(text for _, text in incident_fields), *outcome.remarks]
+    fields = [
+        (_choose_label(problem, outcome.status), describe_problem(problem))
+        for problem in sorted(outcome.problems, key=lambda problem: problem.status.rank)
+        if (problem.detail or problem.at)
+        and not (problem.detail and any(problem.detail in text for text in shown))
+    ]
+    if (omitted := len(fields) - MAX_PROBLEM_FIELDS) > 0:
+        fields[MAX_PROBLEM_FIELDS:] = [
+            ("Note", f"{omitted} more not shown; `--json FILE` lists all problems")
+        ]
+    return [*fields, *incident_fields]
+
+
+def _choose_label(problem: Problem, status: Status) -> str:
+    if problem.kind is ProblemKind.UNUSABLE_FILE:
+        return "Unusable"
+    return "Cause" if problem.status is status else "Warning"
+
+
+def describe_outcome(outcome: Outcome, *, with_violations: bool = True) -> tuple[str, ...]:
+    """Return the headline and the labelled lines as sentences, or nothing without server logs and problems."""
+    if outcome.incident is None and not outcome.problems:
+        return ()
+    headline = format_status_headline(outcome, with_violations=with_violations)
+    lines = (headline[0].upper() + headline[1:], *map(": ".join, list_status_fields(outcome)))
+    return tuple(f"{line.removesuffix('.')}." for line in lines)

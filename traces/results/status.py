@@ -1,0 +1,76 @@
+"""The overall status of a recording, and the problems that determine it besides the verdict and the incident."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, StrEnum, auto
+
+
+class Status(StrEnum):
+    """The overall result of a validation, most severe first. The values are those of the JSON key ``status``."""
+
+    DATA_LOSS = "data loss"
+    DIVERGED = "diverged"
+    VIOLATION = "violation"
+    OUTAGE = "outage"
+    INCONCLUSIVE = "inconclusive"
+    HEALTHY = "healthy"
+
+    @property
+    def rank(self) -> int:
+        """The position in order of severity; 0 is the most severe."""
+        return list(Status).index(self)
+
+
+class ProblemKind(Enum):
+    """A condition that rules out the status ``healthy``. The comments describe `Problem.servers`."""
+
+    ONLY_COPY = auto()  # the servers that have committed data which the leader lacks
+    TREES_DIFFER = auto()  # the servers whose data trees differ from the majority's; all if there is none
+    DIGEST_MISMATCH = auto()  # the servers whose stored digests do not match their rebuilt trees
+    LOGGED_DIGEST_MISMATCH = auto()  # the servers that logged a mismatch and were not repaired since
+    TWO_LEADERS = auto()  # the serving leaders
+    STANDALONE_BESIDE_ENSEMBLE = auto()  # the standalone servers
+    NO_LEADER = auto()  # none; for evidence other than the logs, whose outages `Incident` reports
+    NOT_SERVING = auto()  # the servers that do not serve clients; as above
+    FATAL_EXIT = auto()  # the servers that exited and were not restarted
+    UNUSABLE_FILE = auto()  # none
+    CONFLICTING_SERVER_LISTS = auto()  # none
+    DUPLICATE_ID = auto()  # the shared id
+    UNACCOUNTED_SERVER = auto()  # the supplied servers whose final state is unknown
+    LEADER_UNKNOWN = auto()  # none
+
+
+STATUS_BY_PROBLEM_KIND = {
+    ProblemKind.ONLY_COPY: Status.DATA_LOSS,
+    ProblemKind.TREES_DIFFER: Status.DIVERGED,
+    ProblemKind.DIGEST_MISMATCH: Status.DIVERGED,
+    ProblemKind.LOGGED_DIGEST_MISMATCH: Status.DIVERGED,
+    ProblemKind.TWO_LEADERS: Status.VIOLATION,
+    ProblemKind.STANDALONE_BESIDE_ENSEMBLE: Status.VIOLATION,
+    ProblemKind.NO_LEADER: Status.OUTAGE,
+    ProblemKind.NOT_SERVING: Status.OUTAGE,
+    ProblemKind.FATAL_EXIT: Status.OUTAGE,
+    ProblemKind.UNUSABLE_FILE: Status.INCONCLUSIVE,
+    ProblemKind.CONFLICTING_SERVER_LISTS: Status.INCONCLUSIVE,
+    ProblemKind.DUPLICATE_ID: Status.INCONCLUSIVE,
+    ProblemKind.UNACCOUNTED_SERVER: Status.INCONCLUSIVE,
+    ProblemKind.LEADER_UNKNOWN: Status.INCONCLUSIVE,
+}
+
+
+@dataclass(frozen=True)
+class Problem:
+    """One reason why a recording is not healthy."""
+
+    kind: ProblemKind
+    servers: tuple[int, ...] = ()
+    detail: str = ""
+    """a quoted log message or a reader's error, already redacted; empty if another result has the details"""
+    at: str = ""
+    """the location of the evidence, as in `Base.at`; for `ProblemKind.UNUSABLE_FILE`, the file"""
+
+    @property
+    def status(self) -> Status:
+        """The best status that a recording with this problem can have."""
+        return STATUS_BY_PROBLEM_KIND[self.kind]
