@@ -12,7 +12,8 @@ from zabcheck.reports.commands.validate import summarize_outcome
 from zabcheck.reports.text.findings import render
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.tty.summary import Field, describe_incomplete
-from zabcheck.traces.results.incident import AdviceKind, ErrorCause
+from zabcheck.traces.results.advice import AdviceKind
+from zabcheck.traces.results.incident import ErrorCause
 from zabcheck.traces.rules.server_status import REASON_BY_CAUSE
 
 

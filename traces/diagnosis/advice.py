@@ -10,7 +10,8 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.traces.results.incident import Advice, AdviceKind, ConflictKind, ErrorCause
+from zabcheck.traces.results.advice import Advice, AdviceKind
+from zabcheck.traces.results.incident import ConflictKind, ErrorCause
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -10,8 +10,9 @@ from tests.traces.layouts import entries, relaid
 from tests.traces.rules.test_reported_incidents import REPORTS, save
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.reports.text.incident import describe_incident, format_advice
-from zabcheck.traces.results.incident import Advice, AdviceKind
+from zabcheck.reports.text.advice import format_advice
+from zabcheck.reports.text.incident import describe_incident
+from zabcheck.traces.results.advice import Advice, AdviceKind
 
 HARMFUL = re.compile(r"trust\.empty|version-2 (away|in place)|start all|restore the newest")
 FRAMES = "\n\tat org.apache.zookeeper.Example.run(Example.java:1)" * 12
