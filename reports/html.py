@@ -18,9 +18,10 @@ from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
 from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.text.status import describe_outcome, list_other_remarks
 from zabcheck.traces.results.finding import merge_duplicate_findings
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -167,23 +168,24 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         (ReportColumn("unparsed or missing input", "prose"),),
         tuple((note,) for note in outcome.notes),
     )
-    incident = tuple(map(sanitize_line, describe_incident(outcome)))
+    incident = tuple(map(sanitize_line, describe_outcome(outcome)))
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
     if diagram and incident:
         diagram = replace(
             diagram, headline=incident[0], notes=(*incident[1:], *describe_matching_bug(outcome))
         )
     return ReportPage(
-        verdict=outcome.verdict,
+        verdict=outcome.status.value,
         query=" ".join(names),
         diagram=diagram,
         title=incident[0] if incident else _RECORDING_TITLES[outcome.verdict],
-        summary=(*incident[1:], outcome.reason, *outcome.remarks),
+        summary=(*incident[1:], outcome.reason, *list_other_remarks(outcome)),
         tables=tuple(table for table in (findings, anomalies, properties, notes) if table.rows),
         needs_attention=needs_attention(outcome),
+        is_recording=True,
     )
 
 
 def needs_attention(outcome: Outcome) -> bool:
-    """Return whether the incident is an outage or data loss. Both can occur in a recording that conforms."""
-    return outcome.incident is not None and (outcome.has_lost or outcome.incident.needs_help)
+    """Return whether the status is a definite failure."""
+    return outcome.status not in (Status.HEALTHY, Status.INCONCLUSIVE)

@@ -35,6 +35,10 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
             },
         )
         element.append(ET.Comment(" ".join(f"{key}={value}" for key, value in EXPORT.fields.items())))
+        if suite.overall_status:
+            ET.SubElement(
+                ET.SubElement(element, "properties"), "property", name="status", value=suite.overall_status
+            )
         for case in suite.cases:
             _add_test_case(element, suite, case)
         if suite.remarks:

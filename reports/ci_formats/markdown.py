@@ -38,6 +38,9 @@ def render_markdown(suites: Sequence[Suite]) -> bytes:
 def _render_suite(suite: Suite) -> Iterator[str]:
     yield f"### {_escape_markdown(sanitize_line(suite.name))}"
     yield ""
+    if suite.overall_status:
+        yield f"**{suite.overall_status}**: {_escape_markdown(sanitize_line(suite.headline))}"
+        yield ""
     for remark in suite.remarks:
         yield _escape_markdown(replace_controls(sanitize_text(remark)))
         yield ""

@@ -32,11 +32,18 @@ def render_sarif(suites: Sequence[Suite]) -> bytes:
         "rules": [_build_rule(*rule) for rule in rules.items()],
     }
     results = [_build_result(suite, case, list(rules)) for suite, case in reported]
+    run: dict[str, Any] = {"tool": {"driver": driver}, "results": results}
+    if recordings := [
+        {"status": suite.overall_status, "recording": sanitize_text(suite.name)}
+        for suite in suites
+        if suite.overall_status
+    ]:
+        run = {"properties": {"recordings": recordings}} | run
     return encode_verbatim(
         {
             "$schema": SCHEMA_URL,
             "version": "2.1.0",
-            "runs": [{"tool": {"driver": driver}, "results": results}],
+            "runs": [run],
         }
     )
 

@@ -71,6 +71,8 @@ class Suite:
     cases: tuple[Case, ...]
     remarks: tuple[str, ...] = ()  # apply to all cases; the details of a failed case already include them
     subject: str = ""  # the file or model name that was checked; the fallback location of a case
+    overall_status: str = ""  # of a recording
+    headline: str = ""  # the reason for that status
 
     @property
     def has_failed(self) -> bool:

@@ -26,6 +26,7 @@ from zabcheck.reports.text.status import (
     format_first_line,
     format_status_headline,
     get_first_word,
+    list_other_remarks,
     list_status_fields,
 )
 from zabcheck.reports.tty.console import (
@@ -70,7 +71,11 @@ def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
         caveats=(
             *_explain_verdict(outcome),
             *_locate_first_finding(outcome, names),
-            *(Field("Note", remark) for remark in outcome.remarks if remark not in omitted_remarks),
+            *(
+                Field("Note", remark)
+                for remark in list_other_remarks(outcome)
+                if remark not in omitted_remarks
+            ),
         ),
         statistics=Field(
             "Validated", f"{format_count(outcome.events, 'event')}, {format_duration(outcome.seconds)}"
@@ -124,7 +129,7 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
         (
             *starmap(Field, list_status_fields(outcome)),
             *_explain_verdict(outcome),
-            *(Field("Note", remark) for remark in outcome.remarks),
+            *(Field("Note", remark) for remark in list_other_remarks(outcome)),
         ),
     )
     _show_lifecycle(console, outcome)
@@ -218,6 +223,7 @@ def build_validation_document(
     properties |= aliases
     return {
         "status": outcome.status.value,
+        "headline": format_status_headline(outcome),
         "recording": list(names),
         "answer": list(describe_outcome(outcome)),
         "problems": [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.ci_formats.source_location import parse_location
@@ -15,8 +16,14 @@ from zabcheck.reports.ci_formats.suite import (
     wrap_sentences,
 )
 from zabcheck.reports.text.events import list_finding_facts
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.lifecycle import format_lifecycle
+from zabcheck.reports.text.status import (
+    describe_outcome,
+    format_status_headline,
+    format_status_line,
+    list_other_remarks,
+)
+from zabcheck.traces.results.status import Status as OverallStatus
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -30,12 +37,24 @@ _STATUS_BY_VERDICT: dict[str, Status] = {
     "inconclusive": "undecided",
     "not decidable": "skipped",
 }
+# The name, result and requirement of the case that reports an overall status.
+_CASE_BY_OVERALL_STATUS: dict[OverallStatus, tuple[str, Status, str]] = {
+    OverallStatus.DATA_LOSS: ("data", "failed", "No acknowledged data is lost."),
+    OverallStatus.DIVERGED: ("replicas", "failed", "All replicas have the same data tree."),
+    OverallStatus.VIOLATION: ("leadership", "failed", "The servers form one ensemble with one leader."),
+    OverallStatus.OUTAGE: (
+        "availability",
+        "failed",
+        "There is a leader, and every server can start and join.",
+    ),
+    OverallStatus.INCONCLUSIVE: ("recording", "undecided", "The evidence is usable and sufficient."),
+}
 
 
 def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str = "") -> Suite:
     """Build a suite with one case per property.
 
-    An extra case reports an inconclusive verdict or a data loss that no property's case shows.
+    Unless the recording is healthy, the first case reports the overall status, and its message starts with that status.
 
     Args:
         outcome: the outcome of a validation.
@@ -44,20 +63,40 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
     """
     causes = _group_by_cause(outcome.findings)
     cases = [_build_case(outcome, result, causes, command) for result in outcome.properties]
-    statuses, diagnosis = {case.status for case in cases}, describe_incident(outcome)
-    if outcome.verdict == "inconclusive" and "undecided" not in statuses:
-        cases.append(Case("recording", "undecided", outcome.reason, join_paragraphs(command=command)))
-    if outcome.has_lost and "failed" not in statuses:
-        cases.append(
-            Case(
-                "data",
-                "failed",
-                diagnosis[0],
-                join_paragraphs(wrap_sentences(diagnosis[1:]), command=command),
-            )
-        )
-    remarks = outcome.remarks if "failed" in statuses else (*diagnosis[:1], *outcome.remarks)
-    return Suite(" ".join(names), distribute_time(cases, outcome.seconds), remarks, names[0])
+    if outcome.status is not OverallStatus.HEALTHY:
+        cases = _put_status_first(outcome, cases, command)
+    return Suite(
+        " ".join(names),
+        distribute_time(cases, outcome.seconds),
+        tuple(list_other_remarks(outcome)),
+        names[0],
+        outcome.status.value,
+        format_status_headline(outcome),
+    )
+
+
+def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list[Case]:
+    """Return the cases, led by that of the first finding if it accounts for the status, or else by an extra case."""
+    status, first = outcome.status, outcome.first
+    name, result, description = _CASE_BY_OVERALL_STATUS[status]
+    main = next(
+        (case for case in cases if first and case.name == first.property and case.status == result), None
+    )
+    # The case of a finding has the same details, so a second failure is needed only for a more severe status.
+    if main and replace(outcome, problems=(), incident=None).status is status:
+        return [
+            replace(main, message=f"{status}: {main.message}"),
+            *(case for case in cases if case is not main),
+        ]
+    reason = [outcome.reason] if outcome.verdict == "inconclusive" else []
+    message = (
+        f"{status}: {outcome.reason}" if reason and result == "undecided" else format_status_line(outcome)
+    )
+    details = join_paragraphs(
+        wrap_sentences((*describe_outcome(outcome)[1:], *(line for line in reason if line not in message))),
+        command=command,
+    )
+    return [Case(name, result, message, details, description=description), *cases]
 
 
 def _group_by_cause(findings: Iterable[Finding]) -> list[list[Finding]]:
@@ -122,7 +161,7 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     ]
     related = [f"{other.property}: {other.observed}" for other in others if other.observed not in shown]
     return join_paragraphs(
-        wrap_sentences(describe_incident(outcome)) if is_main else (),
+        wrap_sentences(describe_outcome(outcome)) if is_main else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
         wrap_sentences(facts),
         wrap_sentences(["Related findings:", *dict.fromkeys(related)]) if related else (),

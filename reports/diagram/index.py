@@ -38,6 +38,7 @@ def render_index_page(query: str, failed: Iterable[tuple[str, Case]]) -> bytes:
     ]
     html = TEMPLATES.get_template("index.html").render(
         verdict="failed",
+        title_prefix="",
         needs_attention=False,
         query=sanitize_line(query),
         title=f"{format_count(len(cases), 'check')} did not pass",

@@ -78,7 +78,8 @@ class ReportPage:
     remarks: tuple[str, ...] = ()  # qualify the verdict, such as the bounds of a pass
     tables: tuple[ReportTable, ...] = ()
     charts: tuple[Chart, ...] = ()
-    needs_attention: bool = False  # an outage or data loss, which a recording can show although it conforms
+    needs_attention: bool = False  # shows the title as an alert
+    is_recording: bool = False  # `verdict` is the overall status, which also starts the window title
 
 
 # Concatenated into one script in this order.
@@ -96,6 +97,7 @@ def render_page(page: ReportPage) -> bytes:
             verdict=page.verdict,
             query=sanitize_line(page.query),
             title=diagram.headline if diagram else sanitize_line(page.title),
+            title_prefix=f"{page.verdict}: " if page.is_recording else "",
             needs_attention=page.needs_attention,
             sentences=_list_summary_sentences(diagram) if diagram else map(sanitize_line, page.summary),
             remarks=tuple(map(sanitize_line, page.remarks)),

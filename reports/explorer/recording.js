@@ -136,7 +136,7 @@ const keyActions = {
 initializePage((description) => {
   about = description;
   setTitle(about.title);
-  byId("about").textContent = `${about.verdict}: ${about.reason}`;
+  byId("about").textContent = `${about.status}: ${about.headline}`;
   byId("diagnosis-text").textContent = about.limit;
   byId("diagnosis").hidden = !about.limit;
   for (const finding of about.findings) finding.places.forEach(({ index }) => findingIndices.add(index));

@@ -65,16 +65,13 @@ def format_status_line(outcome: Outcome) -> str:
     return f"{outcome.status}: {format_status_headline(outcome)}"
 
 
-def format_status_headline(outcome: Outcome, *, with_violations: bool = True) -> str:
-    """Return the reasons for the status, most severe first. Without any, name the leader.
-
-    Violated properties are included only if ``with_violations`` is true.
-    """
+def format_status_headline(outcome: Outcome) -> str:
+    """Return the reasons for the status, most severe first. Without any, name the leader."""
     incident, clauses = outcome.incident, list(_describe_problems(outcome))
-    headline = format_headline(outcome, with_violations=with_violations)
+    headline = format_headline(outcome)
     if describe_data_harm(outcome):
         clauses.insert(0, (outcome.status, headline))
-    elif with_violations and outcome.verdict == "violates":
+    elif outcome.verdict == "violates":
         clauses.append((Status.VIOLATION, headline))
     elif incident and incident.needs_help:
         clauses.append((Status.OUTAGE, headline))
@@ -113,7 +110,7 @@ def describe_problem(problem: Problem) -> str:
 def list_status_fields(outcome: Outcome, *, with_finding: bool = True) -> list[tuple[str, str]]:
     """Return the (label, text) pairs of the problems that have evidence, followed by those of the incident."""
     incident_fields = list_incident_fields(outcome, with_finding=with_finding)
-    shown = [*(text for _, text in incident_fields), *outcome.remarks]
+    shown = [text for _, text in incident_fields]
     fields = [
         (_choose_label(problem, outcome.status), describe_problem(problem))
         for problem in sorted(outcome.problems, key=lambda problem: problem.status.rank)
@@ -127,16 +124,22 @@ def list_status_fields(outcome: Outcome, *, with_finding: bool = True) -> list[t
     return [*fields, *incident_fields]
 
 
+def list_other_remarks(outcome: Outcome) -> list[str]:
+    """Return the remarks that no labelled line of `list_status_fields` repeats."""
+    shown = {text for _, text in list_status_fields(outcome)}
+    return [remark for remark in outcome.remarks if remark not in shown]
+
+
 def _choose_label(problem: Problem, status: Status) -> str:
     if problem.kind is ProblemKind.UNUSABLE_FILE:
         return "Unusable"
     return "Cause" if problem.status is status else "Warning"
 
 
-def describe_outcome(outcome: Outcome, *, with_violations: bool = True) -> tuple[str, ...]:
+def describe_outcome(outcome: Outcome) -> tuple[str, ...]:
     """Return the headline and the labelled lines as sentences, or nothing without server logs and problems."""
     if outcome.incident is None and not outcome.problems:
         return ()
-    headline = format_status_headline(outcome, with_violations=with_violations)
+    headline = format_status_headline(outcome)
     lines = (headline[0].upper() + headline[1:], *map(": ".join, list_status_fields(outcome)))
     return tuple(f"{line.removesuffix('.')}." for line in lines)

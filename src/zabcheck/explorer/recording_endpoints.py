@@ -19,8 +19,8 @@ from zabcheck.reports.text.events import (
     list_finding_facts,
     serialize_event,
 )
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
+from zabcheck.reports.text.status import describe_outcome, format_status_headline
 from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.timeline import format_event_details, format_event_source
 from zabcheck.traces.diagnosis.timeline import Timeline
@@ -70,7 +70,7 @@ class RecordingEndpoints(Endpoints):
     def _describe_recording(self, _: dict[str, Any]) -> dict[str, Any]:
         """Return the verdict, tracks and findings of the recording, and the event to open first."""
         tracks = {event.track: format_track_title(event) for event in reversed(self._events)}
-        outcome, limits = self._outcome, [*describe_incident(self._outcome)[1:]]
+        outcome, limits = self._outcome, [*describe_outcome(self._outcome)[1:]]
         if len(self._events) == MAX_EVENTS:
             limits.append(f"Only the first {MAX_EVENTS:,} events are shown.")
         findings = [
@@ -78,6 +78,8 @@ class RecordingEndpoints(Endpoints):
         ]
         return {
             "title": self._title,
+            "status": outcome.status.value,
+            "headline": format_status_headline(outcome),
             "verdict": outcome.verdict,
             "reason": outcome.reason,
             "count": len(self._events),
@@ -93,14 +95,14 @@ class RecordingEndpoints(Endpoints):
         }
 
     def _summarize_violation(self, outcome: Outcome) -> dict[str, Any] | None:
-        """Return the summary of the first violation with links into the timeline, or else of an outage or data loss."""
+        """Return the summary of the first violation with links into the timeline, or else of any other failure."""
         if outcome.first is None or outcome.followed is None:
             return (
-                serialize_violation_summary(describe_incident(outcome)[0], None)
-                if needs_attention(outcome)
+                serialize_violation_summary(describe_outcome(outcome)[0], None)
+                if needs_attention(outcome) and describe_outcome(outcome)
                 else None
             )
-        headline = next(iter(describe_incident(outcome)), f"{outcome.first.property} is violated")
+        headline = next(iter(describe_outcome(outcome)), f"{outcome.first.property} is violated")
         return serialize_violation_summary(headline, self._renumber_lifecycle(outcome.followed))
 
     def _renumber_lifecycle(self, lifecycle: Lifecycle) -> Lifecycle:

@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 STORED_KEYS = (
     "vacuous",
     "bounds",
+    "status",
     "verdict",
     "properties",
     "property_aliases",
     "reason",
-    "incident",
-    "answer",
+    "headline",
     "evidence",
 )
 

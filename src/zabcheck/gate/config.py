@@ -59,7 +59,7 @@ expect = "violated by LeaderLogCompleteness"
 #
 # [[validate]]
 # recordings = "recordings/*"
-# expect = "conforms"
+# expect = "healthy"
 """
 
 

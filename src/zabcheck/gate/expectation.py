@@ -19,9 +19,19 @@ EXPECTATION_PATTERNS = {
         "violated by PROPERTY": r"violated by (\S+)",
         "reaches GOAL": r"reaches (\S+)",
     },
-    "validate": {"conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
+    "validate": {"healthy": "healthy", "conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
 }
 
+_DESCRIPTIONS = {
+    "holds": "all checked properties hold",
+    "healthy": "the ensemble is healthy",
+    "conforms": "the recording conforms, with no data loss or divergence",
+}
+# The overall statuses of a recording that fail an expectation, whatever the verdict.
+_FAILING_STATUSES = {
+    "healthy": ("data loss", "diverged", "violation", "outage"),
+    "conforms": ("data loss", "diverged", "violation"),
+}
 # Property statuses whose JSON value does not read well in a sentence.
 _STATUS_WORDING = {"not decidable": "not checked (no evidence in the recording)"}
 
@@ -41,11 +51,7 @@ class Expectation:
         """The expectation as a clause, in the wording that `evaluate` uses for actual results."""
         if self.name:
             return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
-        return (
-            "all checked properties hold"
-            if self.form == "holds"
-            else "the recording conforms, with no data loss"
-        )
+        return _DESCRIPTIONS[self.form]
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -58,12 +64,10 @@ class Expectation:
 
     def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Compare with the command's JSON report, and return the status with a short description of the result."""
+        if self.form in _FAILING_STATUSES:
+            return self._evaluate_overall_status(result)
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
         properties = {name: status for name, status in result["properties"].items() if name not in aliases}
-        incident, (headline, *_) = result.get("incident") or {}, result.get("answer") or ("",)
-        # A recording can conform to the protocol and still show data loss, which fails, or an outage, which passes.
-        if verdict == self.form == "conforms" and (incident.get("loss") or incident.get("out")):
-            return "failed" if incident["loss"] else "passed", f"{verdict}: {headline}"
         named_status = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
         if verdict == self.form or (named_status in ("violated", "unreached") and self._expects_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {named_status}"
@@ -82,6 +86,18 @@ class Expectation:
         if named_status:
             return "failed", f"{self.name} is {_STATUS_WORDING.get(named_status, named_status)}"
         return "failed", str(verdict)
+
+    def _evaluate_overall_status(self, result: dict[str, Any]) -> tuple[Status, str]:
+        """Evaluate ``healthy`` or ``conforms``. The latter asks only for safety, so it accepts an outage."""
+        status = result["status"]
+        description = f"{status}: {result['headline']}"
+        if status in _FAILING_STATUSES[self.form]:
+            return "failed", description
+        if result["verdict"] == "inconclusive" and status != "healthy":
+            return "undecided", result["reason"]
+        if self.form == "healthy" and status == "inconclusive":
+            return "undecided", result["headline"]
+        return "passed", description
 
     @property
     def _expects_violation(self) -> bool:

@@ -57,7 +57,7 @@ def _create_check(request: pytest.FixtureRequest) -> CheckFixture:
 
 @pytest.fixture
 def recording(request: pytest.FixtureRequest) -> RecordingFixture:
-    """Validate a recording selected by ``@pytest.mark.recordings``: ``recording.conforms()``."""
+    """Validate a recording selected by ``@pytest.mark.recordings``: ``recording.healthy()``."""
     from zabcheck.testing.recording_fixture import RecordingFixture  # noqa: PLC0415 - only where it is used
 
     mark = request.node.get_closest_marker(RECORDINGS_MARKER)

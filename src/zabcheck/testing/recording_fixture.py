@@ -1,4 +1,4 @@
-"""The ``recording`` fixture: assertions that a recording conforms to the model or violates a property."""
+"""The ``recording`` fixture: assertions that a recording is healthy, conforms to the model, or violates a property."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import warnings
 from functools import cached_property
 from pathlib import Path
 from shlex import quote
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import pytest
 
@@ -15,8 +15,9 @@ from zabcheck.api import validate
 from zabcheck.option_parsing import parse_limits, require_known_options
 from zabcheck.reports.ci_formats.suite import describe_problems
 from zabcheck.reports.commands.validate_suite import build_validation_suite
-from zabcheck.reports.text.incident import describe_incident
+from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -52,31 +53,35 @@ class RecordingFixture:
             release, config = (self._options.get(name) for name in ("release", "config"))
             return validate(self.path, release, config=config, limits=parse_limits(self._options))
 
-    def conforms(self) -> Outcome:
-        """Assert that the recording conforms to the model and shows no data loss. An outage only causes a warning."""
+    def healthy(self) -> Outcome:
+        """Assert that the overall status is ``healthy``: no data loss, divergence, violation or outage."""
         outcome = self.outcome
-        self._require(
-            met=outcome.verdict == "conforms" and not outcome.has_lost,
-            claim="the recording to conform without data loss",
-        )
-        if outcome.incident is not None and outcome.incident.needs_help:
-            warnings.warn(f"{self.path.name}: {describe_incident(outcome)[0]}", stacklevel=2)
+        if outcome.status is not Status.HEALTHY:
+            self._fail("the ensemble to be healthy", undecided=outcome.status is Status.INCONCLUSIVE)
+        return outcome
+
+    def conforms(self) -> Outcome:
+        """Assert that the recording conforms, without data loss or divergence. An outage only causes a warning."""
+        outcome = self.outcome
+        is_unsafe = outcome.status in (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
+        if is_unsafe or (outcome.verdict != "conforms" and outcome.status is not Status.HEALTHY):
+            self._fail("the recording to conform without data loss or divergence", undecided=not is_unsafe)
+        if outcome.status is Status.OUTAGE:
+            warnings.warn(f"{self.path.name}: {format_status_line(outcome)}", stacklevel=2)
         return outcome
 
     def rejected_by(self, name: str) -> Outcome:
         """Assert that the recording conclusively violates the property ``name``."""
-        self._require(met=self.outcome.violates(name), claim=f"{name} to be violated")
+        if not self.outcome.violates(name):
+            self._fail(f"{name} to be violated", undecided=self.outcome.verdict == "inconclusive")
         return self.outcome
 
-    def _require(self, *, met: bool, claim: str) -> None:
-        """Fail the test with the validation report unless ``met`` is true."""
-        if not met:
-            command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
-            suite = build_validation_suite(self.outcome, (self.path.name,), command)
-            undecided = self.outcome.verdict == "inconclusive"
-            fail_test(
-                claim,
-                self.outcome.reason or self.outcome.verdict,
-                describe_problems(suite),
-                undecided=undecided,
-            )
+    def _fail(self, claim: str, *, undecided: bool) -> NoReturn:
+        """Fail the test with the validation report."""
+        outcome = self.outcome
+        command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
+        suite = build_validation_suite(outcome, (self.path.name,), command)
+        reason = format_status_line(outcome)
+        if undecided:
+            reason = outcome.reason if outcome.verdict == "inconclusive" else format_status_headline(outcome)
+        fail_test(claim, reason, describe_problems(suite), undecided=undecided)

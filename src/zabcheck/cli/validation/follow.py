@@ -108,6 +108,47 @@ class _FollowedPaths:
         return {file for file in identities if file is not None}
 
 
+class _StatusAnnouncer:
+    """Emits the overall status with its labelled lines whenever it, or a reason for it, changes."""
+
+    def __init__(self, emit: Callable[..., None]) -> None:
+        self._emit = emit
+        self._emitted: object = None
+        self._latest: object = None
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the latest status needs a second observation."""
+        return self._latest != self._emitted
+
+    def update(self, outcome: Outcome, *, is_final: bool) -> None:
+        """Emit the status if it is new. ``is_final`` means that no log will grow."""
+        from zabcheck.reports.text.sanitize import sanitize_line
+        from zabcheck.reports.text.status import describe_outcome, format_status_line
+        from zabcheck.traces.results.status import Status
+
+        incident, status = outcome.incident, outcome.status
+        if incident is None and not outcome.problems:
+            return
+        previous, self._latest = (
+            self._latest,
+            (
+                status,
+                incident and (incident.is_outage, incident.out, incident.replaced, incident.loss),
+                {(problem.kind, problem.servers) for problem in outcome.problems},
+            ),
+        )
+        # A lagging log can imitate a violation, and every election is briefly inconclusive.
+        may_be_transient = (
+            outcome.verdict == "violates"
+            or status is Status.VIOLATION
+            or (status is Status.INCONCLUSIVE and self._emitted is not None)
+        )
+        if self.is_waiting and (is_final or previous == self._latest or not may_be_transient):
+            self._emitted = self._latest
+            self._emit(*map(sanitize_line, (format_status_line(outcome), *describe_outcome(outcome)[1:])))
+
+
 def _print_changes(
     validator: LiveValidator, sources: _FollowedPaths, poll: Callable[[], None], emit: Callable[..., None]
 ) -> None:
@@ -116,10 +157,9 @@ def _print_changes(
     ``poll`` is called often and ends the loop by raising. Otherwise the loop ends only with standard input.
     """
     from zabcheck.reports.text.events import format_time_of_day
-    from zabcheck.reports.text.incident import describe_incident
     from zabcheck.reports.text.status_changes import describe_status_change, describe_violations
 
-    state: object = None
+    announcer = _StatusAnnouncer(emit)
     reported, suspected = set[str](), set[str]()
     next_validation, is_first, has_new_events = 0.0, True, True
     while True:
@@ -131,19 +171,15 @@ def _print_changes(
                 emit(f"{format_time_of_day(event.wall)} {description}".lstrip())
         is_first = False
         poll()
-        if (has_new_events or suspected - reported) and (started_at := time.monotonic()) >= next_validation:
+        if (has_new_events or suspected - reported or announcer.is_waiting) and (
+            started_at := time.monotonic()
+        ) >= next_validation:
             outcome, has_new_events = validator.compute_outcome(), False
             # Spend at most about a tenth of the time on validation.
             next_validation = time.monotonic() + max(
                 MIN_VALIDATION_INTERVAL, 10 * (time.monotonic() - started_at)
             )
-            previous_state, incident = state, outcome.incident
-            if (
-                incident
-                and (state := (incident.is_outage, incident.out, incident.replaced, incident.loss))
-                != previous_state
-            ):
-                emit(*describe_incident(outcome, with_violations=False))
+            announcer.update(outcome, is_final=has_ended)
             # Report a violation only when it is seen twice, because another server's log may lag.
             confirmed = describe_violations(outcome) & suspected - reported
             emit(*sorted(confirmed))
