@@ -1,0 +1,194 @@
+"""Text and JSON for the comparison of data trees and for saved ``srvr``, ``stat`` and ``mntr`` output."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.reports.text.humanize import format_count, join_with_and
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.traces.results.replicas import SkipReason
+from zabcheck.traces.results.server_reports import ServerMode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.results.replicas import DigestMismatch, PathDifference, ReplicaComparison
+    from zabcheck.traces.results.server_reports import ServerReport, ServerReports
+
+MAX_SUMMARY_PATHS = 5
+MAX_VERBOSE_PATHS = 50
+
+_SKIP_REASONS = {
+    SkipReason.EMPTY: "no transactions",
+    SkipReason.NO_SNAPSHOT: "no valid snapshot",
+    SkipReason.INCOMPLETE_LOG: "transactions after the snapshot are missing or unreadable",
+    SkipReason.NO_COMMON_ZXID: "no common zxid can be rebuilt",
+}
+
+
+def describe_divergence(comparison: ReplicaComparison | None, reports: ServerReports | None) -> str:
+    """Return the headline for a divergence, or an empty string if neither source shows one."""
+    if comparison and comparison.difference_count:
+        extent = f"in {format_count(comparison.difference_count, 'znode')} at zxid {comparison.zxid}"
+        if odd := comparison.odd_servers:
+            verb = "differs" if len(odd) == 1 else "differ"
+            return f"{_name_servers(odd)} {verb} from {_name_servers(comparison.agreeing_servers)} {extent}"
+        return f"{_name_servers([replica.server for replica in comparison.replicas])} differ {extent}"
+    if comparison and comparison.digest_mismatches:
+        servers = [mismatch.server for mismatch in comparison.digest_mismatches]
+        return f"the data tree of {_name_servers(servers)} does not match its digest"
+    if reports and (conflicting := reports.conflicting):
+        ordered = sorted(conflicting, key=lambda report: report.server not in reports.odd_servers)
+        counts = join_with_and([f"{report.node_count:,} on server {report.server}" for report in ordered])
+        return f"the node count at zxid {conflicting[0].zxid} is {counts}"
+    return ""
+
+
+def describe_reported_state(reports: ServerReports) -> str:
+    """Return the headline for the modes that the servers report: split brain, an outage, or the leader."""
+    leaders, standalone = reports.list_servers(ServerMode.LEADER), reports.list_servers(ServerMode.STANDALONE)
+    if reports.is_split_brain:
+        parts = [
+            f"{_name_servers(servers)} {singular if len(servers) == 1 else plural}"
+            for servers, singular, plural in (
+                (leaders, "leads", "lead"),
+                (standalone, "runs standalone", "run standalone"),
+            )
+            if servers
+        ]
+        return f"split brain: {', and '.join(parts)}"
+    if servers := reports.unavailable:
+        requests = "writes" if reports.list_servers(ServerMode.READ_ONLY) else "requests"
+        return f"{_name_servers(servers)} {'is' if len(servers) == 1 else 'are'} not serving {requests}"
+    if standalone:
+        return f"{_name_servers(standalone)} runs standalone"
+    return f"{_name_servers(leaders)} leads" if leaders else "the leader's state was not supplied"
+
+
+def list_replica_fields(
+    comparison: ReplicaComparison | None, reports: ServerReports | None, *, verbose: bool = False
+) -> list[tuple[str, str]]:
+    """Return (label, text) for each line about the data trees and the servers' reports."""
+    fields = list(_list_comparison_fields(comparison, verbose=verbose)) if comparison else []
+    if reports:
+        fields.append(("Reported", "; ".join(map(_describe_report, reports.reports))))
+    return fields
+
+
+def _list_comparison_fields(comparison: ReplicaComparison, *, verbose: bool) -> Iterator[tuple[str, str]]:
+    if comparison.unfinished:
+        yield "Trees", f"not compared: {comparison.unfinished}"
+        return
+    # Without a second server there is nothing to compare, and a matching digest is not worth a line.
+    if verbose or len(comparison.replicas) + len(comparison.skipped) > 1:
+        yield "Trees", "; ".join(_describe_trees(comparison))
+    listed = comparison.differences[: MAX_VERBOSE_PATHS if verbose else MAX_SUMMARY_PATHS]
+    for difference in listed:
+        yield "Differs", _describe_difference(difference)
+    if omitted := comparison.difference_count - len(listed):
+        yield "Differs", f"{omitted:,} more; `--json FILE` lists {len(comparison.differences):,}"
+    for mismatch in comparison.digest_mismatches:
+        yield "Digest", _describe_mismatch(mismatch)
+
+
+def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
+    replicas, zxid = comparison.replicas, comparison.zxid
+    if comparison.difference_count:
+        yield join_with_and(
+            [
+                f"{format_count(replica.znode_count, 'znode')} on server {replica.server}"
+                for replica in replicas
+            ]
+        )
+    elif replicas:
+        servers, size = (
+            _name_servers([r.server for r in replicas]),
+            format_count(replicas[0].znode_count, "znode"),
+        )
+        yield f"{servers} {'have the same' if len(replicas) > 1 else 'has'} {size} at zxid {zxid}"
+    for replica in replicas:
+        if zxid is not None and replica.last_zxid < zxid:
+            yield f"server {replica.server} ends at {replica.last_zxid} and was advanced with the others' logs"
+    for reason, text in _SKIP_REASONS.items():
+        if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
+            yield f"{_name_servers(skipped)} not compared: {text}"
+
+
+def _describe_difference(difference: PathDifference) -> str:
+    parts = [f"missing on {_name_servers(difference.missing_on)}"] if difference.missing_on else []
+    if difference.fields:
+        groups = " versus ".join(map(_name_servers, reversed(difference.groups)))
+        parts.append(f"different {join_with_and(difference.fields)} on {groups}")
+    return f"{sanitize_line(difference.path)}: {'; '.join(parts)}"
+
+
+def _describe_mismatch(mismatch: DigestMismatch) -> str:
+    digest = "the digest in its snapshot at" if mismatch.is_in_snapshot else "the leader's digest from"
+    return f"the tree of server {mismatch.server} does not match {digest} zxid {mismatch.zxid}"
+
+
+def _describe_report(report: ServerReport) -> str:
+    zxid = "" if report.zxid is None else f" at {report.zxid}"
+    count = "" if report.node_count is None else f", node count {report.node_count:,}"
+    return f"server {report.server} {report.mode}{zxid}{count}"
+
+
+def _name_servers(servers: Sequence[int]) -> str:
+    return f"server{'s' * (len(servers) > 1)} {join_with_and([str(server) for server in servers])}"
+
+
+def build_replica_document(
+    comparison: ReplicaComparison | None, reports: ServerReports | None
+) -> dict[str, Any]:
+    """Build the ``replicas`` and ``server_reports`` keys of the JSON report."""
+    return {
+        "replicas": None if comparison is None else _build_comparison_document(comparison),
+        "server_reports": [
+            {
+                "server": report.server,
+                "mode": report.mode.value,
+                "zxid": None if report.zxid is None else str(report.zxid),
+                "node_count": report.node_count,
+            }
+            for report in (reports.reports if reports else ())
+        ],
+    }
+
+
+def _build_comparison_document(comparison: ReplicaComparison) -> dict[str, Any]:
+    return {
+        "diverged": comparison.is_diverged,
+        "zxid": None if comparison.zxid is None else str(comparison.zxid),
+        "compared": [
+            {
+                "server": replica.server,
+                "last_zxid": str(replica.last_zxid),
+                "znode_count": replica.znode_count,
+                "verified_digests": replica.verified_digests,
+            }
+            for replica in comparison.replicas
+        ],
+        "skipped": [{"server": entry.server, "reason": entry.reason.value} for entry in comparison.skipped],
+        "odd_servers": list(comparison.odd_servers),
+        "difference_count": comparison.difference_count,
+        "differences": [
+            {
+                "path": difference.path,
+                "missing_on": list(difference.missing_on),
+                "groups": [list(group) for group in difference.groups],
+                "fields": list(difference.fields),
+            }
+            for difference in comparison.differences
+        ],
+        "digest_mismatches": [
+            {
+                "server": mismatch.server,
+                "zxid": str(mismatch.zxid),
+                "source": "snapshot" if mismatch.is_in_snapshot else "transaction",
+                "expected": mismatch.expected,
+                "actual": mismatch.actual,
+            }
+            for mismatch in comparison.digest_mismatches
+        ],
+        "unfinished": comparison.unfinished,
+    }

@@ -1,0 +1,95 @@
+"""The result of rebuilding the servers' data trees from their data directories and comparing them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import Hex
+
+
+class SkipReason(StrEnum):
+    """The reason why a server's tree was not compared."""
+
+    EMPTY = "empty"  # the server has no transactions
+    NO_SNAPSHOT = "no snapshot"  # no valid snapshot, and the log does not start at the empty tree
+    INCOMPLETE_LOG = "incomplete log"  # no log has some of the transactions that the snapshot needs
+    NO_COMMON_ZXID = "no common zxid"  # the tree was rebuilt, but not at a zxid that the others can reach
+
+
+@dataclass(frozen=True)
+class Replica:
+    """A server's data tree, rebuilt at the common zxid."""
+
+    server: int
+    last_zxid: Hex
+    """The last zxid on the server's own disk. Later transactions were taken from the other servers' logs."""
+    znode_count: int
+    """Includes the root and the built-in znodes. Apache ZooKeeper's ``srvr`` counts the root twice."""
+    verified_digests: int
+    """The number of digests in the snapshot and the transactions that match the tree."""
+
+
+@dataclass(frozen=True)
+class SkippedReplica:
+    """A server whose data directory was supplied but whose tree was not compared."""
+
+    server: int
+    reason: SkipReason
+
+
+@dataclass(frozen=True)
+class PathDifference:
+    """A znode that is not the same on all compared servers."""
+
+    path: str
+    missing_on: tuple[int, ...]
+    groups: tuple[tuple[int, ...], ...]
+    """The servers that have the znode, grouped by equal copies, largest group first."""
+    fields: tuple[str, ...]
+    """The fields in which the copies differ: ``data``, ``acl`` or a field of the Stat."""
+
+
+@dataclass(frozen=True)
+class DigestMismatch:
+    """A rebuilt tree that does not match a digest that ZooKeeper stored."""
+
+    server: int
+    zxid: Hex
+    """The first zxid of the last run of mismatches."""
+    is_in_snapshot: bool
+    """Whether the digest is the server's own, from its snapshot, rather than the leader's, from a transaction."""
+    expected: int
+    actual: int
+
+
+@dataclass(frozen=True)
+class ReplicaComparison:
+    """The comparison of the servers' data trees."""
+
+    zxid: Hex | None = None
+    """The zxid at which `replicas` were rebuilt; ``None`` if no tree was."""
+    replicas: tuple[Replica, ...] = ()
+    skipped: tuple[SkippedReplica, ...] = ()
+    difference_count: int = 0
+    differences: tuple[PathDifference, ...] = ()
+    """The first differences, parents before children."""
+    odd_servers: tuple[int, ...] = ()
+    """The servers whose tree differs from that of most compared servers. Empty if no tree has a majority."""
+    digest_mismatches: tuple[DigestMismatch, ...] = ()
+    unfinished: str | None = None
+    """The limit or interrupt that stopped the comparison."""
+
+    @property
+    def is_diverged(self) -> bool:
+        """Whether the trees differ or a digest does not match."""
+        return bool(self.difference_count or self.digest_mismatches)
+
+    @property
+    def agreeing_servers(self) -> tuple[int, ...]:
+        """The servers, if at least two, that have the majority's tree. Some may lag; see `Replica.last_zxid`."""
+        if len(self.replicas) < 2 or (self.difference_count and not self.odd_servers):
+            return ()
+        return tuple(replica.server for replica in self.replicas if replica.server not in self.odd_servers)

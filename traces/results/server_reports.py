@@ -1,0 +1,102 @@
+"""The state that servers reported in saved output of ``srvr``, ``stat`` and ``mntr``."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import Hex
+
+
+class ServerMode(StrEnum):
+    """The mode that a server reports."""
+
+    LEADER = "leader"
+    FOLLOWER = "follower"
+    OBSERVER = "observer"
+    STANDALONE = "standalone"
+    READ_ONLY = "read-only"
+    NOT_SERVING = "not serving"
+
+
+@dataclass(frozen=True)
+class ServerReport:
+    """One server's response to a four-letter command."""
+
+    server: int
+    mode: ServerMode
+    zxid: Hex | None = None
+    """``None`` for ``mntr``, which does not print the zxid."""
+    node_count: int | None = None
+    """As printed by the server."""
+    builtin_node_count: int = 5
+    """The node count of an empty tree, which depends on the release."""
+
+
+@dataclass(frozen=True)
+class ServerReports:
+    """The reports of an ensemble's servers, one per server, in order of id."""
+
+    reports: tuple[ServerReport, ...]
+
+    def list_servers(self, *modes: ServerMode) -> tuple[int, ...]:
+        """Return the servers that report one of the modes."""
+        return tuple(report.server for report in self.reports if report.mode in modes)
+
+    @property
+    def writers(self) -> tuple[int, ...]:
+        """The servers that order writes: leaders and standalone servers."""
+        return self.list_servers(ServerMode.LEADER, ServerMode.STANDALONE)
+
+    @property
+    def unavailable(self) -> tuple[int, ...]:
+        """The servers that are running but are not part of a quorum."""
+        return self.list_servers(ServerMode.NOT_SERVING, ServerMode.READ_ONLY)
+
+    @property
+    def is_split_brain(self) -> bool:
+        """Whether two servers order writes, or a standalone server runs beside members of an ensemble."""
+        learners = self.list_servers(ServerMode.FOLLOWER, ServerMode.OBSERVER)
+        return len(self.writers) > 1 or bool(learners and self.list_servers(ServerMode.STANDALONE))
+
+    @property
+    def is_outage(self) -> bool:
+        """Whether some server does not serve writes."""
+        return bool(self.unavailable)
+
+    @property
+    def conflicting(self) -> tuple[ServerReport, ...]:
+        """The reports with one zxid and different node counts. Empty in a split brain, where zxids are ambiguous."""
+        by_zxid: defaultdict[int, list[ServerReport]] = defaultdict(list)
+        for report in () if self.is_split_brain else self.reports:
+            if report.zxid is not None and report.node_count is not None:
+                by_zxid[report.zxid].append(report)
+        return next(
+            (tuple(group) for group in by_zxid.values() if len(set(map(_count_client_nodes, group))) > 1), ()
+        )
+
+    @property
+    def is_diverged(self) -> bool:
+        """Whether two servers report different node counts at the same zxid."""
+        return bool(self.conflicting)
+
+    @property
+    def odd_servers(self) -> tuple[int, ...]:
+        """The servers in `conflicting` whose node count differs from the majority's, if there is a majority."""
+        reports = self.conflicting
+        for count, votes in Counter(map(_count_client_nodes, reports)).items():
+            if 2 * votes > len(reports):
+                return tuple(report.server for report in reports if _count_client_nodes(report) != count)
+        return ()
+
+    @property
+    def is_healthy(self) -> bool:
+        """Whether exactly one server orders writes and no report shows a fault."""
+        return len(self.writers) == 1 and not (self.is_split_brain or self.is_outage or self.is_diverged)
+
+
+def _count_client_nodes(report: ServerReport) -> int:
+    return (report.node_count or 0) - report.builtin_node_count
