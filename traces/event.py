@@ -36,6 +36,23 @@ class Hex(int):
 RoleName = Literal["looking", "following", "leading", "observing"]
 PhaseName = Literal["election", "discovery", "synchronization", "broadcast"]
 ModeName = Literal["diff", "trunc", "snap"]
+SymptomName = Literal[
+    "disk full",
+    "disk unwritable",
+    "out of memory",
+    "jvm pause",
+    "slow fsync",
+    "configuration error",
+    "tls failure",
+    "sasl failure",
+    "request too large",
+    "learner timeout",
+    "client zxid ahead",
+    "connection limit",
+    "session expired",
+    "error",
+]
+"""The operational problems that servers log, most severe first. ``"error"`` is any other ERROR line."""
 
 
 class Base(
@@ -117,6 +134,33 @@ class Refused(Base, tag="refused"):
     """A server refused to start because of its stored data or its configuration."""
 
     reason: str
+
+
+class Exited(Base, tag="exited"):
+    """A server process is ending on a fatal error. Its other threads may still log a few lines."""
+
+    code: int | None = None
+    reason: str | None = None
+
+
+class Standalone(Base, tag="standalone"):
+    """The server process runs in standalone mode, outside any ensemble."""
+
+
+class SessionEstablished(Base, tag="session_established"):
+    """A server accepted a client's session, so the server was serving. Reported at most once per second."""
+
+
+class Warned(Base, tag="warned"):
+    """A server logged an operational problem."""
+
+    symptom: SymptomName
+    text: str | None = None
+    """The innermost cause of the logged exception, or else the message."""
+    milliseconds: int | None = None
+    """The duration of a pause or an fsync, which ended when the line was logged."""
+    count: int = 1
+    """The number of occurrences that a rate-limited line reports."""
 
 
 class Loaded(Base, tag="loaded"):
@@ -330,6 +374,8 @@ class Alarm(Base, tag="alarm"):
         "invalid snapshot",
     ]
     text: str | None = None
+    zxid: Hex | None = None
+    """For a digest mismatch: the transaction after which the digests differed."""
 
 
 class Configured(Base, tag="configured"):
@@ -579,6 +625,7 @@ Event = (
     | PhaseEntered | Connected | LearnerCame | SyncInputs | SyncSent | SyncReceived | NewleaderReceived | EpochSet
     | NewleaderAcked | Activated | UptodateReceived | FirstProposal | Unreached | Left | LearnerLost | SnapshotTaken
     | LogFileOpened | LoggedAgain | Alarm | Steered | Configured | ElectionRestarted
+    | Exited | Standalone | SessionEstablished | Warned
     | Proposed | Logged | Counted | Committed | Applied
     | Image | Snapshot | LogFile | Record | Torn | Damaged | Epochs
     | Handshake | Sent | Ballot | Closed | Operation | Claim | Lock | SessionState | Step

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from zabcheck.formats.transactions import fingerprint_bytes
-from zabcheck.traces.event import Hex
+from zabcheck.traces.event import Hex, Warned
 from zabcheck.traces.ingest.inputs import STANDARD_INPUT
 from zabcheck.traces.ingest.recording import OpenRecording
 
@@ -69,6 +69,11 @@ SENSITIVE_TEXT_PATTERN = re.compile(
     r"|(?P<session>0x(?!8000000000000000|f{16})[0-9a-f]{14,16}(?![0-9a-f]))"
     r"|(?P<path>(?<![\w<.])/[^\s,;:'\"()\[\]<>]+)"
 )
+JDK_OR_ZOOKEEPER_EXCEPTION = re.compile(
+    r"(?:javax?|sun|io\.netty|org\.apache)\.[\w.$]*(?:Exception|Error)(?=:|$)"
+)
+NUMBER_PATTERN = re.compile(r"0x[0-9a-f]+|\d+")
+MAX_MESSAGES = 1000
 
 
 class Redactor:
@@ -182,6 +187,18 @@ class Redactor:
                 text = re.sub(rf"(?<![\w.-]){re.escape(str(host))}(?![\w-])", name, text)
         return text
 
+    def redact_message(self, text: str) -> str:
+        """Replace an arbitrary log message, which may quote user names or znode data, except for its exception class.
+
+        The table of pseudonyms is bounded, because a log can have any number of distinct messages.
+        """
+        exception = JDK_OR_ZOOKEEPER_EXCEPTION.match(text)
+        key, known = NUMBER_PATTERN.sub("", text), self._pseudonyms["message"]
+        pseudonym = (
+            self.assign_pseudonym("message", key) if key in known or len(known) < MAX_MESSAGES else "message"
+        )
+        return f"{exception[0]}: {pseudonym}" if exception else pseudonym
+
     def _redact_match(self, match: re.Match[str]) -> str:
         """Return the replacement for a match of `SENSITIVE_TEXT_PATTERN`."""
         kind, text = str(match.lastgroup), match[0]
@@ -200,8 +217,11 @@ class Redactor:
                 name: self._redact_field(name, value)
                 for name in event.__struct_fields__
                 if (value := getattr(event, name))
+                and not (isinstance(event, Warned) and name in ("symptom", "text"))
                 and (isinstance(value, (str, tuple)) or name in SENSITIVE_NUMERIC_FIELDS)
             }
+            if isinstance(event, Warned) and event.text:
+                changes["text"] = self.redact_message(event.text)
             yield structs.replace(event, **changes)
 
     def _redact_field(self, name: str, value: Any) -> Any:

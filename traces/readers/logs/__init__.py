@@ -6,7 +6,7 @@ pod or host.
 
 `files` splits a file into per-server logs, `rotation` orders rotated files, and `tail` follows a growing one.
 `lines` splits lines into fields, using a layout inferred by `layout` or `json_layout`. `patterns` lists the known
-messages, and `parser` turns them into events.
+messages, `symptoms` classifies exceptions, and `parser` turns both into events.
 
 May import `formats`, msgspec and, within `traces`, the event schema.
 """

@@ -16,6 +16,7 @@ import msgspec
 from zabcheck.traces.readers.logs.layout import (
     CLASS_NAME_PATTERN,
     DEFAULT_LAYOUT,
+    LEVEL_PATTERN,
     MESSAGE_ONLY_LAYOUT,
     TIMESTAMP_PATTERN,
     LineFields,
@@ -54,6 +55,7 @@ class JsonLayout:
     # The layout of the message field, which may itself be a complete log line.
     inner: LogLayout
     time: FieldPath | None
+    level: FieldPath | None
     class_name: FieldPath | None
     thread: FieldPath | None
     origin: FieldPath | None
@@ -82,7 +84,8 @@ class JsonLayout:
         if b"tack" in raw and (stack_trace := _find_stack_trace(document)):
             rest = stack_trace
         return JsonMatch((
-            minute, second, fraction, level,
+            minute, second, fraction,
+            level or _get_string_field(document, self.level),
             thread or _get_string_field(document, self.thread),
             class_name or _get_string_field(document, self.class_name),
             myid,
@@ -117,6 +120,9 @@ def infer_json_layout(raw: bytes) -> JsonLayout | None:
     times = (
         p for p, v in leaves if re.search("time|date|instant", p[-1], re.IGNORECASE) and _parse_timestamp(v)
     )
+    levels = (
+        p for p, v in leaves if isinstance(v, str) and LEVEL_PATTERN.fullmatch(v.encode(errors="replace"))
+    )
     threads = (p for p, v in leaves if "thread" in ".".join(p).lower() and isinstance(v, str))
     for path, value in leaves:
         if not isinstance(value, str):
@@ -133,6 +139,7 @@ def infer_json_layout(raw: bytes) -> JsonLayout | None:
                 message=path,
                 inner=inner,
                 time=next(times, None),
+                level=next(levels, None),
                 class_name=class_name,
                 thread=next(threads, None),
                 origin=_find_origin_field(leaves),

@@ -77,7 +77,7 @@ _DATE = (
 DATE_AND_MINUTE = rb"(?:%b(?:T| @ |[ ,:]{1,2}))?\d\d:\d\d" % _DATE
 _SECONDS = rb":(\d\d)(?:[.,](\d{1,9}))?(?: ?(?:Z|UTC|[+-]\d\d:?\d\d)(?![\w:]))?"
 TIMESTAMP_PATTERN = re.compile(rb"(?<!\d)(%b)%b" % (DATE_AND_MINUTE, _SECONDS))
-_LEVEL = re.compile(rb"(?<![\w.$])(?:TRACE|DEBUG|INFO|WARN(?:ING)?|ERROR|FATAL)(?![\w.$])")
+LEVEL_PATTERN = re.compile(rb"(?<![\w.$])(?:TRACE|DEBUG|INFO|WARN(?:ING)?|ERROR|FATAL)(?![\w.$])")
 _MYID = re.compile(rb"\[myid:([^\]]{0,99})\]")
 _CLASS_NAMES = b"|".join(sorted(LOGGER_CLASSES, reverse=True))
 CLASS_NAME_PATTERN = re.compile(
@@ -187,7 +187,7 @@ def _find_header_fields(head: bytes) -> list[_FieldSpan]:
     if times := list(TIMESTAMP_PATTERN.finditer(head)):
         dated = [time for time in times if len(time[1]) > len("00:00")]
         spans.append(_FieldSpan(*(dated or times)[-1].span(), "time"))
-    for field, pattern in (("level", _LEVEL), ("myid", _MYID), ("class_name", CLASS_NAME_PATTERN)):
+    for field, pattern in (("level", LEVEL_PATTERN), ("myid", _MYID), ("class_name", CLASS_NAME_PATTERN)):
         if matches := list(pattern.finditer(head, spans[0].end if field == "myid" and spans else 0)):
             spans.append(_FieldSpan(*matches[-1].span(), field))
     spans.sort()

@@ -30,6 +30,12 @@ MAX_CONTINUATION_LINES = 6
 # The prefix of a nested exception in a Java stack trace. The last one is the innermost.
 CAUSED_BY = "Caused by: "
 
+ERROR_LEVELS = frozenset({"ERROR", "FATAL"})
+WARNING_LEVELS = ERROR_LEVELS | {"WARN", "WARNING"}
+_RAW_WARNING_LEVELS = frozenset(level.encode() for level in WARNING_LEVELS)
+# Matches a class without a package, or one in ZooKeeper's package, which may be abbreviated or shaded.
+ZOOKEEPER_CLASS_PATTERN = re.compile(rb"[^.]*$|.*(?:zookeeper|\bz)\.")
+
 MAX_CACHED_CLASSES = 1000
 
 # Layouts remembered per file.
@@ -141,8 +147,8 @@ def read_log_lines(
         stream: the raw lines.
         file: the file name for source locations.
         stats: updated with line counts.
-        classes: if given, yield only the lines of these top-level classes (without package). This is much faster on
-            DEBUG and TRACE logs, where most lines are irrelevant.
+        classes: if given, yield only the lines of these top-level classes (without package), and the warnings and
+            errors of ZooKeeper's other classes. This is much faster on DEBUG and TRACE logs.
         origin: if given, yield only the lines of this container, pod or host.
         last: for a reversed file, its line count; lines are then numbered downwards.
         before: when resuming a file, the number of lines already read.
@@ -156,6 +162,7 @@ def read_log_lines(
     layouts, last_header = layouts or LayoutCache(), None
     layout = layouts.current
     match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
+    level_group = layout.groups[LineFields._fields.index("level")]
     class_cache: dict[bytes | None, str | None] = {}
     has_colors = False
     while raw := stream.readline(MAX_LINE_BYTES):
@@ -175,6 +182,7 @@ def read_log_lines(
         if fields is None and is_complete and (fields := layouts.match_other_layout(raw)):
             layout = layouts.current
             match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
+            level_group = layout.groups[LineFields._fields.index("level")]
         if fields is None:
             prefix, raw = layout.strip_prefix(raw)
             line_origin = (origin or "") if prefix is None else extract_origin(prefix)
@@ -183,6 +191,9 @@ def read_log_lines(
                 stats.with_header += 1
                 if is_selected:
                     if pending:
+                        # The error is also the exception of the preceding line, unless the JVM printed it.
+                        if pending[3] in WARNING_LEVELS and raw[:error_offset] in (b"", CAUSED_BY.encode()):
+                            _keep_continuation(continuation, raw)
                         yield LogLine(*pending, tuple(continuation))
                     wall = _parse_wall_time(*last_header.group(*layout.groups)[:3]) if last_header else None
                     pending, continuation = (
@@ -211,7 +222,11 @@ def read_log_lines(
             if len(class_cache) == MAX_CACHED_CLASSES:
                 class_cache.clear()
             class_cache[logger] = _filter_class_name(logger, classes)
-        if (name := class_cache[logger]) is None:
+        if (name := class_cache[logger]) is None and (
+            fields[level_group] not in _RAW_WARNING_LEVELS
+            or not ZOOKEEPER_CLASS_PATTERN.match(logger)
+            or (name := _filter_class_name(logger, None)) is None
+        ):
             continue
         minute, second, fraction, level, thread, _, myid, prefix, text = fields.group(*layout.groups)
         continuation = []

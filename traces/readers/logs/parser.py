@@ -23,6 +23,7 @@ from zabcheck.traces.event import (
     Connected,
     Counted,
     Event,
+    Exited,
     LearnerCame,
     LearnerLost,
     Left,
@@ -33,24 +34,34 @@ from zabcheck.traces.event import (
     PhaseName,
     Refused,
     RoleTaken,
+    SessionEstablished,
+    Standalone,
     Started,
     SyncInputs,
     SyncSent,
     Unreached,
+    Warned,
 )
-from zabcheck.traces.readers.logs.lines import CAUSED_BY, LogLine, ParseStats
+from zabcheck.traces.readers.logs.lines import WARNING_LEVELS, LogLine, ParseStats
 from zabcheck.traces.readers.logs.patterns import (
     MAX_TEXT_CHARS,
     OWN_ID_PATTERN,
+    STANDALONE_FALLBACK_MESSAGE,
     MessageKind,
     match_message,
     parse_address,
+)
+from zabcheck.traces.readers.logs.symptoms import (
+    classify_line,
+    extract_exception,
+    is_unexpected_error,
+    quote_cause,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from zabcheck.traces.event import Hex, RoleName
+    from zabcheck.traces.event import Hex, RoleName, SymptomName
     from zabcheck.traces.track import Track
 
 THREAD_MYID_PATTERN = re.compile(r"\[myid[=:](\d{1,18})\]")
@@ -58,6 +69,10 @@ SYNC_THREAD_PATTERN = re.compile(r"SyncThread:(\d{1,18})$")
 
 # Bounds memory use. A leader has two threads per learner.
 MAX_LEARNER_THREADS = 10_000
+# Events held back while the lines of a process start are incomplete.
+MAX_DEFERRED_EVENTS = 100
+# An error is taken as the reason for an exit that follows within this time.
+EXIT_REASON_SECONDS = 5.0
 
 
 def parse_server_log(
@@ -66,7 +81,7 @@ def parse_server_log(
     """Yield the events of one server's log. ``lines`` may span several rotated files.
 
     An error in ``lines`` marks an unreadable part and becomes a `Missing` event, which also precedes a log that
-    does not begin with a process start. Only lines of `LOGGER_CLASSES` matter, so the caller may filter the others.
+    does not begin with a process start. Only warnings, errors and lines of `LOGGER_CLASSES` matter.
     If the track has no server yet, it is set from the first line that names one.
 
     Consumers should note:
@@ -116,13 +131,20 @@ class _Incarnation:
     synchronizing: bool = False
     elected_leader: int | None = None
     exit_reason: str | None = None
-    start_refused: bool = False
+    # True after `Refused` or `Exited`.
+    has_failed: bool = False
+    is_standalone: bool = False
+    is_read_only: bool = False
+    last_error: LogLine | None = None
+    # The second of the last `SessionEstablished` in the current role.
+    session_second: int | None = None
     # By thread name, or by sid if the layout has no thread field.
     learners: dict[str, _LearnerState] = field(default_factory=dict)
 
     def set_role(self, role: RoleName | None) -> None:
         """Set the role and reset the state that belongs to the previous role."""
         self.role, self.role_known, self.synchronizing, self.exit_reason = role, True, False, None
+        self.is_read_only, self.session_second = False, None
 
     def find_learner(self, line: LogLine, sid: int | None = None) -> _LearnerState:
         """Return the state of the learner that the line's thread serves, or else of learner ``sid``.
@@ -153,6 +175,8 @@ class ServerLogParser:
         self.output: list[Event] = []
         # The line and release of a `Started` event. The release is logged later.
         self.pending_start: tuple[LogLine, str | None] | None = None
+        # Events that must follow the pending `Started` event, each with its line and fields.
+        self.deferred: list[tuple[type[Base], LogLine, dict[str, Any]]] = []
         # The line and role of a `RoleTaken` event. The leader is logged later, if at all.
         self.pending_role: tuple[LogLine, RoleName] | None = None
         # The line and zxid of an `Applied` event. The digest is logged later, if at all.
@@ -166,10 +190,14 @@ class ServerLogParser:
         if match := match_message(line.outer_class, line.text):
             self.stats.recognised += 1
             pattern, fields = match
-            if isinstance(pattern.kind, MessageKind) and pattern.kind in STARTUP_MESSAGES:
+            if pattern.kind is Warned:
+                self.emit_warning(line, **fields)
+            elif isinstance(pattern.kind, MessageKind) and pattern.kind in STARTUP_MESSAGES:
                 self.on_startup_message(line, pattern.kind, fields.get("release"))
             else:
                 self.dispatch(line, pattern.kind, fields)
+        elif line.level in WARNING_LEVELS or not line.level:
+            self.on_exception(line)
         return self.output
 
     def report_gap(self, error: UnreadableError) -> list[Event]:
@@ -193,13 +221,22 @@ class ServerLogParser:
 
     def dispatch(self, line: LogLine, kind: type[Base] | MessageKind, fields: dict[str, Any]) -> None:
         """Handle a message other than a startup message: emit its event directly, or call its handler."""
-        if not self.has_parsed_line:
+        if not self.has_parsed_line and kind not in STATELESS_MESSAGES:
             self.has_parsed_line = True
             self.emit(Missing, line, what="the log does not include the server's startup")
+        # A failed start logs its exception twice. After DEBUG lines, the continuation may be client data.
+        if (
+            line.continuation
+            and (line.level in WARNING_LEVELS or not line.level)
+            and kind not in SELF_CLASSIFYING_MESSAGES
+            and not self.incarnation.has_failed
+            and (symptom := classify_line(line))
+        ):
+            self.emit_warning(line, symptom)
         if isinstance(kind, MessageKind):
             MESSAGE_HANDLERS[kind](self, line, **fields)
         elif kind is Alarm:
-            cause = _extract_exception(line) if fields["what"] == "log thread died" else None
+            cause = extract_exception(line) if fields["what"] == "log thread died" else None
             self.emit(kind, line, text=cause or line.text[:MAX_TEXT_CHARS], **fields)
         else:
             self.emit(kind, line, **fields)
@@ -211,6 +248,59 @@ class ServerLogParser:
         if self.pending_apply and self.pending_apply[0].thread == line.thread:
             self.emit_pending_apply()
         self.output.append(self.track.create_event(kind, line.location, wall=line.wall, **fields))  # type: ignore[arg-type]
+
+    def emit_after_start(self, kind: type[Base], line: LogLine, **fields: Any) -> None:
+        """Emit an event that may occur between the lines of a process start, without completing `Started` early."""
+        if self.pending_start and len(self.deferred) < MAX_DEFERRED_EVENTS:
+            self.deferred.append((kind, line, fields))
+        else:
+            self.emit(kind, line, **fields)
+
+    # Warnings and fatal errors
+
+    def emit_warning(self, line: LogLine, symptom: SymptomName, **fields: Any) -> None:
+        """Emit `Warned`, quoting the line's innermost cause."""
+        self.emit_after_start(Warned, line, symptom=symptom, text=quote_cause(line), **fields)
+
+    def on_exception(self, line: LogLine) -> None:
+        """Emit `Warned` if a line without a meaning of its own has a known cause or is an unexpected error."""
+        is_error = is_unexpected_error(line)
+        if is_error:
+            self.incarnation.last_error = line
+        if symptom := classify_line(line) or ("error" if is_error else None):
+            self.emit_warning(line, symptom)
+
+    def on_fatal_error(self, line: LogLine, code: int | None, cause: LogLine | None = None) -> None:
+        """Emit `Exited` for the first fatal error of this process. ``cause`` is an earlier line with the reason."""
+        if not self.incarnation.has_failed:
+            self.incarnation.has_failed = True
+            self.emit(Exited, line, code=code, reason=quote_cause(cause or line))
+
+    def on_jvm_exit(self, line: LogLine, code: int) -> None:
+        """Emit `Exited` for a nonzero exit code, with the error that directly precedes the exit as the reason."""
+        error = self.incarnation.last_error
+        if error and (line.wall or 0) - (error.wall or 0) > EXIT_REASON_SECONDS:
+            error = None
+        if code:
+            self.on_fatal_error(line, code, error)
+
+    def on_critical_thread_died(self, line: LogLine) -> None:
+        """Handle the death of a request processor. A standalone server exits; a quorum peer only leaves its role."""
+        self.on_exception(line)
+        if self.incarnation.is_standalone:
+            self.on_fatal_error(line, None)
+
+    # Clients
+
+    def on_read_only(self, _line: LogLine) -> None:
+        self.incarnation.is_read_only = True
+
+    def on_session_established(self, line: LogLine) -> None:
+        """Emit `SessionEstablished` once per second. A read-only server accepts sessions without a leader."""
+        second = int(line.wall or 0)
+        if second != self.incarnation.session_second and not self.incarnation.is_read_only:
+            self.incarnation.session_second = second
+            self.emit(SessionEstablished, line)
 
     # Startup
 
@@ -239,12 +329,26 @@ class ServerLogParser:
         if self.pending_start:
             (line, release), self.pending_start = self.pending_start, None
             self.emit(Started, line, release=release)
+            deferred, self.deferred = self.deferred, []
+            for kind, later_line, fields in deferred:
+                self.emit(kind, later_line, **fields)
+
+    def on_standalone(self, line: LogLine) -> None:
+        """Emit `Standalone` once per process."""
+        if line.text.startswith(STANDALONE_FALLBACK_MESSAGE):
+            # QuorumPeerMain now calls ZooKeeperServerMain, which reads the configuration again.
+            self.incarnation.startup_messages.discard(MessageKind.READING_CONFIG)
+        else:
+            self.on_startup_message(line, MessageKind.STANDALONE, None)
+        if not self.incarnation.is_standalone:
+            self.incarnation.is_standalone = True
+            self.emit_after_start(Standalone, line)
 
     def on_start_refused(self, line: LogLine) -> None:
         """Emit `Refused` for the first fatal startup error of this process."""
-        if not self.incarnation.start_refused:
-            self.incarnation.start_refused = True
-            self.emit(Refused, line, reason=_extract_exception(line) or line.text[:MAX_TEXT_CHARS])
+        if not self.incarnation.has_failed:
+            self.incarnation.has_failed = True
+            self.emit(Refused, line, reason=extract_exception(line) or line.text[:MAX_TEXT_CHARS])
 
     # Roles
 
@@ -258,12 +362,12 @@ class ServerLogParser:
             line,
             to=self.incarnation.elected_leader if to is None else to,
             address=address,
-            reason=_extract_exception(line),
+            reason=extract_exception(line),
         )
 
     def on_listen_failed(self, line: LogLine, address: str | None = None) -> None:
         """Report a failure to listen on the election port as `Unreached` with the server itself as target."""
-        self.emit(Unreached, line, to=self.track.server, address=address, reason=_extract_exception(line))
+        self.emit(Unreached, line, to=self.track.server, address=address, reason=extract_exception(line))
 
     def on_looking(self, line: LogLine) -> None:
         """Emit `Looking`, preceded by `Left` if the end of the previous role was not logged."""
@@ -327,7 +431,7 @@ class ServerLogParser:
     def on_role_ended(self, line: LogLine, role: RoleName | None = None, reason: str | None = None) -> None:
         """Emit `Left` for the first of the lines that report the end of a role."""
         if self.incarnation.role is not None or not self.incarnation.role_known:
-            reason = self.incarnation.exit_reason or _extract_exception(line) or reason
+            reason = self.incarnation.exit_reason or extract_exception(line) or reason
             self.emit_pending_apply()
             self.emit(Left, line, role=self.incarnation.role or role, reason=reason)
         if _is_commit_without_proposal(line):
@@ -435,6 +539,10 @@ class ServerLogParser:
 
 
 STARTUP_MESSAGES = (MessageKind.READING_CONFIG, MessageKind.STARTING_PEER, MessageKind.RELEASE)
+# The handlers of these messages emit `Warned` themselves.
+SELF_CLASSIFYING_MESSAGES = (MessageKind.EXCEPTION, MessageKind.CRITICAL_THREAD_DIED)
+# These messages say nothing about the quorum protocol, so no `Missing` event precedes them.
+STATELESS_MESSAGES = (MessageKind.EXCEPTION, MessageKind.SESSION_ESTABLISHED, MessageKind.STANDALONE)
 
 MESSAGE_HANDLERS: dict[MessageKind, Callable[..., None]] = {
     MessageKind.START_REFUSED: ServerLogParser.on_start_refused,
@@ -459,22 +567,14 @@ MESSAGE_HANDLERS: dict[MessageKind, Callable[..., None]] = {
     MessageKind.CONNECTED: ServerLogParser.on_connected,
     MessageKind.APPLYING: ServerLogParser.on_applying,
     MessageKind.DIGEST_MATCHED: ServerLogParser.on_digest_matched,
+    MessageKind.STANDALONE: ServerLogParser.on_standalone,
+    MessageKind.FATAL_ERROR: ServerLogParser.on_fatal_error,
+    MessageKind.JVM_EXIT: ServerLogParser.on_jvm_exit,
+    MessageKind.CRITICAL_THREAD_DIED: ServerLogParser.on_critical_thread_died,
+    MessageKind.READ_ONLY: ServerLogParser.on_read_only,
+    MessageKind.SESSION_ESTABLISHED: ServerLogParser.on_session_established,
+    MessageKind.EXCEPTION: ServerLogParser.on_exception,
 }
-
-
-def _extract_exception(line: LogLine) -> str | None:
-    """Return the innermost exception logged with a line, without the wrapper that 3.5 puts around a reason."""
-    if not line.continuation:
-        return None
-    causes = (
-        text_line.removeprefix(CAUSED_BY)
-        for text_line in reversed(line.continuation)
-        if text_line.startswith(CAUSED_BY)
-    )
-    text = next(causes, line.continuation[0]).strip()
-    return (
-        re.sub(r"^java\.lang\.Exception: (?:shutdown Leader! reason: )?", "", text)[:MAX_TEXT_CHARS] or None
-    )
 
 
 def _is_commit_without_proposal(line: LogLine) -> bool:

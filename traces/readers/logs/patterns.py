@@ -1,6 +1,6 @@
 """The table of ZooKeeper log messages that zabcheck recognizes.
 
-The patterns were taken from the sources of releases 3.5 to 3.9 and the 3.10 development branch, and are tested
+The patterns were taken from the sources of releases 3.4 to 3.9 and the 3.10 development branch, and are tested
 against real logs. A message that differs between releases has one pattern per wording.
 
 If a pattern's ``kind`` is an event class, the captured groups are that event's fields. If it is a `MessageKind`,
@@ -37,6 +37,7 @@ from zabcheck.traces.event import (
     SyncSent,
     UptodateReceived,
     VoteTimeout,
+    Warned,
 )
 
 if TYPE_CHECKING:
@@ -79,6 +80,14 @@ class MessageKind(Enum):
     CONNECTED = auto()
     APPLYING = auto()
     DIGEST_MATCHED = auto()
+    STANDALONE = auto()
+    FATAL_ERROR = auto()
+    JVM_EXIT = auto()
+    CRITICAL_THREAD_DIED = auto()
+    READ_ONLY = auto()
+    SESSION_ESTABLISHED = auto()
+    # Has no meaning of its own. The exception logged with the message may name a symptom.
+    EXCEPTION = auto()
 
 
 class MessagePattern(NamedTuple):
@@ -194,6 +203,9 @@ REQUEST = (
 
 READING_CONFIG_MESSAGE = "Reading configuration from: "
 STARTING_PEER_MESSAGE = "Starting quorum peer"
+STANDALONE_FALLBACK_MESSAGE = "Either no config or no quorum defined in config, running "
+DIGEST_MISMATCH_MESSAGE = "Digests are not matching. Value is Zxid."
+ACCEPT_FAILED_MESSAGE = "Error accepting new connection: "
 DEBUGGER_ROUND_MESSAGE = "zabcheck's debugger sets the round of the next election to "
 
 STARTUP_PATTERNS = (
@@ -321,8 +333,8 @@ LEADER_PATTERNS = (
         capture_decimal("learner"), learner=parse_long),
     define_message("LearnerHandler", "Sending snapshot last zxid of peer is ", MessageKind.SNAP,
         rf"0x[0-9a-f]+,? zxid of leader is 0x[0-9a-f]+,? sen[dt] zxid of db as {capture_hex('zxid')}", zxid=parse_hex),
-    define_message("LearnerHandler", "******* GOODBYE ", MessageKind.LEARNER_LOST, r"(?P<address>.*?) \*{8}$",
-        address=parse_address),
+    define_message("LearnerHandler", "******* GOODBYE ", MessageKind.LEARNER_LOST,
+        r"(?:sid:\d+ )?(?P<address>.*?) \*{8}$", address=parse_address),
     define_message("Leader", "Have quorum of supporters, sids: [", Activated,
         r"(?P<supporters>[][\d, ]{0,9999})\][^;]{0,9999}; starting up and setting last processed zxid: "
         + capture_hex("epoch"), supporters=parse_sids, epoch=parse_zxid_epoch),
@@ -387,15 +399,93 @@ STORAGE_PATTERNS = (
     ),
     define_message("FileTxnSnapLog", "Highest txn zxid ", Alarm, r"\S+ is not covering the snapshot digest zxid ",
         {"what": "replay failed"}),
-    define_message("DataTree", "First digest mismatch on txn: ", Alarm, "", {"what": "digest mismatch"}),
-    define_message("RateLogger", "Message:Digests are not matching. Value is Zxid.", Alarm, "",
-        {"what": "digest mismatch"}),
+    # The transaction header is printed as session, cxid, zxid, time and type.
+    define_message("DataTree", "First digest mismatch on txn: ", Alarm,
+        rf"(?:-?\d+,-?\d+,{capture_decimal('zxid')},)?", {"what": "digest mismatch"}, zxid=parse_long_as_hex),
+    *(
+        define_message("RateLogger DataTree", prefix, Alarm,
+            rf"{rest}(?: (?:Last v|V)alue:{capture_decimal('zxid')})?", {"what": "digest mismatch"},
+            zxid=parse_long_as_hex)
+        for prefix, rest in (
+            (f"Message:{DIGEST_MISMATCH_MESSAGE}", ""),
+            (f"Message: {DIGEST_MISMATCH_MESSAGE}", ""),
+            ("[", rf"\d+ times\] Message: {DIGEST_MISMATCH_MESSAGE}"),
+        )
+    ),
     # Logged at DEBUG.
     define_message("CommitProcessor", "Committing request:: ", Committed, REQUEST, zxid=parse_hex),
     define_message("FinalRequestProcessor", "Processing request:: ", MessageKind.APPLYING, REQUEST, zxid=parse_hex),
     define_message("DataTree", "Digests are matching for Zxid: ", MessageKind.DIGEST_MATCHED,
         rf"(?P<zxid>[0-9a-f]{{1,16}}), Digest in log and actual tree: {capture_decimal('digest')}$", zxid=parse_hex,
         digest=parse_long),
+)  # fmt: skip
+
+# The exit codes are those of ``ExitCode.java``. Releases before 3.6 do not log the exit itself.
+PROCESS_PATTERNS = (
+    define_message("QuorumPeerMain", STANDALONE_FALLBACK_MESSAGE, MessageKind.STANDALONE),
+    define_message("ZooKeeperServerMain", "Starting server", MessageKind.STANDALONE, "$"),
+    define_message("ReadOnlyZooKeeperServer", "Read-only server started", MessageKind.READ_ONLY),
+    define_message("ZooKeeperServer", "Established session 0x", MessageKind.SESSION_ESTABLISHED),
+    define_message("ServiceUtils", "Exiting JVM with code ", MessageKind.JVM_EXIT, capture_decimal("code"),
+        code=parse_long),
+    define_message("ZooKeeperServer", "Severe unrecoverable error, exiting", MessageKind.FATAL_ERROR, "", {"code": 10}),
+    define_message("FollowerZooKeeperServer", "Committing zxid 0x", MessageKind.FATAL_ERROR,
+        r"[0-9a-f]+ but next pending txn ", {"code": 12}),
+    define_message("Learner", "Not able to truncate the log ", MessageKind.FATAL_ERROR, "", {"code": 13}),
+    define_message("Learner", "Got unexpected packet from leader", MessageKind.FATAL_ERROR, "", {"code": 13}),
+    define_message("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : ",
+        MessageKind.CRITICAL_THREAD_DIED),
+)  # fmt: skip
+
+SYMPTOM_PATTERNS = (
+    define_message("FileTxnLog", "fsync-ing the write ahead log in ", Warned,
+        rf".{{1,400}}? took {capture_decimal('milliseconds')}ms", {"symptom": "slow fsync"}, milliseconds=parse_long),
+    define_message("JvmPauseMonitor", "Detected pause in JVM or host machine (eg GC): pause of approximately ", Warned,
+        capture_decimal("milliseconds"), {"symptom": "jvm pause"}, milliseconds=parse_long),
+    define_message("ZooKeeperServer", "Refusing session", Warned,
+        r"(?:\(0x[0-9a-f]+\))? request for client .{1,300} as it has seen zxid ", {"symptom": "client zxid ahead"}),
+    *(
+        define_message(classes, prefix, Warned, "", {"symptom": symptom})
+        for symptom, classes, prefix in (
+            ("session expired", "ZooKeeperServer", "Expiring session 0x"),
+            ("learner timeout", "LearnerHandler", "Closing connection to peer due to transaction timeout"),
+            ("connection limit", "NIOServerCnxnFactory NettyServerCnxnFactory ServerCnxnFactory",
+                "Too many connections "),
+            ("tls failure", "NettyServerCnxnFactory", "Unsuccessful handshake with session "),
+            ("tls failure", "ZKTrustManager", "Failed to verify host"),
+            ("tls failure", "X509AuthenticationProvider", "Failed to trust certificate"),
+            ("tls failure", "X509Util", "Error creating SSL context and options"),
+            ("sasl failure", "SaslQuorumAuthServer", "Failed to authenticate using SASL"),
+            ("sasl failure", "ZooKeeperServer", "Client failed to SASL authenticate"),
+            ("sasl failure", "ZooKeeperServer", "Closing client connection due to server requires client SASL"),
+            ("sasl failure", "AuthenticationHelper", "Client authentication scheme(s) "),
+            ("configuration error", "QuorumPeerConfig", "Invalid configuration, only one server specified"),
+            ("configuration error", "QuorumCnxManager", "Invalid server id: "),
+        )
+    ),
+    define_message("ZooKeeperServer", "Client ", Warned, r"\S{1,300} failed to SASL authenticate",
+        {"symptom": "sasl failure"}),
+    # RateLogger's prefix depends on the release and on the number of repetitions.
+    *(
+        define_message("RateLogger NIOServerCnxnFactory", prefix + ACCEPT_FAILED_MESSAGE, Warned,
+            "Too many connections", {"symptom": "connection limit"})
+        for prefix in ("", "Message:", "Message: ")
+    ),
+    define_message("RateLogger NIOServerCnxnFactory", "[", Warned,
+        rf"(?P<count>\d{{1,9}}) times\] (?:Message: )?{ACCEPT_FAILED_MESSAGE}Too many connections",
+        {"symptom": "connection limit"}, count=int),
+    *(
+        define_message(classes, prefix, MessageKind.EXCEPTION)
+        for classes, prefix in (
+            ("NIOServerCnxn", "Close of session 0x"),
+            ("NIOServerCnxn", "Exception causing close of session 0x"),
+            ("NettyServerCnxn", "Closing connection to "),
+            ("NettyServerCnxnFactory", "Exception caught"),
+            ("QuorumCnxManager", "Exception handling connection, addr: "),
+            ("QuorumCnxManager", "Exception while connecting, id: "),
+            ("DatadirCleanupManager", "Error occurred while purging"),
+        )
+    ),
 )  # fmt: skip
 
 MESSAGE_PATTERNS = (
@@ -405,6 +495,8 @@ MESSAGE_PATTERNS = (
     + LEADER_PATTERNS
     + LEARNER_PATTERNS
     + STORAGE_PATTERNS
+    + PROCESS_PATTERNS
+    + SYMPTOM_PATTERNS
 )
 
 # The key "" is for layouts without a class field.
@@ -419,7 +511,7 @@ PATTERNS_BY_CLASS = {
 # A fast filter: most log lines start with none of these.
 PREFIXES_BY_CLASS = {outer: tuple(r.prefix for r in rows) for outer, rows in PATTERNS_BY_CLASS.items()}
 
-# Lines of other classes can be skipped.
+# Lines of other classes can be skipped, unless they are warnings or errors.
 LOGGER_CLASSES = frozenset(outer.encode() for outer in PATTERNS_BY_CLASS if outer)
 
 # Finds a known message anywhere in a line of unknown layout.
