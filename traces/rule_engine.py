@@ -13,6 +13,7 @@ from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
 from zabcheck.traces.results.finding import load_renderer
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason, Outcome, PropertyOutcome
+from zabcheck.traces.results.status import ProblemKind
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
 from zabcheck.traces.rules.base import ValidationContext
 from zabcheck.traces.rules.capture_usage import CaptureUsageRule
@@ -59,12 +60,19 @@ def _get_canonical_track(finding: Finding) -> str:
     return track if log is None else format_log_track(log[0], 1)
 
 
+def _lacks_evidence(outcome: Outcome) -> bool:
+    reason = outcome.inconclusive_reason
+    return reason is not None and reason.cause is InconclusiveCause.NO_EVIDENCE
+
+
 def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
     """Merge the outcomes of several views of one recording, keeping all findings and each property's worst verdict."""
     if len(outcomes) == 1:
         return outcomes[0]
     verdict_order = ("violates", "inconclusive", "conforms")
-    worst = min(outcomes, key=lambda outcome: verdict_order.index(outcome.verdict))
+    worst = min(
+        outcomes, key=lambda outcome: (verdict_order.index(outcome.verdict), _lacks_evidence(outcome))
+    )
     property_order = ("violated", "inconclusive", "holds", "not decidable")
     properties = tuple(
         replace(
@@ -107,13 +115,27 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
             dict.fromkeys(remark for outcome in outcomes for remark in outcome.finding_remarks)
         ),
         notes=tuple(dict.fromkeys(note for outcome in outcomes for note in outcome.notes)),
-        problems=tuple(dict.fromkeys(problem for outcome in outcomes for problem in outcome.problems)),
+        problems=_merge_problems(outcomes),
         incident=max(
             (outcome.incident for outcome in outcomes if outcome.incident),
-            key=lambda incident: incident.needs_help,
+            key=lambda incident: (
+                incident.loss is not None,
+                incident.needs_help,
+                incident.leader is not None,
+            ),
             default=None,
         ),
     )
+
+
+def _merge_problems(outcomes: list[Outcome]) -> tuple[Problem, ...]:
+    """Return the problems of all views, except for missing evidence that another view supplies."""
+    in_every_view = set.intersection(
+        *({problem.kind for problem in outcome.problems} for outcome in outcomes)
+    )
+    resolved = {ProblemKind.LEADER_UNKNOWN, ProblemKind.UNACCOUNTED_SERVER} - in_every_view
+    problems = (problem for outcome in outcomes for problem in outcome.problems)
+    return tuple(dict.fromkeys(problem for problem in problems if problem.kind not in resolved))
 
 
 INPUT_PROBLEM_EVENTS = frozenset({Missing, Damaged, Unrecognised})
@@ -327,12 +349,13 @@ class Validator:
             return InconclusiveReason(
                 InconclusiveCause.INCONCLUSIVE_FINDING, finding.property, finding.doubt_reason
             )
-        if not any(result.checked for result in properties):
-            return InconclusiveReason(InconclusiveCause.NO_EVIDENCE)
         if self._sequence_gaps:
             return InconclusiveReason(InconclusiveCause.SEQUENCE_GAP, doubt=self._sequence_gaps[0])
         if self._damage_remarks:
             return InconclusiveReason(InconclusiveCause.DAMAGED_FILE)
+        # Last, because `Outcome.status` accepts other evidence of health for this cause alone.
+        if not any(result.checked for result in properties):
+            return InconclusiveReason(InconclusiveCause.NO_EVIDENCE)
         return None
 
 

@@ -20,6 +20,7 @@ from zabcheck.reports.text.events import (
 from zabcheck.reports.text.humanize import format_count, format_duration, format_rate, join_with_and
 from zabcheck.reports.text.incident import describe_data_harm, list_violated_properties
 from zabcheck.reports.text.lifecycle import format_lifecycle
+from zabcheck.reports.text.replicas import build_replica_document
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import (
     describe_outcome,
@@ -38,6 +39,7 @@ from zabcheck.reports.tty.console import (
 )
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -89,7 +91,8 @@ def _explain_verdict(outcome: Outcome) -> Iterator[Field]:
         if describe_data_harm(outcome):
             yield Field("Violated", join_with_and(violated))
     elif outcome.reason != format_status_headline(outcome):
-        yield Field("Undecided" if outcome.verdict == "inconclusive" else "Protocol", outcome.reason)
+        is_undecided = outcome.verdict == "inconclusive" and outcome.status is not Status.HEALTHY
+        yield Field("Undecided" if is_undecided else "Protocol", outcome.reason)
 
 
 def _locate_first_finding(outcome: Outcome, names: tuple[str, ...]) -> list[Field]:
@@ -127,7 +130,7 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
     print_fields(
         console,
         (
-            *starmap(Field, list_status_fields(outcome)),
+            *starmap(Field, list_status_fields(outcome, verbose=True)),
             *_explain_verdict(outcome),
             *(Field("Note", remark) for remark in list_other_remarks(outcome)),
         ),
@@ -231,6 +234,7 @@ def build_validation_document(
             for problem in outcome.problems
         ],
         "incident": None if outcome.incident is None else serialize(outcome.incident, json_keys.INCIDENT),
+        **build_replica_document(outcome.replicas, outcome.server_reports),
         "verdict": outcome.verdict,
         "reason": outcome.reason,
         "release": recording.release,

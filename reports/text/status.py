@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.incident import describe_data_harm, format_headline, list_incident_fields
+from zabcheck.reports.text.replicas import describe_divergence, describe_reported_state, list_replica_fields
 from zabcheck.traces.results.status import ProblemKind, Status
 
 if TYPE_CHECKING:
@@ -67,7 +68,7 @@ def format_status_line(outcome: Outcome) -> str:
 
 def format_status_headline(outcome: Outcome) -> str:
     """Return the reasons for the status, most severe first. Without any, name the leader."""
-    incident, clauses = outcome.incident, list(_describe_problems(outcome))
+    incident, reports, clauses = outcome.incident, outcome.server_reports, list(_describe_problems(outcome))
     headline = format_headline(outcome)
     if describe_data_harm(outcome):
         clauses.insert(0, (outcome.status, headline))
@@ -75,6 +76,20 @@ def format_status_headline(outcome: Outcome) -> str:
         clauses.append((Status.VIOLATION, headline))
     elif incident and incident.needs_help:
         clauses.append((Status.OUTAGE, headline))
+    if divergence := describe_divergence(outcome.replicas, reports):
+        # The trees are more precise than a logged mismatch, which keeps its labelled line.
+        clauses = [
+            (Status.DIVERGED, divergence),
+            *(clause for clause in clauses if clause[0] is not Status.DIVERGED),
+        ]
+    if reports and (reports.is_split_brain or reports.is_outage):
+        status = Status.VIOLATION if reports.is_split_brain else Status.OUTAGE
+        if all(other is not status for other, _ in clauses):
+            clauses.append((status, describe_reported_state(reports)))
+    elif reports and (incident is None or incident.leader is None):
+        headline = describe_reported_state(reports)
+    if outcome.replicas and outcome.replicas.unfinished:
+        clauses.append((Status.INCONCLUSIVE, "the data trees were not compared"))
     if any(status is not Status.INCONCLUSIVE for status, _ in clauses):
         # Missing evidence does not qualify a definite result, and has its own labelled lines.
         clauses = [clause for clause in clauses if clause[0] is not Status.INCONCLUSIVE]
@@ -107,8 +122,10 @@ def describe_problem(problem: Problem) -> str:
     return f"{clause}{f': {problem.detail}' * bool(problem.detail)}{f' ({problem.at})' * bool(problem.at)}"
 
 
-def list_status_fields(outcome: Outcome, *, with_finding: bool = True) -> list[tuple[str, str]]:
-    """Return the (label, text) pairs of the problems that have evidence, followed by those of the incident."""
+def list_status_fields(
+    outcome: Outcome, *, with_finding: bool = True, verbose: bool = False
+) -> list[tuple[str, str]]:
+    """Return the (label, text) pairs of the problems that have evidence, the incident and the replicas."""
     incident_fields = list_incident_fields(outcome, with_finding=with_finding)
     shown = [text for _, text in incident_fields]
     fields = [
@@ -121,7 +138,11 @@ def list_status_fields(outcome: Outcome, *, with_finding: bool = True) -> list[t
         fields[MAX_PROBLEM_FIELDS:] = [
             ("Note", f"{omitted} more not shown; `--json FILE` lists all problems")
         ]
-    return [*fields, *incident_fields]
+    return [
+        *fields,
+        *incident_fields,
+        *list_replica_fields(outcome.replicas, outcome.server_reports, verbose=verbose),
+    ]
 
 
 def list_other_remarks(outcome: Outcome) -> list[str]:
@@ -137,8 +158,8 @@ def _choose_label(problem: Problem, status: Status) -> str:
 
 
 def describe_outcome(outcome: Outcome) -> tuple[str, ...]:
-    """Return the headline and the labelled lines as sentences, or nothing without server logs and problems."""
-    if outcome.incident is None and not outcome.problems:
+    """Return the headline and the labelled lines as sentences, or nothing if there are no such lines."""
+    if not (outcome.problems or list_status_fields(outcome)):
         return ()
     headline = format_status_headline(outcome)
     lines = (headline[0].upper() + headline[1:], *map(": ".join, list_status_fields(outcome)))

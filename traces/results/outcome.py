@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.replicas import ReplicaComparison
+    from zabcheck.traces.results.server_reports import ServerReports
     from zabcheck.traces.results.status import Problem
     from zabcheck.traces.results.trace_property import TraceProperty
 
@@ -136,22 +138,36 @@ class Outcome:
     finding_remarks: tuple[str, ...] = ()
     """the subset of `remarks` that restate a finding"""
     problems: tuple[Problem, ...] = ()
-    """the reasons for `status` other than the verdict and the incident"""
+    """the reasons for `status` that no other field holds"""
+    replicas: ReplicaComparison | None = None
+    """the comparison of the data trees, if there are data directories"""
+    server_reports: ServerReports | None = None
+    """saved output of ``srvr``, ``stat`` and ``mntr``"""
 
     @property
     def status(self) -> Status:
-        """The overall result: the most severe of the verdict, the incident and the problems."""
-        incident = self.incident
+        """The overall result: the most severe that any evidence shows."""
+        incident, replicas, reports = self.incident, self.replicas, self.server_reports
         conditions = {
             Status.DATA_LOSS: self.has_lost or (self.violates("P1s") and not self.has_returned),
-            Status.VIOLATION: self.verdict == "violates",
-            Status.OUTAGE: incident is not None and incident.needs_help,
-            Status.INCONCLUSIVE: self.verdict == "inconclusive"
-            or (incident is not None and incident.leader is None),
+            Status.DIVERGED: (replicas and replicas.is_diverged) or (reports and reports.is_diverged),
+            Status.VIOLATION: self.verdict == "violates" or (reports and reports.is_split_brain),
+            Status.OUTAGE: (incident and incident.needs_help) or (reports and reports.is_outage),
+            Status.INCONCLUSIVE: not self._has_positive_evidence() or (replicas and replicas.unfinished),
             Status.HEALTHY: True,
         }
         reported = {problem.status for problem in self.problems}
         return next(status for status in Status if status in reported or conditions.get(status))
+
+    def _has_positive_evidence(self) -> bool:
+        """Return whether some server is known to lead or, without server logs, whether the recording conforms."""
+        reason, incident, reports = self.inconclusive_reason, self.incident, self.server_reports
+        # A standalone server, or saved `srvr` output, can show health without exercising any property.
+        if self.verdict == "inconclusive" and not (reason and reason.cause is InconclusiveCause.NO_EVIDENCE):
+            return False
+        if reports and reports.is_healthy:
+            return True
+        return self.verdict == "conforms" if incident is None else incident.leader is not None
 
     def add_problems(self, *problems: Problem) -> Outcome:
         """Return a copy that also has ``problems``, without duplicates."""
