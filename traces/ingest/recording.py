@@ -12,7 +12,7 @@ from __future__ import annotations
 import heapq
 import re
 from dataclasses import dataclass, field, replace
-from itertools import chain, islice
+from itertools import chain, islice, pairwise
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
@@ -29,7 +29,18 @@ from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
 from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
 from zabcheck.traces import jsonl
-from zabcheck.traces.event import Configured, Lock, Notified, Record, Recording, Unreached
+from zabcheck.traces.event import (
+    Configured,
+    LearnerCame,
+    Left,
+    Lock,
+    Notified,
+    PhaseEntered,
+    Record,
+    Recording,
+    RoleTaken,
+    Unreached,
+)
 from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import DiscoveredFiles, discover_files, read_prefix
@@ -45,7 +56,7 @@ from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
 from zabcheck.traces.readers.logs import parser
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
-from zabcheck.traces.readers.logs.rotation import sort_rotated_files
+from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
 from zabcheck.traces.readers.pcap import parser as wire
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
@@ -64,6 +75,9 @@ if TYPE_CHECKING:
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
+# Without a zoo.cfg, the members are inferred from this many leading events of each log.
+MEMBER_SEARCH_EVENTS = 2000
+EXPORTER_NAME = "zabcheck trace"
 
 
 @dataclass(frozen=True)
@@ -115,7 +129,7 @@ class OpenRecording:
         """Return the header event, which describes the ensemble."""
         membership = encode_membership(self.members.configuration)
         return Recording(
-            track="recording", seq=0, release=self.members.release, made_by="zabcheck trace", **membership
+            track="recording", seq=0, release=self.members.release, made_by=EXPORTER_NAME, **membership
         )
 
     def export_events(self) -> Iterator[Base]:
@@ -198,6 +212,13 @@ class OpenRecording:
                 prefix = f"wire{number or ''}"
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
+    def list_final_disks(self) -> dict[int, list[Source]]:
+        """Return the files of each server's final disk, without those of earlier copies."""
+        return {
+            sid: next(_group_disk_images(self.files, sid, folders))[1]
+            for sid, folders in sorted(self.files.disks.items())
+        }
+
     def read_disks(self) -> list[Iterator[Base]]:
         """Return one event stream for each server's disk and for each copy of a disk."""
         streams: list[Iterator[Base]] = []
@@ -238,6 +259,7 @@ def open_recording(
     )
     if files.is_empty:
         raise _make_empty_input_error(names, files, read_errors)
+    files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
     configs = (
         _read_config_files(files.configurations, read_errors)
         if configuration is None
@@ -250,6 +272,14 @@ def open_recording(
     if files.unrecognized:
         relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
         notes.append(f"ignored as unrecognized: {', '.join(relative)}")
+    missing_logs = [
+        missing
+        for groups in files.logs.values()
+        for sources in groups.values()
+        for older, newer in pairwise(sources)
+        if (missing := list_missing_files(older.name, newer.name))
+    ]
+    notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)
     membership = _infer_members(files, header, ensemble, release, notes)
     if history := build_config_history(
@@ -277,7 +307,13 @@ def open_recording(
         return recording
     from zabcheck.traces.ingest.redaction import redact_recording  # noqa: PLC0415 - import cycle
 
+    redaction.register_paths(chain.from_iterable(missing_logs))
     return redact_recording(recording, redaction)
+
+
+def _describe_missing_logs(names: Sequence[str]) -> str:
+    """Return the note for consecutive rotated files that are missing."""
+    return f"{names[0]} is missing" if len(names) == 1 else f"{names[-1]} to {names[0]} are missing"
 
 
 def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_errors: list[str]) -> UsageError:
@@ -382,17 +418,22 @@ def _infer_members(
     if ensemble is not None:
         voters = frozenset(s.sid for s in ensemble.voters)
         observers = frozenset(s.sid for s in ensemble.observers)
-        return build_recorded_ensemble(voters, observers, ensemble.quorums, release_name)
+        members = build_recorded_ensemble(voters, observers, ensemble.quorums, release_name)
+        return replace(members, may_use_oracle=ensemble.has_oracle)
     if header is not None and header.model is not None:
         return build_recorded_ensemble(
             frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=release_name
         )
     if header is not None and header.voters:
-        return build_recorded_ensemble(
+        members = build_recorded_ensemble(
             frozenset(header.voters), frozenset(header.observers), decode_quorums(header), release_name
         )
-    voters = frozenset(files.logs) | frozenset(files.disks) | _find_logged_peers(files)
-    voters = voters or _find_client_servers(files)
+        return replace(members, may_use_oracle=len(header.voters) == 2 and header.made_by == EXPORTER_NAME)
+    peers, observers = _find_logged_members(files)
+    sids = frozenset(files.logs) | frozenset(files.disks) | peers
+    if sids <= observers:
+        observers = frozenset()  # an ensemble needs a voter
+    voters = (sids - observers) or _find_client_servers(files)
     if not voters and files.histories and not files.captures:
         # Client histories alone suffice: the client properties do not depend on the membership.
         return build_recorded_ensemble(frozenset(), release=release_name)
@@ -401,8 +442,13 @@ def _infer_members(
             "cannot determine the voters, because the recording has no zoo.cfg",
             hint="pass one with --config FILE",
         )
-    notes.append(f"no zoo.cfg was found; assuming the voters {', '.join(map(str, sorted(voters)))}")
-    return build_recorded_ensemble(voters, frozenset(), None, release_name)
+    problem = "no zoo.cfg could be used" if files.configurations else "no zoo.cfg was found"
+    assumed = f"the voters {', '.join(map(str, sorted(voters)))}"
+    if observers:
+        assumed += f" and the observer{'s' * (len(observers) > 1)} {', '.join(map(str, sorted(observers)))}"
+    notes.append(f"{problem}; assuming {assumed}")
+    members = build_recorded_ensemble(voters, observers, None, release_name)
+    return replace(members, may_use_oracle=len(voters) == 2)
 
 
 def _read_header(source: Source) -> Recording | None:
@@ -412,17 +458,30 @@ def _read_header(source: Source) -> Recording | None:
     return first if isinstance(first, Recording) else None
 
 
-def _find_logged_peers(files: DiscoveredFiles) -> frozenset[int]:
-    """Return the ids that appear early in any log as notification senders or connection targets."""
-    sids: set[int] = set()
-    for rotation_groups in files.logs.values():
+def _find_logged_members(files: DiscoveredFiles) -> tuple[frozenset[int], frozenset[int]]:
+    """Return the peers that appear early in any log, and the observers.
+
+    A server's latest role in its own log takes precedence over a leader's view of it.
+    """
+    peers: set[int] = set()
+    observing_by_leader: dict[int, bool] = {}
+    observing_by_own_log: dict[int, bool] = {}
+    for sid, rotation_groups in files.logs.items():
         for sources in rotation_groups.values():
-            for event in islice(_read_rotated_log(sources, Track("", None)), 2000):
+            for event in islice(_read_rotated_log(sources, Track("", None)), MEMBER_SEARCH_EVENTS):
                 if isinstance(event, Notified):
-                    sids.add(event.sender)
+                    peers.add(event.sender)
                 elif isinstance(event, Unreached) and event.to is not None:
-                    sids.add(event.to)
-    return frozenset(sids)
+                    peers.add(event.to)
+                elif isinstance(event, LearnerCame):
+                    observing_by_leader[event.learner] = event.observer
+                elif isinstance(event, (RoleTaken, PhaseEntered, Left)) and event.role not in (
+                    None,
+                    "looking",
+                ):
+                    observing_by_own_log[sid] = event.role == "observing"
+    observing = observing_by_leader | observing_by_own_log
+    return frozenset(peers), frozenset(sid for sid in observing if observing[sid])
 
 
 def _find_client_servers(files: DiscoveredFiles) -> frozenset[int]:
@@ -450,18 +509,19 @@ def _detect_release(files: DiscoveredFiles) -> str | None:
 
 
 def _read_rotated_log(sources: list[ServerLog], track: Track) -> Iterator[Base]:
-    """Parse the rotated files of one log, oldest first, into events."""
-    order = {name: index for index, name in enumerate(sort_rotated_files({s.name for s in sources}))}
-    lines = chain.from_iterable(_read_lines_or_error(s) for s in sorted(sources, key=lambda s: order[s.name]))
-    return parser.parse_server_log(lines, track)
+    """Parse the files of one log, which are sorted oldest first, into events."""
+    return parser.parse_server_log(_read_lines_and_gaps(sources), track)
 
 
-def _read_lines_or_error(source: ServerLog) -> Iterator[LogLine | UnreadableError]:
-    """Yield the lines of a file, followed by the error if reading fails partway."""
-    try:
-        yield from source.read_lines(LOGGER_CLASSES)
-    except UnreadableError as error:
-        yield error
+def _read_lines_and_gaps(sources: list[ServerLog]) -> Iterator[LogLine | UnreadableError]:
+    """Yield the lines of the files, with an error for each missing range of files and each failure to read."""
+    for index, source in enumerate(sources):
+        if index and (missing := list_missing_files(sources[index - 1].name, source.name)):
+            yield UnreadableError(missing[0], None, "the file is missing")
+        try:
+            yield from source.read_lines(LOGGER_CLASSES)
+        except UnreadableError as error:
+            yield error
 
 
 def _group_disk_images(

@@ -31,6 +31,8 @@ class RecordedEnsemble(Scope):
     # Set if the ensemble was reconfigured. The voters are then those of the last committed configuration, and all
     # other past or present members count as observers.
     config_history: ConfigHistory | None = field(default=None, kw_only=True)
+    # Whether ``oraclePath`` is set, or cannot be excluded for a pair of voters.
+    may_use_oracle: bool = field(default=False, kw_only=True)
 
     def with_config_history(self, history: ConfigHistory) -> RecordedEnsemble:
         """Return a copy that has this configuration history and the voters of its last committed configuration."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Hex
-from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater
+from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater, NoServerLog
 from zabcheck.traces.results.finding import Anomaly, Finding
 from zabcheck.traces.results.trace_property import TraceProperty
 from zabcheck.traces.rules.role_tracker import RoleTracker
@@ -72,6 +72,10 @@ class ValidationContext:
         self.anomalies: list[Anomaly] = []
         # Keyed by source ("log", "disk", "wire", "client") and sid. The sid None stands for the whole source.
         self.evidence_gaps: dict[tuple[str, int | None], Doubt] = {}
+        # By sid: the first place where a log may lack lines, although no reader reported a gap.
+        self.possible_log_gaps: dict[int, Doubt] = {}
+        # By pair of sids: the second server's log clock minus the first's, in seconds. Set after the last event.
+        self.clock_offsets: dict[tuple[int | None, int | None], float] = {}
         self.discarded_ranges: list[range] = []  # zxids that the initial history of a later epoch omits
         self.first_events: dict[str, Base] = {}  # by track
         self.last_events: dict[str, Base] = {}  # by track
@@ -132,12 +136,19 @@ class ValidationContext:
 
     def withdraw_findings(self, should_withdraw: Callable[[Finding], bool]) -> None:
         """Remove findings. A property that loses its last finding counts as not checked, rather than as holding."""
-        for finding in [finding for finding in self.findings if should_withdraw(finding)]:
-            self.findings.remove(finding)
-            name = finding.property
-            counts = self._inconclusive_counts if finding.doubt_reason else self._violation_counts
-            counts[name] -= 1
-            if not self._violation_counts[name] and not self._inconclusive_counts[name]:
+        kept, affected = [], set()
+        for finding in self.findings:
+            if should_withdraw(finding):
+                affected.add(finding.property)
+            else:
+                kept.append(finding)
+        self.findings[:] = kept
+        # Findings beyond `MAX_FINDINGS` were only counted, so the kept ones decide for them.
+        for name in affected:
+            doubts = [finding.doubt_reason for finding in kept if finding.property == name]
+            self._violation_counts[name] = doubts.count(None)
+            self._inconclusive_counts[name] = len(doubts) - doubts.count(None)
+            if not doubts:
                 self._check_counts[name] = 0
 
     # Reading results
@@ -172,17 +183,21 @@ class ValidationContext:
         return None
 
     def explain_outside_log(self, server: int, event: Base) -> Doubt | None:
-        """Return a doubt if the event's timestamp lies outside the time span of the server's log.
+        """Return a doubt if the server's log may have a gap, or does not span the time of the event.
 
-        Clocks are not trusted, so they can make a finding inconclusive but never establish one.
+        Clocks are not trusted, so they can explain a finding but never establish one.
         """
-        if event.wall is None:
-            return None
-        track = self.log_tracks.get(server, "")
+        if (track := self.log_tracks.get(server)) is None:
+            return NoServerLog(server)
+        if server in self.possible_log_gaps or event.wall is None:
+            return self.possible_log_gaps.get(server)
+        time = event.wall
+        if event.track.endswith("/log"):
+            time += self.clock_offsets.get((event.server, server), 0.0)
         first, last = self.first_events.get(track), self.last_events.get(track)
-        if last is not None and last.wall is not None and last.wall < event.wall:
+        if last is not None and last.wall is not None and last.wall < time:
             return LogEndsEarlier(server, event.at)
-        if first is not None and first.wall is not None and first.wall > event.wall:
+        if first is not None and first.wall is not None and first.wall > time:
             return LogStartsLater(server, event.at)
         return None
 

@@ -15,19 +15,29 @@ from zabcheck.traces.membership.config_events import build_config_history
 from zabcheck.traces.results.details.doubts import (
     Doubt,
     ExternalDoubt,
+    OracleQuorum,
     UnknownConfigVersion,
     UnknownEpochMembers,
     UnknownReconfiguration,
 )
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.connections import RECONFIG_COMMIT_TYPES
+from zabcheck.traces.rules.logs.elections import DECISION_SUPPORT, VOTE_ORDER
+from zabcheck.traces.rules.logs.epochs import ACTIVATION_SUPPORT
+from zabcheck.traces.rules.logs.transactions import COMMIT_SUPPORT
+from zabcheck.traces.rules.packets.leader_epochs import EPOCH_SUPPORT
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Sequence
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.config_history import ConfigHistory
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+
+# The properties that count votes or ACKs.
+QUORUM_PROPERTIES = frozenset(
+    {VOTE_ORDER, DECISION_SUPPORT, ACTIVATION_SUPPORT, COMMIT_SUPPORT, EPOCH_SUPPORT}
+)
 
 
 class MembershipRule(Rule):
@@ -36,7 +46,7 @@ class MembershipRule(Rule):
     def __init__(
         self,
         context: ValidationContext,
-        rules: Iterable[Rule],
+        rules: Sequence[Rule],
         *,
         unknown_membership_reason: str | None = None,
     ) -> None:
@@ -44,6 +54,9 @@ class MembershipRule(Rule):
         self._membership_independent = {
             declared.name for rule in rules for declared in rule.properties if not declared.of_members
         }
+        self._oracle_independent = {
+            declared.name for rule in rules for declared in rule.properties
+        } - QUORUM_PROPERTIES
         # The reason why the quorums are unknown: from the caller, or determined by `finish`.
         self.doubt: Doubt | None = (
             ExternalDoubt(unknown_membership_reason) if unknown_membership_reason else None
@@ -127,3 +140,5 @@ class MembershipRule(Rule):
         self.doubt = self.doubt or self._explain_missing_config()
         if self.doubt:
             self.context.mark_inconclusive(self.doubt, self._membership_independent)
+        elif self.members.may_use_oracle:
+            self.context.mark_inconclusive(OracleQuorum(), self._oracle_independent)

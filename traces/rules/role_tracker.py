@@ -33,6 +33,7 @@ class RoleState:
 
     start_event: Started | None = None
     has_log_gap: bool = False  # since `start_event`, or since the beginning of the log
+    may_have_log_gap: bool = False  # since then, at a file boundary or an omission
     is_electing: bool = False
     # The latest role since the start. It stays set while the server is LOOKING again.
     role: RoleName | Literal["starting"] = "starting"
@@ -45,6 +46,11 @@ class RoleState:
     def start_seen(self) -> bool:
         """Whether the log is complete from the start of the current process."""
         return self.start_event is not None and not self.has_log_gap
+
+    @property
+    def is_contiguous_since_start(self) -> bool:
+        """Whether `start_seen` holds, and no lines can have been lost unnoticed either."""
+        return self.start_seen and not self.may_have_log_gap
 
 
 class PerServerState(Generic[StateT]):
@@ -110,11 +116,17 @@ class RoleTracker:
         """Return the handler for each event type that changes a role state."""
         return self._handlers
 
+    def mark_possible_gap(self, sid: int | None) -> None:
+        """Reset the rules' state for a server whose log may lack lines here. Its last known role remains."""
+        self.get(sid).may_have_log_gap = True
+        for state in self._incarnation_states:
+            state.reset(sid)
+
     def _on_started(self, event: Started) -> None:
         """Begin a new incarnation without a role."""
         server = self.get(event.server)
         server.start_event, server.has_log_gap, server.is_electing = event, False, False
-        server.role, server.role_event = "starting", None
+        server.role, server.role_event, server.may_have_log_gap = "starting", None, False
         self._end_incarnation(event.server)
 
     def _on_missing(self, event: Missing) -> None:

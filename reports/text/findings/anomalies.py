@@ -1,6 +1,11 @@
 """Sentences for anomalies."""
 
-from zabcheck.reports.text.findings.base import describe_anomaly, describe_finding, name_servers
+from zabcheck.reports.text.findings.base import (
+    describe_anomaly,
+    describe_doubt,
+    describe_finding,
+    name_servers,
+)
 from zabcheck.reports.text.findings.doubts import PHRASE_BY_LOSS_CAUSE
 from zabcheck.traces.results.details import anomalies
 
@@ -73,6 +78,11 @@ def _describe_digest_omitted(detail: anomalies.DigestOmitted) -> str:
 def _describe_finding_dropped(detail: anomalies.FindingDropped) -> str:
     observed = describe_finding(detail.finding).observed
     return f"{detail.property_name} is inconclusive because {PHRASE_BY_LOSS_CAUSE[detail.cause]} ({observed})"
+
+
+@describe_anomaly.register
+def _describe_check_skipped(detail: anomalies.CheckSkipped) -> str:
+    return f"{detail.property_name} was not fully checked: {describe_doubt(detail.reason)}"
 
 
 @describe_anomaly.register

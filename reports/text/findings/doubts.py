@@ -36,7 +36,28 @@ def _describe_incomplete_logging(doubt: doubts.IncompleteLogging) -> str:
 
 @describe_doubt.register
 def _describe_log_start_missing(_doubt: doubts.LogStartMissing) -> str:
-    return "the start of the leader's log is missing"
+    return "the earlier part of the server's log is missing"
+
+
+@describe_doubt.register
+def _describe_possible_rotation_gap(doubt: doubts.PossibleRotationGap) -> str:
+    return f"the log of server {doubt.server} may have lost lines in the rotation before {doubt.location}"
+
+
+@describe_doubt.register
+def _describe_lines_omitted(doubt: doubts.LinesOmitted) -> str:
+    return f"the log of server {doubt.server} lacks lines before {doubt.location}"
+
+
+@describe_doubt.register
+def _describe_different_server_list(doubt: doubts.DifferentServerList) -> str:
+    voters = name_servers(doubt.voters)
+    return f"server {doubt.server} may have had another server list; its log then names {voters} as voters"
+
+
+@describe_doubt.register
+def _describe_oracle_quorum(_doubt: doubts.OracleQuorum) -> str:
+    return "with oraclePath, a server may lead or follow without a quorum"
 
 
 @describe_doubt.register

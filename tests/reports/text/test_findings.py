@@ -252,6 +252,7 @@ ANOMALIES = [
     anomalies.DigestOmitted(zxid=Hex(0x100000003)),
     anomalies.FindingDropped("CommitSupport", ONE_COPY, doubts.CaptureLossCause.FRAMES_MISSING),
     anomalies.QuorumUndecided("CommitSupport", 1, unobserved_voters=frozenset({2})),
+    anomalies.CheckSkipped("SyncAgreement", doubts.NoServerLog(server=2)),
     anomalies.QuorumUndecided("CommitSupport", 1),
     anomalies.QuorumUndecided("CommitSupport", 1, reconfigured=True),
 ]
@@ -262,6 +263,10 @@ DOUBTS = [
     doubts.NoServerLog(server=2),
     doubts.IncompleteLogging(release="3.4.6"),
     doubts.LogStartMissing(),
+    doubts.PossibleRotationGap(1, "zookeeper.log:1"),
+    doubts.LinesOmitted(1, "zookeeper.log:9"),
+    doubts.DifferentServerList(1, frozenset({1, 2, 3})),
+    doubts.OracleQuorum(),
     doubts.LogEndsEarlier(1, "zookeeper.log:9"),
     doubts.LogStartsLater(1, ""),
     doubts.LogMayPrecedeEpoch(server=2),

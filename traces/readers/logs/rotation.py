@@ -1,4 +1,4 @@
-"""Orders the rotated files of one log chronologically.
+"""Orders the files of one server's log chronologically, and finds the rotated files that are missing.
 
 Numbered files count backwards (``zookeeper.log.1`` is the newest rotated file), dated files count forwards, and any
 of them may be compressed. In the wrong order, a process would appear to stop before it started.
@@ -7,14 +7,23 @@ of them may be compressed. In the wrong order, a process would appear to stop be
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.errors import UnreadableError
+
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from zabcheck.traces.readers.logs.files import ServerLog
 
 COMPRESSED_SUFFIX_PATTERN = re.compile(r"\.(?:gz|bz2|xz|zst|zip)$")
 DATE_PATTERN = re.compile(r"(\d{4})[-_]?([01]\d)[-_]?([0-3]\d)(?!\d)")
 INDEX_SUFFIX_PATTERN = re.compile(r"\.(\d{1,9})(?:\.log)?$")
+# The usual names for the output of ``kubectl logs --previous`` and for other copies of an earlier log.
+PREVIOUS_PATTERN = re.compile(r"(?<![a-z])(?:prev|previous|old)(?![a-z])", re.IGNORECASE)
+# A larger number in a file name is more likely a process id or a time than a rotation index.
+MAX_ROTATION_INDEX = 999
 
 
 def sort_rotated_files(names: Iterable[str]) -> list[str]:
@@ -22,12 +31,58 @@ def sort_rotated_files(names: Iterable[str]) -> list[str]:
     return sorted(names, key=_compute_sort_key)
 
 
-def _compute_sort_key(path: str) -> tuple[int, tuple[int, ...], str]:
+def _compute_sort_key(path: str) -> tuple[bool, int, tuple[int, ...], str]:
     """Return a key that sorts dated files first, then numbered files by descending index, then the current file."""
     name = COMPRESSED_SUFFIX_PATTERN.sub("", path.replace("\\", "/").rpartition("/")[2])
+    is_current = PREVIOUS_PATTERN.search(name) is None
     if dated := DATE_PATTERN.search(name):
         within_day = re.findall(r"\d{1,18}", name[dated.end() :])
-        return 0, tuple(map(int, (*dated.groups(), *within_day))), path
+        return is_current, 0, tuple(map(int, (*dated.groups(), *within_day))), path
     if numbered := INDEX_SUFFIX_PATTERN.search(name):
-        return 1, (-int(numbered[1]),), path
-    return 2, (), path
+        return is_current, 1, (-int(numbered[1]),), path
+    return is_current, 2, (), path
+
+
+def list_missing_files(older: str, newer: str) -> list[str]:
+    """Return the numbered files that belong between two consecutive files of a log, oldest first.
+
+    Dates reveal nothing, because no file is written on a day without log lines.
+    """
+    older, newer = (COMPRESSED_SUFFIX_PATTERN.sub("", name) for name in (older, newer))
+    numbered = INDEX_SUFFIX_PATTERN.search(older)
+    if numbered is None or int(numbered[1]) > MAX_ROTATION_INDEX:
+        return []
+    stem, suffix = older[: numbered.start()], older[numbered.end(1) :]
+    successor = re.fullmatch(rf"{re.escape(stem)}(?:\.(\d{{1,9}}))?{re.escape(suffix)}", newer)
+    if successor is None:
+        return []
+    return [f"{stem}.{index}{suffix}" for index in range(int(numbered[1]) - 1, int(successor[1] or 0), -1)]
+
+
+def chain_successive_logs(groups: Mapping[str, list[ServerLog]]) -> dict[str, list[ServerLog]]:
+    """Sort the files of each rotation group of one server, and join the groups whose times do not overlap.
+
+    Such groups are parts of one log, for example from a previous container or host. Overlapping groups stay separate.
+    A joined group has the name of its latest part.
+    """
+    ordered = {
+        name: sorted(files, key=lambda file: _compute_sort_key(file.name)) for name, files in groups.items()
+    }
+    if len(ordered) == 1:
+        return ordered
+    starts = {name: next(_read_times(files), None) for name, files in ordered.items()}
+    chains = {name: ordered[name] for name, start in starts.items() if start is None}
+    timed: dict[str, list[ServerLog]] = {}
+    for start, name in sorted((start, name) for name, start in starts.items() if start is not None):
+        earlier = next(
+            (other for other in timed if all(time < start for time in _read_times(timed[other][-1:]))), None
+        )
+        timed[name] = (timed.pop(earlier) if earlier is not None else []) + ordered[name]
+    return chains | timed
+
+
+def _read_times(files: list[ServerLog]) -> Iterator[float]:
+    """Yield the timestamps of the files' lines. A read error is reported when the log is parsed."""
+    for file in files:
+        with suppress(UnreadableError):
+            yield from (line.wall for line in file.read_lines() if line.wall is not None)

@@ -9,7 +9,7 @@ import msgspec
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Hex, ModeName
-    from zabcheck.traces.results.details.doubts import CaptureLossCause
+    from zabcheck.traces.results.details.doubts import CaptureLossCause, Doubt
     from zabcheck.traces.results.details.kinds import FindingDetail
 
 
@@ -129,6 +129,13 @@ class FindingDropped(AnomalyDetail, frozen=True):
     property_name: str
     finding: FindingDetail
     cause: CaptureLossCause
+
+
+class CheckSkipped(AnomalyDetail, frozen=True):
+    """A check of a property for which the recording lacks the evidence."""
+
+    property_name: str
+    reason: Doubt
 
 
 class QuorumUndecided(AnomalyDetail, frozen=True):

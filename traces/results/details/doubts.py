@@ -38,7 +38,32 @@ class IncompleteLogging(Doubt, frozen=True):
 
 
 class LogStartMissing(Doubt, frozen=True):
-    """A leader's log that does not reach back to the start of its process or leadership."""
+    """A log that does not reach back to the start of its process, election or leadership."""
+
+
+class PossibleRotationGap(Doubt, frozen=True):
+    """A server's log that continues in another file at ``location``. Lines may have been lost in between."""
+
+    server: int
+    location: str
+
+
+class LinesOmitted(Doubt, frozen=True):
+    """A server's log that lacks a line which ZooKeeper always logs before the event at ``location``."""
+
+    server: int
+    location: str
+
+
+class DifferentServerList(Doubt, frozen=True):
+    """A process whose log shows other voters than the recording's, as before a rolling restart with a new list."""
+
+    server: int
+    voters: frozenset[int]
+
+
+class OracleQuorum(Doubt, frozen=True):
+    """An ensemble in which an external oracle (``oraclePath``) may have replaced a quorum."""
 
 
 class LogEndsEarlier(Doubt, frozen=True):

@@ -67,9 +67,9 @@ class ElectionReplay:
 
 def _create_replay(role: RoleState) -> ElectionReplay:
     """Create the replay for a new incarnation. The round is only known if the log shows the process start."""
-    if role.start_seen:
+    if role.is_contiguous_since_start:
         return ElectionReplay()
-    return ElectionReplay(possible_rounds=None, is_suspended=role.has_log_gap)
+    return ElectionReplay(possible_rounds=None, is_suspended=role.has_log_gap or role.may_have_log_gap)
 
 
 class ElectionRule(Rule):

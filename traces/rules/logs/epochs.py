@@ -156,7 +156,7 @@ class EpochRule(Rule):
     def _on_loaded(self, event: Loaded) -> None:
         """Record the zxid loaded from disk and, after a TRUNC, check that it is not above the truncation point."""
         incarnation, role = self._incarnations.get(event.server), self.context.roles.get(event.server)
-        if role.start_seen and not role.is_in_role:
+        if role.is_contiguous_since_start and not role.is_in_role:
             incarnation.loaded, incarnation.awaits_first_vote = event, True
         trunc, incarnation.pending_trunc = incarnation.pending_trunc, None
         if trunc is not None:
@@ -304,10 +304,7 @@ class EpochRule(Rule):
             lambda: _build_second_activation_violation(self._activations[epoch], event),
             alias="Leadership1",
         )
-        log_is_complete = (
-            self.context.roles.get(event.server).start_seen and incarnation.leadership is not None
-        )
-        self._check_supporters(event, leadership, None if log_is_complete else LogStartMissing())
+        self._check_supporters(event, leadership, None if incarnation.leadership else LogStartMissing())
         self._check_epoch_monotonic(event, epoch)
         leadership.activated = event
         if is_first:

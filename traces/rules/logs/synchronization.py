@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from zabcheck.model.zookeeper.catalog.switches import Switches
+    from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 SYNC_DECISION = "SyncDecision"
@@ -147,27 +148,40 @@ class SynchronizationRule(Rule):
         One decision may allow several of them, so this is a bipartite matching problem.
         """
         decisions = self._decisions_by_learner.get(learner, [])
+        options = [
+            [index for index, decision in enumerate(decisions) if decision.allows(sync)]
+            for sync, _ in received
+        ]
+        doubts = [self._explain_unlogged_decision(sync, leaders) for sync, leaders in received]
+        # A synchronization whose decision may be unlogged must not take the decision of another one.
         matching = find_maximum_matching(
-            [
-                [index for index, decision in enumerate(decisions) if decision.allows(sync)]
-                for sync, _ in received
-            ]
+            [[] if doubt else indexes for indexes, doubt in zip(options, doubts, strict=True)]
         )
 
-        def build_violation(sync: SyncReceived, leaders: set[int]) -> Violation:
+        def build_violation(sync: SyncReceived, doubt: Doubt | None) -> Violation:
             unmatched = set(range(len(decisions))) - set(matching.values())
             choices = frozenset(choice for index in unmatched for choice in decisions[index].choices)
-            senders = leaders or self.members.before_zxid().voters
             return Violation(
                 UnmatchedSync(learner, sync.mode, sync.zxid, choices),
                 events=(*(decision.inputs for decision in decisions), sync),
-                doubt=next(
-                    filter(None, (self.context.explain_outside_log(sid, sync) for sid in senders)), None
-                ),
+                doubt=doubt,
             )
 
-        for index, (sync, leaders) in enumerate(received):
-            self.check(SYNC_AGREEMENT, index in matching, partial(build_violation, sync, leaders))
+        for index, ((sync, _), doubt) in enumerate(zip(received, doubts, strict=True)):
+            is_matched = bool(options[index]) if doubt else index in matching
+            self.check(SYNC_AGREEMENT, is_matched, partial(build_violation, sync, doubt))
+
+    def _explain_unlogged_decision(self, sync: SyncReceived, leaders: set[int]) -> Doubt | None:
+        """Return a doubt if the log of a server that may have sent the synchronization does not cover it.
+
+        Any voter may be the sender if the learner's votes are unknown, or if an observer master serves the learner.
+        """
+        voters = self.members.before_zxid().voters
+        if not leaders or sync.server in self.context.possible_log_gaps or sync.server not in voters:
+            leaders = leaders | set(voters)
+        return next(
+            filter(None, (self.context.explain_outside_log(sid, sync) for sid in sorted(leaders))), None
+        )
 
     def _check_reported_zxid(self, learner: int, inputs: SyncInputs) -> None:
         """Check that the last zxid which a leader logged for a learner is one with which the learner voted."""

@@ -40,11 +40,18 @@ MAX_CACHED_DIGESTS = 100_000  # beyond this, the lower half of the zxids is evic
 class TransactionPipeline:
     """A server's latest proposal, commit and applied transaction in its current role, and the ACKs it counted."""
 
+    first_proposed_zxid: int | None = None  # ACKs for earlier proposals may precede a gap in the log
     last_proposed: Proposed | None = None
     last_committed: Committed | None = None
     last_applied: Applied | None = None
     acks: AckTracker = field(default_factory=AckTracker)
     logs_acks: bool = False  # false if the log level hides ACKs, so that quorums cannot be checked
+
+    def has_logged_proposal(self, zxid: int) -> bool:
+        """Return whether the zxid is within the proposals that the log shows for this role."""
+        if self.first_proposed_zxid is None or self.last_proposed is None:
+            return False
+        return self.first_proposed_zxid <= zxid <= self.last_proposed.zxid
 
 
 class TransactionRule(Rule):
@@ -103,7 +110,9 @@ class TransactionRule(Rule):
         """Check that a proposal is the successor of the leader's previous one."""
         pipeline = self._pipelines.get(event.server)
         previous, pipeline.last_proposed = pipeline.last_proposed, event
-        if previous is not None:
+        if previous is None:
+            pipeline.first_proposed_zxid = int(event.zxid)
+        else:
             self.check(
                 PROPOSAL_ORDER,
                 is_successor(previous.zxid, event.zxid),
@@ -130,8 +139,10 @@ class TransactionRule(Rule):
         if event.peer_last <= committed:
             rollback = Rollback(int(event.peer_last), event, explain_unreported_log(self.members.switches))
         for zxid in pipeline.acks.revoke_acks(event.learner, rollback):
-            if pipeline.last_committed is not None and zxid <= min(
-                pipeline.last_committed.zxid, event.peer_last
+            if (
+                pipeline.last_committed is not None
+                and zxid <= min(pipeline.last_committed.zxid, event.peer_last)
+                and zxid >= (pipeline.first_proposed_zxid or 0)
             ):
                 self._check_commit_quorum(pipeline.last_committed, zxid, pipeline.acks.get_acks(zxid))
 
@@ -147,7 +158,7 @@ class TransactionRule(Rule):
                     CommitOutOfOrder(event.server, event.zxid, previous.zxid), events=(previous, event)
                 ),
             )
-        if pipeline.logs_acks and pipeline.last_proposed is not None and zxid <= pipeline.last_proposed.zxid:
+        if pipeline.logs_acks and pipeline.has_logged_proposal(zxid):
             self._check_commit_quorum(event, zxid, pipeline.acks.get_acks(zxid))
         pipeline.acks.evict_committed(zxid)
 

@@ -196,6 +196,8 @@ class VoteDeliveryRule(Rule):
                 ),
                 events=(vote,),
                 server=sender,
+                # After a restart or on a new host, a server may repeat the votes of its unlogged past.
+                doubt=self.context.explain_outside_log(sender, vote),
             ),
         )
 

@@ -46,6 +46,8 @@ class EnsembleConfig:
     version: int = 0
     # The warnings that ZooKeeper would log, and notes on lines that have no effect or a surprising one.
     warnings: tuple[str, ...] = ()
+    # Whether ``oraclePath`` is set.
+    has_oracle: bool = False
 
     @property
     def endpoints(self) -> dict[int, PeerAddress]:

@@ -72,6 +72,7 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
             *_list_multi_address_warnings(servers),
             *warnings,
         ),
+        has_oracle="oraclePath" in static,
     )
 
 

@@ -1,0 +1,180 @@
+"""Withdraws the findings that incomplete logs or an earlier server list explain. Their properties stay unchecked.
+
+Many findings rest on the absence of a log line, which proves nothing where a log may have a gap. Findings about quorums
+rest on the voters, but a static ``zoo.cfg`` shows only the final server list, and a rolling restart can change it.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.model.quorums import Majority
+from zabcheck.traces.event import Notified
+from zabcheck.traces.results.details.anomalies import AnomalyKind, CheckSkipped
+from zabcheck.traces.results.details.doubts import (
+    DifferentServerList,
+    LinesOmitted,
+    LogEndsEarlier,
+    LogStartMissing,
+    LogStartsLater,
+    NoServerLog,
+    PossibleRotationGap,
+)
+from zabcheck.traces.results.details.kinds import FindingKind
+from zabcheck.traces.results.details.logs import ActivationWithoutQuorum
+from zabcheck.traces.results.details.packets import PacketWithoutQuorum
+from zabcheck.traces.rules.base import Rule
+
+if TYPE_CHECKING:
+    from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.results.finding import Finding
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.logs.segments import LogSegment, LogSegmentRule
+
+# Doubts which mean that the evidence for a check is not in the recording at all.
+COVERAGE_DOUBTS = (
+    LinesOmitted,
+    LogEndsEarlier,
+    LogStartMissing,
+    LogStartsLater,
+    NoServerLog,
+    PossibleRotationGap,
+)
+# These depend on notifications that may have been logged before the election began.
+ELECTION_FINDINGS = frozenset(
+    {
+        FindingKind.UNEXPECTED_VOTE,
+        FindingKind.UNSUPPORTED_DECISION,
+        FindingKind.WRONG_FIRST_VOTE,
+        FindingKind.ROLE_CONTRADICTS_LEADER,
+    }
+)
+# These compare events that may be in different segments. A gap can hide a replaced disk or newer inputs.
+CROSS_SEGMENT_FINDINGS = frozenset({FindingKind.EPOCH_DECREASED, FindingKind.WRONG_SYNC_DECISION})
+# These assume that no line is absent between their events.
+CONTIGUITY_FINDINGS = (
+    ELECTION_FINDINGS
+    | CROSS_SEGMENT_FINDINGS
+    | {
+        FindingKind.TRUNC_IGNORED,
+        FindingKind.VOTE_DIFFERS_FROM_DISK,
+        FindingKind.VOTE_ZXID_DECREASED,
+        FindingKind.SYNC_DIFFERS_FROM_VOTE,
+        FindingKind.UNCONNECTED_SUPPORTERS,
+        FindingKind.PROPOSAL_OUT_OF_ORDER,
+        FindingKind.COMMIT_OUT_OF_ORDER,
+        FindingKind.APPLY_OUT_OF_ORDER,
+        FindingKind.COMMIT_WITHOUT_QUORUM,
+    }
+)
+# These apply the recording's quorums to the server that logged their last event.
+QUORUM_FINDINGS = frozenset(
+    {
+        FindingKind.UNEXPECTED_VOTE,
+        FindingKind.UNSUPPORTED_DECISION,
+        FindingKind.ACTIVATION_WITHOUT_QUORUM,
+        FindingKind.COMMIT_WITHOUT_QUORUM,
+        FindingKind.UNDER_REPLICATED_COMMIT,
+    }
+)
+
+
+class MissingEvidenceRule(Rule):
+    """Replaces each finding that missing evidence explains with an anomaly that names the skipped check."""
+
+    def __init__(self, context: ValidationContext, logs: LogSegmentRule) -> None:
+        super().__init__(context)
+        self._logs = logs
+
+    def get_handlers(self) -> EventHandlers:
+        return {}
+
+    def finish(self) -> None:
+        skipped: dict[tuple[str, type[Doubt]], CheckSkipped] = {}
+
+        def should_withdraw(finding: Finding) -> bool:
+            doubt = self._find_log_gap(finding) or self._find_different_server_list(finding)
+            if doubt is not None:
+                skipped.setdefault((finding.property, type(doubt)), CheckSkipped(finding.property, doubt))
+            return doubt is not None
+
+        self.context.withdraw_findings(should_withdraw)
+        for detail in skipped.values():
+            self.context.add_anomaly(AnomalyKind.UNDECIDED, detail)
+
+    def _find_log_gap(self, finding: Finding) -> Doubt | None:
+        """Return a gap in the logs that could contain the lines whose absence caused the finding."""
+        if isinstance(finding.doubt_reason, COVERAGE_DOUBTS):
+            return finding.doubt_reason
+        if finding.kind is FindingKind.RECORD_OF_UNACTIVATED_EPOCH:
+            return self._find_unlogged_leader()
+        last = finding.events[-1]
+        segment = self._logs.find_segment(last)
+        if segment is None or finding.kind not in CONTIGUITY_FINDINGS:
+            return None
+        if omission := self._logs.omissions.get(last.server or 0):
+            return omission
+        if finding.kind in ELECTION_FINDINGS:
+            is_first_election = segment.second_election_seq is None or last.seq < segment.second_election_seq
+            return segment.gap if is_first_election else None
+        first_seq = min(event.seq for event in finding.events if event.track == last.track)
+        gaps = (
+            other.gap
+            for other in self._logs.segments[last.server or 0]
+            if first_seq < other.first_seq <= last.seq
+        )
+        return next(filter(None, gaps), None) if finding.kind in CROSS_SEGMENT_FINDINGS else None
+
+    def _find_unlogged_leader(self) -> Doubt | None:
+        """Return a doubt if some server may have led an epoch outside the recorded logs."""
+        for sid, mentions in self._logs.first_mentions.items():
+            if sid not in self.members.recorded_observers:
+                for event in mentions.values():
+                    if doubt := self.context.explain_outside_log(sid, event):
+                        return doubt
+        return next(iter(self.context.possible_log_gaps.values()), None)
+
+    def _find_different_server_list(self, finding: Finding) -> Doubt | None:
+        """Return a doubt if the server's log suggests that it had other voters, which could explain the finding."""
+        if self.members.config_history:
+            return None
+        last, detail = finding.events[-1], finding.detail
+        sid = (detail.leader if isinstance(detail, PacketWithoutQuorum) else finding.server) or 0
+        segments = self._logs.segments.get(sid, [])
+        if finding.kind in (FindingKind.UNSENT_VOTE, FindingKind.ROLE_CONTRADICTS_LEADER):
+            # A server does not log its replies to servers outside its list.
+            receiver = getattr(last, "to", last.server)
+            candidates = [s for s in segments[:-1] if len(s.voters) > 1 and receiver not in s.voters]
+        elif isinstance(detail, PacketWithoutQuorum):
+            candidates = [s for s in segments if len(s.voters) > 1 and self._has_other_quorums(sid, s)]
+        elif finding.kind in QUORUM_FINDINGS and (segment := self._logs.find_segment(last)):
+            candidates = [segment] if self._is_explained_by_voters(finding, segment) else []
+        else:
+            return None
+        return DifferentServerList(sid, frozenset(candidates[0].voters)) if candidates else None
+
+    def _has_other_quorums(self, sid: int, segment: LogSegment) -> bool:
+        """Return whether the voters that a segment shows have other quorums than the recording's voters."""
+        configured = frozenset(self.members.voters)
+        if segment.voters - configured or (segment.has_observed and sid in configured):
+            return True
+        if isinstance(self.members.quorums, Majority):
+            return len(segment.voters) // 2 != len(configured) // 2
+        return segment.voters != configured
+
+    def _is_explained_by_voters(self, finding: Finding, segment: LogSegment) -> bool:
+        """Return whether the finding could be legal with the voters that its segment shows."""
+        sid, detail = finding.events[-1].server or 0, finding.detail
+        if segment.voters == {sid}:
+            # A sole voter needs no quorum, but then must have been restarted with the final list.
+            return any(s.gap is None and s.first_seq > segment.first_seq for s in self._logs.segments[sid])
+        if isinstance(detail, ActivationWithoutQuorum):
+            if sid not in detail.supporters or len(detail.supporters & segment.voters) == 1:
+                return False
+            is_majority = 2 * len(detail.supporters & segment.voters) > len(segment.voters)
+            # An omission may hide a restart, so that the segment mixes two lists.
+            return sid in self._logs.omissions or (is_majority and segment.voters != set(self.members.voters))
+        if finding.kind is FindingKind.UNSUPPORTED_DECISION and segment.voters <= set(self.members.voters):
+            has_peer_vote = any(isinstance(e, Notified) and e.sender != sid for e in finding.events)
+            return has_peer_vote and self._has_other_quorums(sid, segment)
+        return self._has_other_quorums(sid, segment)

@@ -1,0 +1,212 @@
+"""Splits each server's log into *segments*: runs of lines from one process, without a known or possible gap.
+
+A gap is known if a reader reports it. A gap is possible between any two files of a log, because a dated file may be
+absent and ``copytruncate`` loses lines. An *omission* is a gap inside a file, as left by sampling or by a log level. It
+shows as an event whose predecessor is absent, although ZooKeeper's control flow always logs that predecessor first.
+Only such unconditional pairs count: the absence of a vote or a NEWLEADER may be a protocol violation.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, get_args
+
+from zabcheck.traces.event import (
+    Activated,
+    Base,
+    ElectionBegan,
+    ElectionRestarted,
+    Event,
+    FirstProposal,
+    LearnerCame,
+    Left,
+    Looking,
+    Missing,
+    NewleaderReceived,
+    Notified,
+    Operation,
+    Record,
+    RoleTaken,
+    Sent,
+    Started,
+    SyncInputs,
+    SyncReceived,
+    SyncSent,
+    Unreached,
+    UptodateReceived,
+    VoteTimeout,
+)
+from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.results.details.doubts import LinesOmitted, LogStartMissing, PossibleRotationGap
+from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.logs.clock_offsets import ClockOffsetEstimator
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+
+# The events that a server's main thread logs, each with those that may directly precede it.
+PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
+    Looking: (Started, Left, ElectionBegan),
+    ElectionBegan: (Looking,),
+    VoteTimeout: (ElectionBegan,),
+    RoleTaken: (ElectionBegan, Left),  # a reconfiguration can assign a new role without an election
+    SyncReceived: (RoleTaken,),
+    NewleaderReceived: (SyncReceived, NewleaderReceived),
+    UptodateReceived: (SyncReceived, NewleaderReceived),
+    FirstProposal: (SyncReceived, NewleaderReceived, UptodateReceived),
+    Activated: (RoleTaken,),
+    Left: (RoleTaken, SyncReceived, NewleaderReceived, UptodateReceived, Activated),
+}
+# These events repeat, or occur at several points, so they are never a predecessor.
+NON_ADVANCING_EVENTS = (VoteTimeout, FirstProposal)
+# Not subscribed to, for speed.
+BULK_NON_LOG_EVENTS = frozenset({Operation, Record, Sent})
+# With this many omissions in a recording, its logs are taken to be filtered, including those that show none.
+MIN_OMISSIONS_FOR_FILTERING = 2
+
+
+@dataclass
+class LogSegment:
+    """One segment, with the evidence of the server list that the process had loaded."""
+
+    first_seq: int
+    gap: Doubt | None  # the gap before the segment; None if the segment begins with a process start
+    # Servers that the process treated as voters. It only logs votes from voters, and tries to reach each of them.
+    voters: set[int] = field(default_factory=set)
+    has_observed: bool = False
+    election_count: int = 0
+    second_election_seq: int | None = None
+    last_step: type[Base] | None = None  # the latest of the main thread's events
+    role_epoch: int | None = None  # of the latest role, if the log shows it
+    synchronized_learners: set[int] = field(default_factory=set)  # whose `SyncInputs` are in the segment
+
+
+class LogSegmentRule(Rule):
+    """Finds the segments of each log, and resets the other rules' state at each gap. Must be the first rule."""
+
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self.segments: dict[int, list[LogSegment]] = defaultdict(list)  # by sid, in log order
+        self.omissions: dict[int, LinesOmitted] = {}  # by sid, the first one
+        # By sid and by the track that mentions it.
+        self.first_mentions: dict[int, dict[str, Base]] = defaultdict(dict)
+        self._omission_count = 0
+        self._file_prefixes: dict[str, str] = {}  # by track: the current file's name and a colon
+        self._clocks = ClockOffsetEstimator()
+        self._handlers: dict[type[Base], Callable[[Any, LogSegment], None]] = {
+            ElectionBegan: self._on_election_began,
+            ElectionRestarted: self._on_election_restarted,
+            Notified: self._on_notified,
+            Unreached: self._on_connect_failed,
+            RoleTaken: self._on_role_taken,
+            Activated: self._on_activated,
+            FirstProposal: self._on_first_proposal,
+            LearnerCame: lambda event, _: self.first_mentions[event.learner].setdefault(event.track, event),
+            SyncInputs: lambda event, segment: segment.synchronized_learners.add(event.learner),
+            SyncSent: self._on_sync_sent,
+            SyncReceived: lambda event, _: self._clocks.add_received(event),
+        }
+
+    def get_handlers(self) -> EventHandlers:
+        return dict.fromkeys(set(get_args(Event)) - BULK_NON_LOG_EVENTS, self._on_event)
+
+    def find_segment(self, event: Base) -> LogSegment | None:
+        """Return the segment that contains an event, or ``None`` if the event is not from a log."""
+        segments = self.segments.get(event.server or 0, []) if event.track.endswith("/log") else []
+        index = bisect_right(segments, event.seq, key=lambda segment: segment.first_seq)
+        return segments[index - 1] if index else None
+
+    def _on_event(self, event: Base) -> None:
+        """Begin a new segment if the event follows a start or a gap, then record the event in its segment."""
+        track, event_type = event.track, type(event)
+        if not track.endswith("/log"):
+            return
+        segments = self.segments[event.server or 0]
+        prefix = self._file_prefixes.get(track)
+        if event.at and (prefix is None or not event.at.startswith(prefix)):
+            self._file_prefixes[track] = event.at[: event.at.rfind(":") + 1]
+            if prefix is not None:
+                self._begin_segment_after_gap(event, PossibleRotationGap(event.server or 0, event.at))
+        if event_type is Started:
+            segments.append(LogSegment(event.seq, None, last_step=Started))
+        elif event_type is Missing or not segments:
+            segments.append(LogSegment(event.seq, LogStartMissing()))
+        if (predecessors := PREDECESSORS.get(event_type)) is not None:
+            if segments[-1].last_step not in (None, *predecessors):
+                self._record_omission(event)
+            if event_type not in NON_ADVANCING_EVENTS:
+                segments[-1].last_step = event_type
+        if handler := self._handlers.get(event_type):
+            handler(event, segments[-1])
+
+    def _begin_segment_after_gap(self, event: Base, gap: Doubt) -> None:
+        self.segments[event.server or 0].append(LogSegment(event.seq, gap))
+        self.context.possible_log_gaps.setdefault(event.server or 0, gap)
+        self.context.roles.mark_possible_gap(event.server)
+
+    def _record_omission(self, event: Base) -> None:
+        """Record that lines are absent before the event. Only text logs can omit lines without a sequence gap."""
+        if event.wall is None or not event.at.rpartition(":")[2].isdigit():
+            return
+        omission = LinesOmitted(event.server or 0, event.at)
+        self.omissions.setdefault(omission.server, omission)
+        self._omission_count += 1
+        self._begin_segment_after_gap(event, omission)
+
+    def _on_election_began(self, event: ElectionBegan, segment: LogSegment) -> None:
+        segment.election_count += 1
+        if segment.election_count == 2:
+            segment.second_election_seq = event.seq
+
+    def _on_election_restarted(self, _event: ElectionRestarted, segment: LogSegment) -> None:
+        """Accept any next step, because another thread logs the restart."""
+        segment.last_step = None
+
+    def _on_notified(self, event: Notified, segment: LogSegment) -> None:
+        """Record a voter, and detect an own vote with an epoch that the log does not show the server joining."""
+        if event.sender != event.server:
+            self.first_mentions[event.sender].setdefault(event.track, event)
+        elif (
+            event.leader == event.server
+            and segment.role_epoch is not None
+            and not is_unset(event.epoch)
+            and event.epoch > segment.role_epoch
+        ):
+            self._record_omission(event)
+        self.segments[event.server or 0][-1].voters.add(event.sender)
+
+    def _on_connect_failed(self, event: Unreached, segment: LogSegment) -> None:
+        """Record a voter. A server also connects to an observer, to answer its notification."""
+        if event.to is not None and event.to not in self.members.recorded_observers:
+            segment.voters.add(event.to)
+
+    def _on_role_taken(self, event: RoleTaken, segment: LogSegment) -> None:
+        segment.has_observed |= event.role == "observing"
+        segment.role_epoch = None
+
+    def _on_activated(self, event: Activated, segment: LogSegment) -> None:
+        segment.voters.update(set(event.supporters) - set(self.members.recorded_observers))
+
+    def _on_first_proposal(self, event: FirstProposal, segment: LogSegment) -> None:
+        """Record the leader's epoch. A proposal before UPTODATE may be from an earlier epoch."""
+        if segment.last_step is UptodateReceived:
+            segment.role_epoch = event.zxid >> 32
+
+    def _on_sync_sent(self, event: SyncSent, segment: LogSegment) -> None:
+        """Record a clock sample, and detect a synchronization whose inputs are not logged."""
+        self._clocks.add_sent(event)
+        if segment.gap is None and event.learner not in segment.synchronized_learners:
+            self._record_omission(event)
+
+    def finish(self) -> None:
+        """Estimate the clock offsets, and extend frequent omissions to all logs."""
+        self.context.clock_offsets = self._clocks.estimate_offsets()
+        if self._omission_count >= MIN_OMISSIONS_FOR_FILTERING:
+            first = next(iter(self.omissions.values()))
+            for sid in self.segments:
+                self.context.possible_log_gaps.setdefault(sid, self.omissions.setdefault(sid, first))
