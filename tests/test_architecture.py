@@ -27,7 +27,7 @@ LAYERS = {
     "zabcheck.model.zookeeper": (
         "catalog | scope | assertions | state | protocol | ensemble | transitions | properties | * | presets"
     ),
-    "zabcheck.formats": "errors java_compat | streams | * | disk | wire | config",
+    "zabcheck.formats": "errors java_compat | streams | * | disk | wire | config | data_tree",
     "zabcheck.traces": (
         "event | track | jsonl | * | membership | results | readers | ingest | rules | coverage | rule_engine"
         " | diagnosis | step_matching | validate | live"

@@ -12,21 +12,17 @@ from ipaddress import ip_address, ip_network
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.jute import Acl
-from zabcheck.implementation.clients.opcodes import Permission
-from zabcheck.implementation.errors import ErrorCode, KeeperError
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+
+    from zabcheck.implementation.clients.opcodes import Permission
 
 # A client's authenticated (scheme, id) pairs.
 Identities = tuple[tuple[str, str], ...]
 
 ANYONE = ("world", "anyone")
-# Grants all permissions to everyone (ZooDefs.Ids).
-OPEN_ACL_UNSAFE = (Acl(Permission.ALL, *ANYONE),)
-
-# Grants read permission to everyone.
-READ_ACL_UNSAFE = (Acl(Permission.READ, *ANYONE),)
 
 
 def authenticate(scheme: str, secret: bytes | None, super_digest: str = "") -> Identities:

@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING
 from zabcheck.formats import jute
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients.acl import authenticate, is_allowed
 from zabcheck.implementation.clients.four_letter_words import COMMANDS, execute_command
 from zabcheck.implementation.clients.opcodes import WRITE_OPCODES, EventType, OpCode, Permission
 from zabcheck.implementation.clients.reads import ReadRequestHandler
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from zabcheck.formats.jute import Acl

@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
 from zabcheck.formats.config.config_string import format_ensemble
+from zabcheck.formats.data_tree import get_ephemeral_owner
 from zabcheck.formats.disk import snapshot
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import (
     CheckVersionTxn,
     CloseSessionTxn,
@@ -22,12 +24,11 @@ from zabcheck.formats.transactions import (
     TxnBody,
     decode_body,
 )
-from zabcheck.implementation.clients.opcodes import CLIENT_OPCODES, CONTAINER_OWNER, TTL_OWNER, OpCode
+from zabcheck.implementation.clients.opcodes import CLIENT_OPCODES, OpCode
 from zabcheck.implementation.clients.prepare import PrepRequestProcessor
 from zabcheck.implementation.clients.results import TxnResult
 from zabcheck.implementation.clients.sessions import SessionTracker
 from zabcheck.implementation.clients.tree import DataTree
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 from zabcheck.implementation.replication import Request
 from zabcheck.model.zookeeper.catalog.client_behavior import get_client_behavior
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -233,7 +234,7 @@ class Database:
         try:
             match body:
                 case CreateTxn():
-                    owner = _get_ephemeral_owner(opcode, entry.session, body)
+                    owner = get_ephemeral_owner(opcode, entry.session, body)
                     node = tree.create(
                         path, body.data, body.acl, owner, body.parent_cversion, zxid, entry.time
                     )
@@ -260,12 +261,3 @@ class Database:
                 tree.replay_child_creation(path, body.parent_cversion, zxid)
             return TxnResult(opcode, error.code, path)
         return TxnResult(opcode, path=path)
-
-
-def _get_ephemeral_owner(opcode: int, session: int, body: CreateTxn) -> int:
-    """Return the ``ephemeralOwner`` of a new znode: a container or TTL marker, the session id, or 0."""
-    if opcode == OpCode.CREATE_CONTAINER:
-        return CONTAINER_OWNER
-    if body.time_to_live is not None:
-        return TTL_OWNER | body.time_to_live
-    return session if body.ephemeral else 0

@@ -93,10 +93,3 @@ class EventType(IntEnum):
     DELETED = 2
     DATA_CHANGED = 3
     CHILDREN_CHANGED = 4
-
-
-# The ephemeralOwner of a container (EphemeralType.CONTAINER_EPHEMERAL_OWNER).
-CONTAINER_OWNER = -(2**63)
-
-# The ephemeralOwner of a TTL node is this marker with the TTL in its low bits.
-TTL_OWNER = -(2**56)

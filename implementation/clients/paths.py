@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.errors import ErrorCode, KeeperError
+from zabcheck.formats.data_tree import get_parent_path
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from zabcheck.formats.jute import JuteReader
@@ -28,10 +29,6 @@ def validate_path(path: str) -> None:
     """Raise `KeeperError` (``BAD_ARGUMENTS``) unless ``path`` is a valid znode path (``PathUtils.validatePath``)."""
     if path != "/" and (not path.startswith("/") or _INVALID_PATH.search(path)):
         raise KeeperError(ErrorCode.BAD_ARGUMENTS)
-
-
-def get_parent_path(path: str) -> str:
-    return path.rpartition("/")[0] or "/"
 
 
 def get_parent_for_create(path: str) -> str:

@@ -11,8 +11,10 @@ from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
+from zabcheck.formats.data_tree import CONTAINER_OWNER, is_session_id, wrap_int32
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import (
     CheckVersionTxn,
     CloseSessionTxn,
@@ -27,7 +29,7 @@ from zabcheck.formats.transactions import (
     encode_body,
 )
 from zabcheck.implementation.clients.acl import check_acl, fixup_acl
-from zabcheck.implementation.clients.opcodes import CONTAINER_OWNER, CreateMode, OpCode, Permission
+from zabcheck.implementation.clients.opcodes import CreateMode, OpCode, Permission
 from zabcheck.implementation.clients.paths import (
     get_parent_for_create,
     get_parent_for_delete,
@@ -41,8 +43,6 @@ from zabcheck.implementation.clients.requests import (
     read_multi,
     read_operation,
 )
-from zabcheck.implementation.clients.tree import is_session_id, wrap_int32
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 from zabcheck.implementation.replication import Request, TxnEntry
 
 if TYPE_CHECKING:

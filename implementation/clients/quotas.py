@@ -8,16 +8,14 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.clients.paths import get_parent_path
+from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE, get_parent_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.implementation.clients.tree import Znode
+    from zabcheck.formats.data_tree import Znode
 
-QUOTA_ROOT = "/zookeeper/quota"
 LIMITS_NODE = "/zookeeper_limits"
-STATS_NODE = "/zookeeper_stats"
 # The format of StatsTrack.
 _STATS_PATTERN = re.compile(rb"count=(-?\d+),bytes=(-?\d+)")
 

@@ -9,17 +9,18 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients.acl import Identities, check_acl, is_allowed, redact_digests
 from zabcheck.implementation.clients.opcodes import EventType, OpCode, Permission
 from zabcheck.implementation.clients.paths import read_path
 from zabcheck.implementation.clients.requests import MULTI_READ_OPCODES, Operation, ReadOperation, read_multi
 from zabcheck.implementation.clients.watches import Watcher, WatchMode
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.implementation.clients.tree import DataTree, Znode
+    from zabcheck.formats.data_tree import Znode
+    from zabcheck.implementation.clients.tree import DataTree
     from zabcheck.model.zookeeper.catalog.client_behavior import Answers
 
 # ZooDefs.AddWatchModes.

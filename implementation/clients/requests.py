@@ -10,10 +10,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import CheckVersionTxn, SetAclTxn, SetDataTxn
 from zabcheck.implementation.clients.opcodes import CREATE_OPCODES, CreateMode, OpCode
 from zabcheck.implementation.clients.paths import read_path
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

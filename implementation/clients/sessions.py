@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.errors import ErrorCode, KeeperError
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

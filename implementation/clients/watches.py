@@ -8,8 +8,8 @@ from __future__ import annotations
 from enum import IntFlag
 from typing import TYPE_CHECKING, Protocol
 
+from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.implementation.clients.opcodes import EventType
-from zabcheck.implementation.clients.paths import get_parent_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from zabcheck.formats import java_compat
 from zabcheck.formats.config import config_string
 from zabcheck.formats.config.server_line import ANY_HOST
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.zxids import unpack_zxid
-from zabcheck.implementation.errors import ErrorCode, KeeperError
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import next_zxid
 from zabcheck.model.zookeeper.protocol.reconfiguration import check_reconfig

@@ -720,6 +720,8 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.implementation.clients.operations": (
         "zabcheck.implementation.clients.opcodes",
         (
+            "CONTAINER_OWNER=zabcheck.formats.data_tree:CONTAINER_OWNER "
+            "TTL_OWNER=zabcheck.formats.data_tree:TTL_OWNER "
             "CREATED_WITH_STAT=CREATE_WITH_STAT_OPCODES CREATIONS=CREATE_OPCODES Event=EventType "
             "Mode=CreateMode Op=OpCode REQUESTS=CLIENT_OPCODES WRITES=WRITE_OPCODES"
         ),
@@ -734,7 +736,9 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.implementation.clients.permissions": (
         "zabcheck.implementation.clients.acl",
         (
-            "OPEN=OPEN_ACL_UNSAFE READABLE=READ_ACL_UNSAFE allow=is_allowed check=check_acl settled=fixup_acl "
+            "OPEN=zabcheck.formats.data_tree:OPEN_ACL_UNSAFE "
+            "READABLE=zabcheck.formats.data_tree:READ_ACL_UNSAFE "
+            "allow=is_allowed check=check_acl settled=fixup_acl "
             "without_secrets=redact_digests"
         ),
     ),
@@ -767,7 +771,14 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.implementation.clients.tree": (
         "zabcheck.implementation.clients.tree",
-        "FRESH=INITIAL_STAT int32=wrap_int32 is_session=is_session_id",
+        (
+            "FRESH=zabcheck.formats.data_tree:INITIAL_STAT "
+            "int32=zabcheck.formats.data_tree:wrap_int32 "
+            "is_session=zabcheck.formats.data_tree:is_session_id "
+            "INITIAL_STAT=zabcheck.formats.data_tree:INITIAL_STAT "
+            "wrap_int32=zabcheck.formats.data_tree:wrap_int32 "
+            "is_session_id=zabcheck.formats.data_tree:is_session_id"
+        ),
     ),
     "zabcheck.implementation.clients.watches": (
         "zabcheck.implementation.clients.watches",
@@ -895,7 +906,12 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.implementation.errors": (
         "zabcheck.implementation.errors",
-        "Code=ErrorCode RefusedError=KeeperError",
+        (
+            "Code=zabcheck.formats.keeper_error:ErrorCode "
+            "RefusedError=zabcheck.formats.keeper_error:KeeperError "
+            "ErrorCode=zabcheck.formats.keeper_error:ErrorCode "
+            "KeeperError=zabcheck.formats.keeper_error:KeeperError"
+        ),
     ),
     "zabcheck.implementation.evidence": ("zabcheck.implementation.tracing", ""),
     "zabcheck.implementation.evidence.diary": (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.implementation.clients.opcodes import CreateMode, OpCode
 from zabcheck.implementation.replication import Request
 

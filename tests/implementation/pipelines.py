@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from zabcheck.formats import jute
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.formats.jute import Acl, JuteReader
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, authenticate
+from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.opcodes import CREATE_WITH_STAT_OPCODES, CreateMode, OpCode, Permission
 
 if TYPE_CHECKING:

@@ -16,8 +16,9 @@ from tests.implementation.client_requests import create, multi, set_acl, set_dat
 from tests.implementation.raw_client import RawClient
 from tests.real.ensemble import TIMEOUT, Ensemble, installed
 from zabcheck.formats import jute
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.formats.jute import Acl
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, authenticate
+from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.opcodes import OpCode
 
 if TYPE_CHECKING:

@@ -60,7 +60,7 @@ def may_differ_only_by_digest(one: int, other: int) -> bool:
     return abs((one & 0xFFFFFFFF) - (other & 0xFFFFFFFF)) == TXN_DIGEST.size
 
 
-MULTI, RECONFIG = 14, 16
+MULTI, RECONFIG, CREATE_CONTAINER = 14, 16, 19
 # create and create2.
 _TYPES_WITH_EPHEMERAL_FLAG = (1, 15)
 

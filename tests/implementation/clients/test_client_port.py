@@ -13,13 +13,13 @@ from tests.implementation.client_requests import create, set_data, versioned
 from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode
 from zabcheck.implementation.clients.client_port import ClientPort, ClientSettings
 from zabcheck.implementation.clients.connection import PendingRequest
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import CreateMode, EventType, OpCode
 from zabcheck.implementation.clients.results import TxnResult
 from zabcheck.implementation.clients.sessions import generate_password, generate_session_ids
-from zabcheck.implementation.errors import ErrorCode
 from zabcheck.implementation.replication import TxnEntry
 
 if TYPE_CHECKING:

@@ -18,13 +18,14 @@ from tests.implementation.client_requests import (
     versioned,
 )
 from tests.implementation.pipelines import make_pipeline
+from zabcheck.formats.data_tree import READ_ACL_UNSAFE
 from zabcheck.formats.jute import Acl
+from zabcheck.formats.keeper_error import ErrorCode
 from zabcheck.formats.transactions import CreateTxn, MultiTxn, decode_body
-from zabcheck.implementation.clients.acl import READ_ACL_UNSAFE, authenticate
+from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import WRITE_OPCODES, CreateMode, OpCode
 from zabcheck.implementation.clients.sessions import SessionTracker
-from zabcheck.implementation.errors import ErrorCode
 
 if TYPE_CHECKING:
     from zabcheck.implementation.clients.results import TxnResult

@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.formats.jute import JuteReader
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE
 from zabcheck.implementation.clients.tree import DataTree
 
 NODES = ["/a", "/a/b", "/a/b/c", "/a/d", "/ab", "/e", "/e/f"]

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.implementation.client_requests import create, multi, opening, request, set_acl, set_data, versioned
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.formats.jute import JuteReader
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.clients.sessions import SessionTracker

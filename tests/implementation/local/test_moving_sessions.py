@@ -12,8 +12,8 @@ from tests.implementation.raw_client import RawClient
 from tests.waiting import wait_until_logged
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode
 from zabcheck.implementation.clients.opcodes import CreateMode, OpCode
-from zabcheck.implementation.errors import ErrorCode
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble

@@ -9,10 +9,10 @@ import io
 from typing import Any
 
 from zabcheck.checker.dsl.values import get_field_names, is_frozen_dataclass
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.transactions import CreateTxn, encode_body
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
-from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.replication import TxnEntry
