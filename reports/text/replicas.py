@@ -107,7 +107,9 @@ def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
         )
         yield f"{servers} {'have the same' if len(replicas) > 1 else 'has'} {size} at zxid {zxid}"
     for replica in replicas:
-        if zxid is not None and replica.last_zxid < zxid:
+        if replica.has_discarded_tail:
+            yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
+        elif zxid is not None and replica.last_zxid < zxid:
             yield f"server {replica.server} ends at {replica.last_zxid} and was advanced with the others' logs"
     for reason, text in _SKIP_REASONS.items():
         if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
@@ -165,6 +167,7 @@ def _build_comparison_document(comparison: ReplicaComparison) -> dict[str, Any]:
                 "last_zxid": str(replica.last_zxid),
                 "znode_count": replica.znode_count,
                 "verified_digests": replica.verified_digests,
+                "has_discarded_tail": replica.has_discarded_tail,
             }
             for replica in comparison.replicas
         ],

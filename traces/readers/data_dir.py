@@ -96,8 +96,8 @@ def read_data_dir(
             yield track.create_event(
                 Epochs, location, accepted=epochs[0], current=epochs[1], updating=updating
             )
-    snapshots = _sort_by_zxid(by_name, "snapshot")
-    logs = _sort_by_zxid(by_name, "log")
+    snapshots = [source for _, source in sort_by_zxid(by_name.values(), "snapshot")]
+    logs = [source for _, source in sort_by_zxid(by_name.values(), "log")]
     known = {
         ACCEPTED_EPOCH,
         CURRENT_EPOCH,
@@ -127,12 +127,12 @@ def read_data_dir(
                 yield track.create_event(Damaged, "", what=message, last=last)
 
 
-def _sort_by_zxid(files: dict[str, Source], prefix: str) -> list[Source]:
-    """Return the files named ``<prefix>.<zxid>`` in zxid order."""
+def sort_by_zxid(files: Iterable[Source], prefix: str) -> list[tuple[int, Source]]:
+    """Return (zxid, file) for the files named ``<prefix>.<zxid>``, in zxid order."""
     by_zxid = [
-        (zxid, basename) for basename in files if (zxid := parse_zxid_from_name(basename, prefix)) is not None
+        (zxid, file) for file in files if (zxid := parse_zxid_from_name(file.basename, prefix)) is not None
     ]
-    return [files[basename] for _, basename in sorted(by_zxid)]
+    return sorted(by_zxid, key=lambda entry: (entry[0], entry[1].basename))
 
 
 def read_transaction_log(
@@ -198,16 +198,20 @@ def _convert_log_records(
         )
 
 
+def open_snapshot(source: Source) -> SnapshotReader:
+    """Return a reader for a snapshot file. A gzipped file is already decompressed by its `Source`."""
+    is_snappy = source.basename.lower().endswith(".snappy")
+    return SnapshotReader(snappy.decompress_source(source) if is_snappy else source)
+
+
 def read_snapshot(source: Source, track: Track) -> Iterator[Snapshot | Unrecognised | Configured]:
     """Yield the events of a ``snapshot.<zxid>`` file: the snapshot, its configuration, and any damage."""
     if (zxid := parse_zxid_from_name(source.basename, "snapshot")) is None:
         raise UnreadableError(source.name, None, "the name of a snapshot must be snapshot.<zxid>")
-    nodes = SnapshotReader(
-        snappy.decompress_source(source) if source.basename.lower().endswith(".snappy") else source
-    )
-    damage, texts = None, []
+    nodes = open_snapshot(source)
+    damage, texts, config_path = None, [], CONFIG_NODE.encode()
     try:
-        texts = [node.data for node in nodes if node.path == CONFIG_NODE]
+        texts = [data for path, data, _ in nodes.read_encoded() if path == config_path]
     except UnreadableError as error:
         damage = str(error)
     yield track.create_event(

@@ -30,6 +30,8 @@ class Replica:
     """Includes the root and the built-in znodes. Apache ZooKeeper's ``srvr`` counts the root twice."""
     verified_digests: int
     """The number of digests in the snapshot and the transactions that match the tree."""
+    has_discarded_tail: bool = False
+    """Whether the server's log ends in transactions that a later epoch omits. They were not applied."""
 
 
 @dataclass(frozen=True)

@@ -12,15 +12,17 @@ applied while one is written, so a node may be newer than the zxid in the file n
 from __future__ import annotations
 
 from struct import Struct
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.formats.streams.source import Source
+
+T = TypeVar("T")
 
 MAGIC = b"ZKSN"
 # Magic, version (ignored), database id.
@@ -31,7 +33,10 @@ HEADER_BYTES = FILE_HEADER.pack(MAGIC, 2, -1)
 END_OF_NODES = jute.encode_string("/")
 
 _SESSION = Struct(">qi")
-_STAT = Struct(">qqqqiiiqq")
+STAT = Struct(">qqqqiiiqq")
+# The ACL key and the Stat, which follow a node's data.
+_NODE_TAIL_SIZE = 8 + STAT.size
+_LENGTH = Struct(">i")
 # Zxid, digest version, digest of the tree at that zxid.
 _DIGEST = Struct(">Qiq")
 # Adler-32 checksum, then the string "/".
@@ -82,8 +87,36 @@ def read_nodes(reader: JuteReader) -> Iterator[SnapshotNode]:
     """Yield the nodes, parents before children, and consume the terminator."""
     while (path := reader.read_string()) != "/":
         yield SnapshotNode(
-            path, reader.read_buffer(), reader.read_long(), StatPersisted(*reader.unpack(_STAT))
+            path, reader.read_buffer(), reader.read_long(), StatPersisted(*reader.unpack(STAT))
         )
+
+
+def read_encoded_nodes(reader: JuteReader) -> Iterator[tuple[bytes, bytes | None, bytes]]:
+    """Like `read_nodes`, but faster: yield the encoded path, the data, and the encoded ACL key and Stat."""
+    unpack = _LENGTH.unpack_from
+    while True:
+        buffer, position = reader.data, reader.position
+        limit = len(buffer) - _NODE_TAIL_SIZE
+        # Fast path: nodes that are wholly buffered. A path of one byte is the terminator.
+        while position < limit and (length := unpack(buffer, position)[0]) > 1:
+            data_start = position + length + 8
+            if data_start > limit:
+                break
+            size = unpack(buffer, data_start - 4)[0]
+            tail_start = data_start if size == -1 else data_start + size
+            if not data_start <= tail_start <= limit:
+                break
+            yield (
+                buffer[position + 4 : data_start - 4],
+                None if size == -1 else buffer[data_start:tail_start],
+                buffer[tail_start : (position := tail_start + _NODE_TAIL_SIZE)],
+            )
+        reader.position = position
+        if (path := reader.read_buffer() or b"") == b"/":
+            return
+        data = reader.read_buffer()
+        start = reader.skip(_NODE_TAIL_SIZE)
+        yield path, data, reader.data[start : start + _NODE_TAIL_SIZE]
 
 
 def encode_sessions(timeouts: dict[int, int]) -> bytes:
@@ -102,7 +135,7 @@ def encode_node(node: SnapshotNode) -> bytes:
         jute.encode_string(node.path)
         + jute.encode_buffer(node.data)
         + jute.encode_long(node.acl_key)
-        + _STAT.pack(*node.stat)
+        + STAT.pack(*node.stat)
     )
 
 
@@ -165,22 +198,29 @@ def read_trailer(reader: JuteReader) -> SnapshotTrailer:
 class SnapshotReader:
     """An iterable over the nodes of a snapshot file.
 
-    ``sessions`` is filled before the first node is yielded, and ``trailer`` after the last. Corruption raises
-    `UnreadableError`, possibly only after the last node, because the checksum follows the nodes.
+    ``sessions`` and ``acls`` are filled before the first node is yielded, and ``trailer`` after the last. Corruption
+    raises `UnreadableError`, possibly only after the last node, because the checksum follows the nodes.
     """
 
     def __init__(self, source: Source) -> None:
         self.source = source
         # Timeout in milliseconds by session id.
         self.sessions: dict[int, int] = {}
+        self.acls: dict[int, tuple[jute.Acl, ...]] = {}
         self.trailer = SnapshotTrailer()
 
     def __iter__(self) -> Iterator[SnapshotNode]:
+        return self._read(read_nodes)
+
+    def read_encoded(self) -> Iterator[tuple[bytes, bytes | None, bytes]]:
+        """Yield the nodes in the form of `read_encoded_nodes`."""
+        return self._read(read_encoded_nodes)
+
+    def _read(self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
         with self.source.open() as stream:
             reader = JuteReader(self.source.name, stream=stream)
             check_header(reader)
             self.sessions.update(read_sessions(reader))
-            for _ in read_acl_cache(reader):
-                pass
-            yield from read_nodes(reader)
+            self.acls.update(read_acl_cache(reader))
+            yield from read_body(reader)
             self.trailer = read_trailer(reader)

@@ -1,0 +1,231 @@
+"""A data tree for comparing replicas: loaded from a snapshot, advanced by transactions, and compact in memory.
+
+A znode's data is replaced by its length and checksum, so memory does not depend on the size of the data. The tree
+maintains ZooKeeper's digest: the sum of a CRC-32 per znode (``DigestCalculator``, version 2).
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from struct import Struct
+from typing import TYPE_CHECKING, NamedTuple
+from zlib import crc32
+
+from zabcheck.formats.config.config_string import CONFIG_NODE
+from zabcheck.formats.data_tree import (
+    OPEN_ACL_KEY,
+    OPEN_ACL_UNSAFE,
+    BaseDataTree,
+    Znode,
+    get_ephemeral_owner,
+    is_session_id,
+)
+from zabcheck.formats.disk.snapshot import STAT, StatPersisted
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.keeper_error import KeeperError
+from zabcheck.formats.transactions import (
+    CloseSessionTxn,
+    CreateTxn,
+    DeleteTxn,
+    ErrorTxn,
+    MultiTxn,
+    SetAclTxn,
+    SetDataTxn,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from zabcheck.formats.disk.snapshot import SnapshotReader
+    from zabcheck.formats.jute import Acl
+    from zabcheck.formats.transactions import DecodedTxn, TxnBody
+
+# The number of unpacked znodes at which all are packed again.
+MAX_UNPACKED_NODES = 50_000
+# In znodes.
+PROGRESS_INTERVAL = 16_384
+# Znodes below this path are not part of the digest.
+SYSTEM_PREFIX = "/zookeeper/"
+
+# Replaces a znode's data: the CRC-32 of the path and the data, and the length of the data.
+_DATA_SUMMARY = Struct(">II")
+# A packed znode is its encoded Stat followed by these fields: the data summary and the index in the `AclTable`.
+_PACKED_TAIL = Struct(">III")
+_DIGESTED_STAT = Struct(">qqqqqiiiq")
+_NO_OWNER = bytes(8)
+
+
+class UnpackedNode(NamedTuple):
+    """The contents of an entry of `ReplicaTree.packed`."""
+
+    stat: StatPersisted
+    data_summary: bytes
+    acl_index: int
+
+
+def unpack_node(packed: bytes) -> UnpackedNode:
+    return UnpackedNode(StatPersisted(*STAT.unpack_from(packed)), packed[60:68], int.from_bytes(packed[68:]))
+
+
+class AclTable:
+    """Numbers the distinct ACLs. Trees that share a table pack equal znodes to equal bytes."""
+
+    def __init__(self) -> None:
+        self.acls: list[tuple[Acl, ...]] = []
+        self._indexes: dict[tuple[Acl, ...], int] = {}
+
+    def intern(self, acl: tuple[Acl, ...]) -> int:
+        """Return the index of ``acl`` in `acls`, adding it if it is new."""
+        index = self._indexes.setdefault(acl, len(self.acls))
+        if index == len(self.acls):
+            self.acls.append(acl)
+        return index
+
+
+class ReplicaTree(BaseDataTree):
+    """A data tree in which each znode is either in ``packed`` or, if it was recently used, in ``nodes``.
+
+    ``/zookeeper/config`` is omitted, because each server writes its own. `Znode.children` is not maintained.
+    """
+
+    def __init__(self, acl_table: AclTable) -> None:
+        super().__init__()
+        del self.nodes[CONFIG_NODE]
+        self.packed: dict[str, bytes] = {}
+        self.non_ascii_path_count = 0
+        self._acl_table = acl_table
+        for path, node in self.nodes.items():
+            node.data = _summarize_data(path, node.data)
+        # The share of each unpacked znode in `digest`, which is stale for the paths in `_changed`.
+        self._node_digests = {path: _compute_digest(path, node) for path, node in self.nodes.items()}
+        self._changed: set[str] = set()
+        self.digest = sum(self._node_digests.values())
+
+    @property
+    def znode_count(self) -> int:
+        """The number of znodes, including ``/zookeeper/config``."""
+        return len(self.packed) + len(self.nodes) + 1
+
+    def load(
+        self, snapshot: SnapshotReader, similar: Mapping[str, bytes], report: Callable[[int], None]
+    ) -> int:
+        """Replace the tree with a snapshot, and return the highest zxid in any Stat.
+
+        Entries that equal those of ``similar``, another tree's ``packed``, share their memory. ``report`` is called
+        periodically with the number of znodes read.
+        """
+        self.nodes, self._node_digests = {}, {}
+        packed, digest, highest_zxid = self.packed, 0, bytes(8)
+        acl_indexes: dict[bytes, int] = {}
+        # This loop runs once per znode, so it slices the encoded ACL key and Stat instead of decoding them.
+        for count, (encoded_path, data, tail) in enumerate(snapshot.read_encoded()):
+            if count % PROGRESS_INTERVAL == 0:
+                report(count)
+            path = encoded_path.decode("utf-8", "replace") or "/"
+            if path == CONFIG_NODE:
+                continue
+            if encoded_path and (path.rpartition("/")[0] or "/") not in packed:
+                raise UnreadableError(snapshot.source.name, None, "a znode has no parent")
+            if (acl_index := acl_indexes.get(tail[:8])) is None:
+                acl_index = acl_indexes[tail[:8]] = self._look_up_acl(snapshot, tail[:8])
+            data = data or b""  # noqa: PLW2901 - null and empty data have the same digest
+            checksum = crc32(data, crc32(encoded_path))
+            entry = tail[8:] + _PACKED_TAIL.pack(checksum, len(data), acl_index)
+            packed[path] = shared if (shared := similar.get(path)) == entry else entry
+            mzxid, pzxid = tail[16:24], tail[60:]
+            if mzxid > highest_zxid or pzxid > highest_zxid:
+                highest_zxid = max(mzxid, pzxid)
+            if not path.startswith(SYSTEM_PREFIX):
+                digest += crc32(tail[8:24] + pzxid + tail[24:60], checksum)
+            if tail[52:60] != _NO_OWNER and is_session_id(owner := int.from_bytes(tail[52:60], signed=True)):
+                self.ephemerals.setdefault(owner, {})[path] = None
+            if not path.isascii():
+                self.non_ascii_path_count += 1
+        if not packed:
+            raise UnreadableError(snapshot.source.name, None, "the root znode is missing")
+        self.digest = digest
+        return int.from_bytes(highest_zxid)
+
+    def _look_up_acl(self, snapshot: SnapshotReader, encoded_key: bytes) -> int:
+        """Return the index of an ACL. One that is missing from a fuzzy snapshot is empty until replay sets it."""
+        key = int.from_bytes(encoded_key, signed=True)
+        return self._acl_table.intern(OPEN_ACL_UNSAFE if key == OPEN_ACL_KEY else snapshot.acls.get(key, ()))
+
+    def apply(self, txn: DecodedTxn) -> None:
+        """Apply a transaction and update `digest`. The transaction may already be part of a fuzzy snapshot."""
+        if not isinstance(txn.body, MultiTxn):
+            self._apply_operation(txn, txn.type, txn.body)
+        elif not any(isinstance(part, ErrorTxn) for _, part in txn.body.operations):
+            for opcode, part in txn.body.operations:
+                self._apply_operation(txn, opcode, part)
+        for path in self._changed:
+            self.digest -= self._node_digests.pop(path, 0)
+            if (node := self.nodes.get(path)) is not None:
+                self._node_digests[path] = node_digest = _compute_digest(path, node)
+                self.digest += node_digest
+        self._changed.clear()
+        if len(self.nodes) > MAX_UNPACKED_NODES:
+            self.pack()
+
+    def _apply_operation(self, txn: DecodedTxn, opcode: int, body: TxnBody | None) -> None:
+        with suppress(KeeperError):
+            if isinstance(body, SetDataTxn):
+                self.set_data(
+                    body.path, _summarize_data(body.path, body.data), body.version, txn.zxid, txn.time
+                )
+            elif isinstance(body, CreateTxn):
+                path = body.path
+                if path in self.nodes or path in self.packed:
+                    # The copy in a fuzzy snapshot may be a later znode with this path. Replay repeats all changes
+                    # since the creation, so starting afresh always converges; ``DataTree`` may not.
+                    self._remove_node(path)
+                data, owner = _summarize_data(path, body.data), get_ephemeral_owner(opcode, txn.session, body)
+                self.create(path, data, body.acl, owner, body.parent_cversion, txn.zxid, txn.time)
+            elif isinstance(body, DeleteTxn):
+                self.delete(body.path, txn.zxid)
+            elif isinstance(body, SetAclTxn):
+                self.set_acl(body.path, body.acl, body.version)
+            elif isinstance(body, CloseSessionTxn):
+                self.kill_session(txn.session, body.paths or (), txn.zxid)
+
+    def get(self, path: str) -> Znode:
+        """Unpack the znode at ``path`` if necessary, and assume that the caller changes it."""
+        path = path or "/"
+        if path not in self.nodes and (packed := self.packed.pop(path, None)) is not None:
+            stat, data_summary, acl_index = unpack_node(packed)
+            node = self.nodes[path] = Znode(data_summary, self._acl_table.acls[acl_index], stat)
+            self._node_digests[path] = _compute_digest(path, node)
+        self._changed.add(path)
+        return super().get(path)
+
+    def _add_node(self, path: str, node: Znode) -> None:
+        super()._add_node(path, node)
+        self._changed.add(path)
+        self.non_ascii_path_count += not path.isascii()
+
+    def _remove_node(self, path: str) -> Znode:
+        node = super()._remove_node(path)
+        self.non_ascii_path_count -= not path.isascii()
+        return node
+
+    def pack(self) -> None:
+        """Move all znodes to ``packed``."""
+        for path, node in self.nodes.items():
+            acl_index = self._acl_table.intern(node.acl)
+            self.packed[path] = STAT.pack(*node.stat) + (node.data or b"") + acl_index.to_bytes(4)
+        self.nodes, self._node_digests = {}, {}
+
+
+def _summarize_data(path: str, data: bytes | None) -> bytes:
+    """Return the value that replaces a znode's data. The digest treats the root's path as empty."""
+    data = data or b""
+    return _DATA_SUMMARY.pack(crc32(data, 0 if path == "/" else crc32(path.encode())), len(data))
+
+
+def _compute_digest(path: str, node: Znode) -> int:
+    """Return a znode's share in the tree's digest, by continuing the checksum in its data summary."""
+    if path.startswith(SYSTEM_PREFIX):
+        return 0
+    czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, pzxid = node.stat
+    stat = _DIGESTED_STAT.pack(czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, owner)
+    return crc32(stat, _DATA_SUMMARY.unpack(node.data or b"")[0])

@@ -1,0 +1,162 @@
+"""Selects the transactions that advance a server's snapshot to a given zxid.
+
+Zxids are consecutive within an epoch, so the *history* up to a zxid is determined by the last zxid of each earlier
+epoch. A log may hold more: an uncommitted tail, or proposals that were superseded by SNAP. A *link* is the evidence on
+one disk that a transaction directly follows another. Links determine where each epoch ends, and a transaction of the
+history can then be read from any server's log.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.traces.readers.log_index import LogSegment
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.readers.log_index import LogRun
+
+COUNTER_MASK = 0xFFFFFFFF
+
+
+class Link(NamedTuple):
+    """Two zxids that are not consecutive, but follow each other on a server's disk."""
+
+    before: int
+    after: int
+    # Whether they are adjacent in one file. Otherwise a file between them may be missing from the recording.
+    is_certain: bool
+
+
+def find_links(
+    runs: Iterable[LogRun], snapshot_zxids: Sequence[int], aliases: Mapping[int, int]
+) -> Iterator[Link]:
+    """Yield the links on one disk. ``snapshot_zxids`` must be sorted.
+
+    A snapshot between two records may have been received by SNAP, and then precedes the second. The records before
+    the oldest snapshot yield no links, because such a snapshot may have been purged. ``aliases`` maps the
+    zxid of a snapshot that is named after the start of an epoch to the last transaction in it.
+    """
+    highest = 0
+    for run in runs:
+        if run.first > highest + 1 and (count := bisect_left(snapshot_zxids, run.first)):
+            before = max(highest, snapshot_zxids[count - 1])
+            is_certain = before == highest and run.index > 0
+            if (before := aliases.get(before, before)) + 1 != run.first:
+                yield Link(before, run.first, is_certain)
+        highest = max(highest, run.last)
+
+
+def select_epoch_links(links: Iterable[Link]) -> dict[int, Link]:
+    """Return, by epoch, the link that most likely shows the predecessor of the epoch's first transaction.
+
+    Certain links decide by majority. Among others the highest predecessor wins, since a missing file lowers it.
+    The start of an epoch ranks last, because the transaction before it is unknown.
+    """
+    votes = Counter(link for link in links if link.after & COUNTER_MASK == 1)
+    ranked = sorted(
+        votes, key=lambda link: (link.is_certain * votes[link], link.before & COUNTER_MASK > 0, link.before)
+    )
+    return {link.after >> 32: link for link in ranked if link.before >> 32 < link.after >> 32}
+
+
+class History:
+    """The transactions up to ``last_zxid``, back to the first epoch whose predecessor is unknown."""
+
+    def __init__(self, last_zxid: int, epoch_links: Mapping[int, Link]) -> None:
+        self.last_by_epoch = {last_zxid >> 32: last_zxid}
+        while link := epoch_links.get(last_zxid >> 32):
+            last_zxid = self.last_by_epoch[link.before >> 32] = link.before
+
+    def __contains__(self, zxid: int) -> bool:
+        return zxid <= self.last_by_epoch.get(zxid >> 32, -1)
+
+    def add(self, other: History) -> None:
+        """Add the transactions of ``other``."""
+        for epoch, last in other.last_by_epoch.items():
+            self.last_by_epoch[epoch] = max(last, self.last_by_epoch.get(epoch, 0))
+
+    def list_ranges_after(self, zxid: int) -> list[tuple[int, int]]:
+        """Return the inclusive ranges of the zxids above ``zxid``, in order."""
+        ranges = ((max(epoch << 32, zxid) + 1, last) for epoch, last in sorted(self.last_by_epoch.items()))
+        return [(first, last) for first, last in ranges if first <= last]
+
+
+class ReplayPlan(NamedTuple):
+    """The transactions to apply to a snapshot."""
+
+    segments: list[LogSegment]
+    # Whether the server's own log has transactions that the common history lacks, or skips some that it has.
+    deviates: bool
+
+    def reads_any(self, logs: Sequence[Source]) -> bool:
+        """Return whether some transaction is read from one of ``logs``."""
+        return any(segment.run.source in logs for segment in self.segments)
+
+
+def plan_replay(
+    snapshot_range: tuple[int, int],
+    target: int,
+    own_links: Iterable[Link],
+    epoch_links: Mapping[int, Link],
+    runs: Sequence[LogRun],
+) -> ReplayPlan | None:
+    """Return the plan that advances a snapshot to ``target``, or ``None`` if there is none.
+
+    Args:
+        snapshot_range: the zxid at which the snapshot began, and the last one that it is known to reflect.
+        target: the zxid to reach.
+        own_links: the links on the server's own disk. Where they deviate from the history of ``target``, the plan
+            follows them, as the server does when it starts.
+        epoch_links: see `select_epoch_links`.
+        runs: all servers' runs, the server's own first.
+    """
+    start, end = snapshot_range
+    history = History(target, epoch_links)
+    links = [link for link in own_links if link.before >= start and link.after in history]
+    common_ranges = history.list_ranges_after(start)
+    for link in links:
+        if link.before not in history and (link.is_certain or link.after & COUNTER_MASK == 1):
+            history.add(History(link.before, epoch_links))
+    if start not in history or end not in history:
+        return None
+    ranges = history.list_ranges_after(start)
+    for link in links:
+        if link.is_certain:
+            ranges = list(_remove_between(ranges, link.before, link.after))
+    segments = []
+    for first, last in ranges:
+        if (found := find_segments(first, last, runs)) is None:
+            return None
+        segments += found
+    return ReplayPlan(segments, deviates=ranges != common_ranges)
+
+
+def _remove_between(ranges: Iterable[tuple[int, int]], before: int, after: int) -> Iterator[tuple[int, int]]:
+    """Yield the ranges without the zxids strictly between ``before`` and ``after``."""
+    for first, last in ranges:
+        if first <= before:
+            yield first, min(last, before)
+        if last >= after:
+            yield max(first, after), last
+
+
+def find_segments(first: int, last: int, runs: Sequence[LogRun]) -> list[LogSegment] | None:
+    """Cover the zxids from ``first`` to ``last``, preferring earlier ``runs``; return ``None`` if some are in none."""
+    segments = []
+    while first <= last:
+        end = last
+        for run in runs:
+            if run.first <= first <= run.last:
+                segments.append(LogSegment(run, first, min(end, run.last)))
+                break
+            if run.first > first:
+                end = min(end, run.first - 1)
+        else:
+            return None
+        first = segments[-1].last + 1
+    return segments

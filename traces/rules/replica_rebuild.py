@@ -1,0 +1,147 @@
+"""Rebuilds one server's data tree from its snapshot and a replay plan, and verifies ZooKeeper's digests on the way."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.transactions import decode_txn
+from zabcheck.traces.event import Hex
+from zabcheck.traces.readers.data_dir import open_snapshot
+from zabcheck.traces.readers.log_index import read_segments
+from zabcheck.traces.readers.replica_tree import ReplicaTree
+from zabcheck.traces.results.replicas import DigestMismatch
+from zabcheck.traces.rules.replay_plan import COUNTER_MASK
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.readers.log_index import LogSegment
+    from zabcheck.traces.readers.replica_tree import AclTable
+
+# In transactions.
+PROGRESS_INTERVAL = 4096
+
+
+@dataclass
+class LoadedSnapshot:
+    """The tree from which replay starts."""
+
+    tree: ReplicaTree
+    # The zxid in the file name.
+    file_zxid: int = 0
+    # The last transaction before the snapshot began, and the last one that it is known to reflect. They differ if
+    # the snapshot is fuzzy.
+    start: int = 0
+    end: int = 0
+    digest_zxid: int | None = None
+    digest: int | None = None
+
+
+def load_snapshot(
+    zxid: int,
+    source: Source,
+    acl_table: AclTable,
+    similar: Mapping[str, bytes],
+    report: Callable[[int], None],
+) -> LoadedSnapshot:
+    """Load the snapshot named after ``zxid``; raise `UnreadableError` if it is invalid. See `ReplicaTree.load`."""
+    reader, tree = open_snapshot(source), ReplicaTree(acl_table)
+    highest_zxid = tree.load(reader, similar, report)
+    digest_zxid, digest, last_zxid, _ = reader.trailer
+    # A zxid with counter 0 marks the start of an epoch and is not a transaction; the digest names the last one.
+    start = zxid if digest_zxid is None or zxid & COUNTER_MASK else min(zxid, digest_zxid)
+    if last_zxid is not None and last_zxid & COUNTER_MASK:
+        highest_zxid = max(highest_zxid, last_zxid)
+    return LoadedSnapshot(tree, zxid, start, max(start, highest_zxid, digest_zxid or 0), digest_zxid, digest)
+
+
+def starts_at_empty_tree(log: Source, acl_table: AclTable) -> bool:
+    """Return whether a log begins with the ensemble's first transaction, so that it needs no snapshot."""
+    try:
+        record = next(iter(TxnLogReader(log)), None)
+        txn = None if record is None else decode_txn(record[2], log.name)
+    except UnreadableError:
+        return False
+    if txn is None or txn.zxid & COUNTER_MASK != 1:
+        return False
+    if txn.digest is None:
+        return txn.zxid >> 32 <= 1
+    tree = ReplicaTree(acl_table)
+    tree.apply(txn)
+    return tree.digest == txn.digest
+
+
+@dataclass
+class RebuiltTree:
+    """A server's tree after replay, with the result of the digest checks."""
+
+    server: int
+    tree: ReplicaTree
+    verified_digests: int = 0
+    # Cleared by a later match: the tree was repaired, or the snapshot was fuzzy for longer than it shows.
+    txn_mismatch: DigestMismatch | None = None
+    snapshot_mismatch: DigestMismatch | None = None
+    # Set if the tree matched the transaction's digest at the snapshot's zxid. The tree was then no longer fuzzy, so
+    # the digest in the server's memory was wrong, and `snapshot_mismatch` is not cleared.
+    is_snapshot_mismatch_final: bool = False
+    # The zxids with counter 1 at which the digest matched.
+    verified_epoch_starts: set[int] = field(default_factory=set)
+
+    @property
+    def mismatch(self) -> DigestMismatch | None:
+        """The mismatch to report, if any."""
+        mismatch = self.snapshot_mismatch or self.txn_mismatch
+        return mismatch and replace(mismatch, server=self.server)
+
+    def check_digests(self, snapshot: LoadedSnapshot, zxid: int, txn_digest: int | None) -> None:
+        """Compare the tree at ``zxid`` with the transaction's digest, and with the snapshot's if it has that zxid."""
+        if txn_digest == self.tree.digest:
+            self.verified_digests += 1
+            self.txn_mismatch = None
+            if zxid & COUNTER_MASK == 1:
+                self.verified_epoch_starts.add(zxid)
+            if not self.is_snapshot_mismatch_final:
+                self.snapshot_mismatch = None
+        elif txn_digest is not None and self.txn_mismatch is None:
+            self.txn_mismatch = self._build_mismatch(zxid, txn_digest, is_in_snapshot=False)
+        if zxid == snapshot.digest_zxid and snapshot.digest is not None:
+            self.is_snapshot_mismatch_final = txn_digest == self.tree.digest
+            if snapshot.digest == self.tree.digest:
+                self.verified_digests += 1
+            else:
+                self.snapshot_mismatch = self._build_mismatch(zxid, snapshot.digest, is_in_snapshot=True)
+
+    def _build_mismatch(self, zxid: int, expected: int, *, is_in_snapshot: bool) -> DigestMismatch | None:
+        # ZooKeeper encodes paths in the JVM's default charset, which the recording does not show.
+        if self.tree.non_ascii_path_count:
+            return None
+        return DigestMismatch(self.server, Hex(zxid), is_in_snapshot, expected, self.tree.digest)
+
+
+def rebuild_tree(
+    server: int,
+    snapshot: LoadedSnapshot,
+    start_digest: int | None,
+    segments: Iterable[LogSegment],
+    report: Callable[[int], None],
+) -> RebuiltTree:
+    """Apply the transactions in ``segments`` to ``snapshot.tree``; see `read_segments` for errors.
+
+    ``start_digest`` is the digest in the transaction ``snapshot.start``, if known. ``report`` is called periodically
+    with the number of transactions applied.
+    """
+    rebuilt = RebuiltTree(server, snapshot.tree)
+    if snapshot.start == snapshot.end:
+        rebuilt.check_digests(snapshot, snapshot.start, start_digest)
+    for count, txn in enumerate(read_segments(segments)):
+        if count % PROGRESS_INTERVAL == 0:
+            report(count)
+        snapshot.tree.apply(txn)
+        if txn.zxid >= snapshot.end:
+            rebuilt.check_digests(snapshot, txn.zxid, txn.digest)
+    snapshot.tree.pack()
+    return rebuilt

@@ -1,0 +1,268 @@
+"""Rebuilds the servers' data trees at a common zxid and compares them.
+
+The common zxid is the highest that a server has logged. A server that lags, or was copied earlier, is advanced with
+the others' logs, and its uncommitted tail is skipped, as in synchronization with DIFF and TRUNC. Going back instead is
+impossible: a snapshot cannot be undone, and a fuzzy one may reflect transactions that the copy of its server's log
+does not have yet. Applying uncommitted transactions is harmless, since all trees get the same ones.
+
+This check reads the files itself rather than events, which do not carry znodes.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.event import Hex
+from zabcheck.traces.ingest.redaction import RedactedRecording
+from zabcheck.traces.readers.data_dir import sort_by_zxid
+from zabcheck.traces.readers.log_index import index_logs, read_segments
+from zabcheck.traces.readers.replica_tree import AclTable, ReplicaTree
+from zabcheck.traces.results.replicas import Replica, ReplicaComparison, SkippedReplica, SkipReason
+from zabcheck.traces.rules.replay_plan import (
+    COUNTER_MASK,
+    History,
+    find_links,
+    find_segments,
+    plan_replay,
+    select_epoch_links,
+)
+from zabcheck.traces.rules.replica_rebuild import (
+    LoadedSnapshot,
+    load_snapshot,
+    rebuild_tree,
+    starts_at_empty_tree,
+)
+from zabcheck.traces.rules.tree_diff import diff_trees
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.readers.log_index import LogRun
+    from zabcheck.traces.results.replicas import DigestMismatch
+    from zabcheck.traces.rules.replay_plan import Link, ReplayPlan
+    from zabcheck.traces.rules.replica_rebuild import RebuiltTree
+
+
+def check_replicas(recording: OpenRecording, on_progress: Callable[[str], None]) -> ReplicaComparison | None:
+    """Return `compare_replicas` for the final disks of a recording, redacted if the recording is."""
+    if not (disks := recording.list_final_disks()):
+        return None
+    comparison = compare_replicas(disks, on_progress)
+    if not isinstance(recording, RedactedRecording):
+        return comparison
+    redact = recording.redactor.redact_znode_path
+    return replace(
+        comparison,
+        differences=tuple(replace(item, path=redact(item.path)) for item in comparison.differences),
+    )
+
+
+def compare_replicas(
+    disks: Mapping[int, Sequence[Source]], on_progress: Callable[[str], None] = lambda _: None
+) -> ReplicaComparison:
+    """Compare the data directories of the servers, given as their files by server id.
+
+    ``on_progress`` is called several times a second with a description of the current step. It may raise
+    `StopSearch`, which yields an unfinished comparison.
+    """
+    try:
+        return _Comparator(disks, on_progress).compare()
+    except StopSearch as stop:
+        return ReplicaComparison(unfinished=stop.reason)
+
+
+@dataclass
+class _Disk:
+    """A server's files, and the indexes of its logs."""
+
+    snapshots: list[tuple[int, Source]]
+    logs: list[Source]
+    runs: list[LogRun] = field(default_factory=list)
+    links: list[Link] = field(default_factory=list)
+
+
+class _Comparator:
+    """The state of one comparison."""
+
+    def __init__(self, disks: Mapping[int, Sequence[Source]], on_progress: Callable[[str], None]) -> None:
+        self._on_progress = on_progress
+        self._disks = {
+            server: _Disk(sort_by_zxid(files, "snapshot"), [log for _, log in sort_by_zxid(files, "log")])
+            for server, files in sorted(disks.items())
+        }
+        self._acl_table = AclTable()
+        # The servers that are neither rebuilt nor skipped yet.
+        self._pending: dict[int, LoadedSnapshot] = {}
+        self._last_zxids: dict[int, int] = {}
+        self._epoch_links: dict[int, Link] = {}
+        self._skipped: dict[int, SkipReason] = {}
+        self._mismatches: list[DigestMismatch] = []
+
+    def compare(self) -> ReplicaComparison:
+        self._load()
+        groups = []
+        while self._pending:
+            targets = sorted({self._last_zxids[server] for server in self._pending}, reverse=True)
+            target, plans = max(((zxid, self._plan(zxid)) for zxid in targets), key=lambda item: len(item[1]))
+            if not plans:
+                self._skipped |= dict.fromkeys(self._pending, SkipReason.INCOMPLETE_LOG)
+                break
+            if trees := self._rebuild(plans):
+                groups.append(self._compare_group(target, trees))
+        # Groups are in order of size, and `max` returns the first of equals.
+        result = max(groups, key=lambda group: group.difference_count > 0, default=ReplicaComparison())
+        for group in groups:
+            if group is not result:
+                self._skipped |= {replica.server: SkipReason.NO_COMMON_ZXID for replica in group.replicas}
+        return replace(
+            result,
+            skipped=tuple(SkippedReplica(*entry) for entry in sorted(self._skipped.items())),
+            digest_mismatches=tuple(sorted(self._mismatches, key=lambda mismatch: mismatch.server)),
+        )
+
+    def _make_reporter(self, step: str, unit: str) -> Callable[[int], None]:
+        return lambda count: self._on_progress(f"{step}, {count:,} {unit}")
+
+    def _load(self) -> None:
+        """Index the logs and load each server's snapshot."""
+        from_empty = {
+            server
+            for server, disk in self._disks.items()
+            if disk.logs and starts_at_empty_tree(disk.logs[0], self._acl_table)
+        }
+        if from_empty or any(disk.snapshots for disk in self._disks.values()):
+            for server, disk in self._disks.items():
+                disk.runs = index_logs(disk.logs, self._make_reporter(f"indexing server {server}", "records"))
+        for server, disk in self._disks.items():
+            snapshot = self._load_newest_snapshot(server)
+            if snapshot is None and server in from_empty:
+                snapshot = LoadedSnapshot(ReplicaTree(self._acl_table))
+                # The lost snapshots may have explained gaps in the log.
+                disk.links = [link._replace(is_certain=False) for link in find_links(disk.runs, [0], {})]
+            else:
+                aliases = {snapshot.file_zxid: snapshot.start} if snapshot else {}
+                disk.links = list(find_links(disk.runs, [zxid for zxid, _ in disk.snapshots], aliases))
+            if snapshot is None:
+                self._skipped.setdefault(
+                    server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
+                )
+            elif last_zxid := max([snapshot.start, *(run.last for run in disk.runs)]):
+                self._pending[server], self._last_zxids[server] = snapshot, last_zxid
+                self._skipped.pop(server, None)
+            else:
+                self._skipped.setdefault(server, SkipReason.EMPTY)
+        self._epoch_links = select_epoch_links(link for disk in self._disks.values() for link in disk.links)
+
+    def _load_newest_snapshot(self, server: int) -> LoadedSnapshot | None:
+        """Return the newest valid snapshot that reflects no transaction which is missing from all logs."""
+        disk = self._disks[server]
+        similar = max((snapshot.tree.packed for snapshot in self._pending.values()), key=len, default={})
+        report = self._make_reporter(f"loading the snapshot of server {server}", "znodes")
+        for zxid, source in reversed(disk.snapshots):
+            try:
+                snapshot = load_snapshot(zxid, source, self._acl_table, similar, report)
+            except UnreadableError:
+                continue
+            if snapshot.start == snapshot.end or find_segments(
+                snapshot.end, snapshot.end, self._list_runs(server)
+            ):
+                return snapshot
+            self._skipped[server] = SkipReason.INCOMPLETE_LOG
+            del snapshot  # frees the tree before the next one is loaded
+        return None
+
+    def _list_runs(self, server: int) -> list[LogRun]:
+        """Return the runs of all servers, starting with those of ``server``."""
+        others = (run for other, disk in self._disks.items() if other != server for run in disk.runs)
+        return [*self._disks[server].runs, *others]
+
+    def _plan(self, target: int) -> dict[int, ReplayPlan]:
+        """Return the plans of the pending servers that can be advanced to ``target``."""
+        plans = {}
+        for server, snapshot in self._pending.items():
+            # Deletions leave no zxid in a fuzzy snapshot, so stopping before the end of the server's log is unsound.
+            if self._last_zxids[server] <= target:
+                span, links = (snapshot.start, snapshot.end), self._disks[server].links
+                plan = plan_replay(span, target, links, self._epoch_links, self._list_runs(server))
+                # A tree that is built only from the others' logs says nothing about the server.
+                if plan and (snapshot.start or plan.reads_any(self._disks[server].logs)):
+                    plans[server] = plan
+        return plans
+
+    def _rebuild(self, plans: Mapping[int, ReplayPlan]) -> list[RebuiltTree]:
+        """Replay the plans, and return the trees of the servers for which no transaction was missing."""
+        snapshots = {server: self._pending.pop(server) for server in plans}
+        # Servers with equal snapshots and logs share one replay. Equality must be decided before any tree changes.
+        inputs = [_summarize_input(snapshots[server], plan) for server, plan in plans.items()]
+        originals = [list(plans)[inputs.index(summary)] for summary in inputs]
+        trees: dict[int, RebuiltTree] = {}
+        for server, original in zip(plans, originals, strict=True):
+            report = self._make_reporter(f"replaying the log of server {server}", "transactions")
+            try:
+                if original in trees:
+                    trees[server] = replace(trees[original], server=server)
+                else:
+                    snapshot = snapshots[server]
+                    start_digest = self._read_digest(server, snapshot.start)
+                    trees[server] = rebuild_tree(
+                        server, snapshot, start_digest, plans[server].segments, report
+                    )
+            except UnreadableError:
+                self._skipped[server] = SkipReason.INCOMPLETE_LOG
+        verified = {zxid for tree in trees.values() for zxid in tree.verified_epoch_starts}
+        for server, tree in trees.items():
+            if not plans[server].deviates and self._may_lack_log_file(tree, verified):
+                self._skipped[server] = SkipReason.INCOMPLETE_LOG
+        return [tree for server, tree in trees.items() if server not in self._skipped]
+
+    def _read_digest(self, server: int, zxid: int) -> int | None:
+        """Return the digest of a transaction, if some log has it."""
+        segments = find_segments(zxid, zxid, self._list_runs(server))
+        return next(read_segments(segments)).digest if segments else None
+
+    def _may_lack_log_file(self, tree: RebuiltTree, verified_epoch_starts: set[int]) -> bool:
+        """Return whether a missing log file at the end of an epoch would explain the tree's digest mismatch."""
+        if tree.mismatch is None or tree.mismatch.zxid & COUNTER_MASK != 1:
+            return False
+        link = self._epoch_links.get(tree.mismatch.zxid >> 32)
+        return link is not None and not link.is_certain and link.after not in verified_epoch_starts
+
+    def _compare_group(self, zxid: int, trees: Sequence[RebuiltTree]) -> ReplicaComparison:
+        self._mismatches += [tree.mismatch for tree in trees if tree.mismatch]
+        diff = diff_trees(
+            {tree.server: tree.tree.packed for tree in trees},
+            self._make_reporter("comparing the trees", "znodes"),
+        )
+        history = History(zxid, self._epoch_links)
+        return ReplicaComparison(
+            Hex(zxid),
+            tuple(self._summarize_tree(tree, history) for tree in trees),
+            difference_count=diff.difference_count,
+            differences=diff.differences,
+            odd_servers=diff.odd_servers,
+        )
+
+    def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
+        last_zxid = self._last_zxids[rebuilt.server]
+        return Replica(
+            rebuilt.server,
+            Hex(last_zxid),
+            rebuilt.tree.znode_count,
+            rebuilt.verified_digests,
+            has_discarded_tail=last_zxid not in history,
+        )
+
+
+def _summarize_input(snapshot: LoadedSnapshot, plan: ReplayPlan) -> tuple[object, ...]:
+    """Return a value that is equal for two servers only if their replays are."""
+    return (
+        sum(segment.run.checksum for segment in plan.segments),
+        sum(segment.last - segment.first + 1 for segment in plan.segments),
+        (snapshot.start, snapshot.end, snapshot.digest_zxid, snapshot.digest),
+        snapshot.tree.packed,
+    )

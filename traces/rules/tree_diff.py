@@ -1,0 +1,105 @@
+"""Lists the znodes in which rebuilt data trees differ."""
+
+from __future__ import annotations
+
+import heapq
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
+from zabcheck.traces.readers.replica_tree import PROGRESS_INTERVAL, unpack_node
+from zabcheck.traces.results.replicas import PathDifference
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+
+MAX_LISTED_DIFFERENCES = 1000
+
+# In the order of `_extract_fields`. The pzxid is left to the digest, because before ZOOKEEPER-3145 it cannot be
+# recovered from a fuzzy snapshot.
+FIELD_NAMES = (
+    "data",
+    "acl",
+    "czxid",
+    "mzxid",
+    "ctime",
+    "mtime",
+    "version",
+    "cversion",
+    "aversion",
+    "ephemeralOwner",
+)
+
+
+class TreeDiff(NamedTuple):
+    """See the fields of the same names in `ReplicaComparison`."""
+
+    difference_count: int
+    differences: tuple[PathDifference, ...]
+    odd_servers: tuple[int, ...]
+
+
+def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int], None]) -> TreeDiff:
+    """Compare the `ReplicaTree.packed` of each server. ``report`` is called periodically with a count of znodes."""
+    paths = []
+    # Two servers have the same class if they agree on all paths so far.
+    classes = dict.fromkeys(trees, 0)
+    known_partitions: set[tuple[int, ...]] = set()
+    for path in _find_unequal_entries(list(trees.values()), report):
+        copies = [_extract_fields(path, tree.get(path)) for tree in trees.values()]
+        if not any(partition := tuple(map(copies.index, copies))):
+            continue
+        paths.append(path)
+        if partition not in known_partitions:
+            known_partitions.add(partition)
+            refined = list(zip(classes.values(), partition, strict=True))
+            classes = dict(zip(trees, map(refined.index, refined), strict=True))
+    members = list(classes.values())
+    majority = next((label for label in members if 2 * members.count(label) > len(members)), None)
+    listed = heapq.nsmallest(
+        MAX_LISTED_DIFFERENCES, paths, key=lambda path: (path == "/", path.count("/"), path)
+    )
+    return TreeDiff(
+        len(paths),
+        tuple(_build_difference(path, trees) for path in listed),
+        () if majority is None else tuple(server for server, label in classes.items() if label != majority),
+    )
+
+
+def _find_unequal_entries(trees: list[Mapping[str, bytes]], report: Callable[[int], None]) -> Iterator[str]:
+    """Yield, once each, the paths whose packed entries are not the same in all trees."""
+    distinct = [tree for index, tree in enumerate(trees) if tree not in trees[:index]]
+    for index, tree in enumerate(distinct if len(distinct) > 1 else ()):
+        earlier, later = distinct[:index], distinct[index + 1 :]
+        for count, (path, entry) in enumerate(tree.items()):
+            if count % PROGRESS_INTERVAL == 0:
+                report(count)
+            if earlier:
+                if all(path not in other for other in earlier):
+                    yield path
+            elif any(other.get(path) != entry for other in later):
+                yield path
+
+
+def _extract_fields(path: str, packed: bytes | None) -> tuple[object, ...] | None:
+    """Return the values of `FIELD_NAMES`, or ``None`` for a missing znode."""
+    if packed is None:
+        return None
+    stat, data_summary, acl_index = unpack_node(packed)
+    # Each server computes the usage of a quota itself, without a transaction.
+    is_quota_usage = path.startswith(QUOTA_ROOT) and path.endswith(STATS_NODE)
+    return (None if is_quota_usage else data_summary, acl_index, *stat[:-1])
+
+
+def _build_difference(path: str, trees: Mapping[int, Mapping[str, bytes]]) -> PathDifference:
+    servers_by_copy: dict[tuple[object, ...], list[int]] = {}
+    for server, tree in trees.items():
+        if (copy := _extract_fields(path, tree.get(path))) is not None:
+            servers_by_copy.setdefault(copy, []).append(server)
+    return PathDifference(
+        path,
+        missing_on=tuple(server for server, tree in trees.items() if path not in tree),
+        groups=tuple(sorted(map(tuple, servers_by_copy.values()), key=len, reverse=True)),
+        fields=tuple(
+            name for name, *values in zip(FIELD_NAMES, *servers_by_copy, strict=True) if len(set(values)) > 1
+        ),
+    )
