@@ -11,7 +11,7 @@ from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
-from zabcheck.formats.data_tree import CONTAINER_OWNER, is_session_id, wrap_int32
+from zabcheck.formats.data_tree import CONTAINER_OWNER, get_parent_path, is_session_id, wrap_int32
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
@@ -33,7 +33,6 @@ from zabcheck.implementation.clients.opcodes import CreateMode, OpCode, Permissi
 from zabcheck.implementation.clients.paths import (
     get_parent_for_create,
     get_parent_for_delete,
-    get_parent_path,
     validate_path,
 )
 from zabcheck.implementation.clients.requests import (
