@@ -1,0 +1,50 @@
+"""A seeded campaign that scores `zabcheck validate` against live Apache ZooKeeper ensembles.
+
+`record` runs maintenance and faults on real servers, and saves their files, roles and trees. It uses Debian's release
+and those in ZOOKEEPER_JARS. `score` validates degraded views of each recording, and exits with 1 if a target is missed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from pathlib import Path
+
+from tests.real.diagnosis.record import record
+from tests.real.diagnosis.score import score
+from tests.real.diagnosis.views import VIEWS
+from tests.real.ensemble import folders
+
+
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="python -m tests.real.diagnosis", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    recorder = commands.add_parser("record", help="record ensembles; seeds that are in FOLDER are skipped")
+    recorder.add_argument("folder", type=Path, metavar="FOLDER")
+    recorder.add_argument("--first-seed", type=int, default=0)
+    recorder.add_argument("--ensembles", type=int, default=40)
+    recorder.add_argument("--jobs", type=int, default=2, help="ensembles to run at the same time")
+    scorer = commands.add_parser("score", help="validate the views of the recorded ensembles")
+    scorer.add_argument("folder", type=Path, metavar="FOLDER")
+    scorer.add_argument("--seed", type=int, nargs="+", help="only these ensembles")
+    scorer.add_argument("--view", nargs="+", choices=[view.name for view in VIEWS], help="only these views")
+    scorer.add_argument("--keep", type=Path, metavar="DIR", help="write the views to DIR/SEED/VIEW")
+    return parser
+
+
+def main(arguments: list[str] | None = None) -> int:
+    parser = build_parser()
+    options = parser.parse_args(arguments)
+    if options.command == "record":
+        if not (jar_dirs := folders()):
+            parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
+        seeds = range(options.first_seed, options.first_seed + options.ensembles)
+        for line in record(options.folder, seeds, jar_dirs, options.jobs):
+            print(line, flush=True)  # noqa: T201
+        return 0
+    views = [view for view in VIEWS if options.view is None or view.name in options.view]
+    return 0 if score(options.folder, options.seed, views, options.keep) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
