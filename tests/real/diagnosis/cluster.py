@@ -98,7 +98,7 @@ class Server:
     def start(self) -> None:
         self.start_offsets.append((self.home / LOG_NAME).stat().st_size)
         java, *arguments = build_java_command("./conf", str(self.home / "zoo.cfg"), self.release.jars)
-        options = ["-XX:+IgnoreUnrecognizedVMOptions", "-XX:-BytecodeVerificationRemote", "-Xms32m"]
+        options = ["-XX:+IgnoreUnrecognizedVMOptions", "-Xms32m"]
         if self.release.class_archive.exists():
             options.append(f"-XX:SharedArchiveFile={self.release.class_archive}")
         with (self.home / "conf" / "console").open("ab") as console:
