@@ -7,8 +7,11 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.advice import format_servers, list_action_fields
-from zabcheck.traces.results.incident import ConflictKind
+from zabcheck.reports.text.servers import name_server, name_servers
+from zabcheck.traces.results.finding import describe_bug_name
+from zabcheck.traces.results.incident import ConflictKind, UnknownStateReason
 from zabcheck.traces.results.outcome import LOST
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -27,6 +30,14 @@ PREDICATE_BY_ERROR_KIND = {
     "join": "cannot join the leader",
     "listen": "cannot listen on its election port",
     "id": "rejected a connection",
+    "write": "cannot write to its disk",
+}
+TEXT_BY_UNKNOWN_STATE = {
+    UnknownStateReason.NO_EVIDENCE: "there is no usable log or data directory of {servers}",
+    UnknownStateReason.NO_ROLE_LOGGED: "no final role is logged for {servers}; roles are logged at INFO level",
+    UnknownStateReason.SAMPLED_LOG: "lines are missing throughout the log of {servers}",
+    UnknownStateReason.STILL_JOINING: "the log of {servers} ends during startup, an election or synchronization",
+    UnknownStateReason.EARLIER_STANDALONE: "the log of a standalone server ends before the ensemble starts",
 }
 
 
@@ -52,7 +63,11 @@ def format_headline(outcome: Outcome, *, with_violations: bool = True) -> str:
     if incident is None:
         return outcome.reason
     if incident.leader is None:
-        return "the logs end before a leader is established"
+        return "the leader is unknown"
+    if incident.is_standalone:
+        return f"{name_server(incident.leader, incident)} runs standalone"
+    if incident.leader == incident.anonymous:
+        return "the server is the leader"
     return f"server {incident.leader} is the leader"
 
 
@@ -60,6 +75,8 @@ def describe_data_harm(outcome: Outcome) -> str:
     """Describe a lost or resurrected write, or return an empty string if there is none."""
     if outcome.followed and outcome.followed.moments[-1].status == LOST:
         return f"committed {outcome.followed.subject} was lost"
+    if outcome.incident and outcome.incident.loss and outcome.incident.loss.is_probable:
+        return "committed data was probably lost"
     if outcome.has_lost or (outcome.incident and _find_lost_commit(outcome)):
         return "committed data was lost"
     return "a discarded write has reappeared" if outcome.has_returned else ""
@@ -78,7 +95,11 @@ def list_incident_fields(outcome: Outcome, *, with_finding: bool = True) -> list
     incident = outcome.incident
     if incident is None:
         return []
-    fields = [*_describe_replaced_disks(incident), *_describe_errors(incident)]
+    fields = [
+        *_describe_replaced_disks(incident),
+        *_describe_errors(incident),
+        *_describe_unaccounted(incident),
+    ]
     if incident.changed and (
         incident.needs_help or any(finding.doubt == incident.changed for finding in outcome.findings)
     ):
@@ -88,7 +109,16 @@ def list_incident_fields(outcome: Outcome, *, with_finding: bool = True) -> list
     lost = _find_lost_commit(outcome)
     fields += list_action_fields(incident.advice, has_lost=bool(lost or outcome.has_lost))
     data = [lost.observed] if lost and with_finding else []
-    data += _describe_lost_range(incident) if describe_data_harm(outcome) else ["no loss detected"]
+    if describe_data_harm(outcome):
+        data += _describe_lost_range(incident)
+    elif outcome.status in (Status.HEALTHY, Status.OUTAGE):
+        data.append("no loss detected")
+    if (
+        incident.split_brain
+        and (name := incident.split_brain.known_bug)
+        and not (outcome.first and outcome.first.known_bug == name)
+    ):
+        fields.append(("Likely bug", describe_bug_name(name)))
     return [
         *fields,
         ("Ensemble", "; ".join(_describe_leadership(incident))),
@@ -117,7 +147,7 @@ def _describe_unavailability(incident: Incident | None) -> str:
     if incident is None or not incident.needs_help:
         return ""
     if not incident.is_outage:
-        return f"{format_servers(incident.out)} {_choose_copula(incident.out)} unavailable"
+        return f"{name_servers(incident.out, incident)} {_choose_copula(incident.out)} unavailable"
     if len(incident.voters) == 1:
         return f"the server has been down since {incident.since}" if incident.since else "the server is down"
     return f"no leader{_format_time_clause('since', incident.since)}"
@@ -125,14 +155,28 @@ def _describe_unavailability(incident: Incident | None) -> str:
 
 def _describe_leadership(incident: Incident) -> Iterator[str]:
     """Yield clauses on the leader and its followers, or on the quorum that is missing."""
-    if incident.leader is not None:
-        yield f"leader {incident.leader}{_format_time_clause('since', incident.since)}"
-        if incident.followers:
-            yield f"follower{'s' * (len(incident.followers) > 1)} {join_with_and(incident.followers)}"
+    split = incident.split_brain
+    if incident.is_standalone:
+        since = _format_time_clause("since", incident.since) if incident.leader is not None else ""
+        yield f"a standalone server{f', running{since}' if since else ''}"
+    elif split and split.groups:
+        for leader, followers in split.groups:
+            yield f"leader {leader}" + (f" with {format_servers(followers)}" if followers else "")
+    elif incident.leader is not None:
+        leader_name = (
+            "the server leads" if incident.leader == incident.anonymous else f"leader {incident.leader}"
+        )
+        yield f"{leader_name}{_format_time_clause('since', incident.since)}"
+        if followers := tuple(sid for sid in incident.followers if sid != incident.anonymous):
+            yield f"follower{'s' * (len(followers) > 1)} {join_with_and(followers)}"
         for sid, time in incident.parted:
             yield f"server {sid} disconnected{_format_time_clause('at', time)} and did not rejoin"
+        if incident.absent:
+            yield f"{name_servers(incident.absent, incident)} last served under an earlier leader"
     elif not incident.is_outage:
-        yield "no leader yet"
+        yield "leader unknown"
+    elif incident.anonymous in incident.voters and len(incident.voters) > 1:
+        yield "no quorum"
     elif len(incident.voters) == 1:
         yield "a single server"
     elif incident.needed:
@@ -141,31 +185,35 @@ def _describe_leadership(incident: Incident) -> Iterator[str]:
         yield "no quorum (requires a weighted majority in a majority of the groups)"
         if incident.left:
             yield f"only {format_servers(incident.left)} may still be running"
+    if split and split.standalone:
+        verb = "run" if len(split.standalone) > 1 else "runs"
+        is_named = split.standalone != (incident.anonymous,)
+        yield f"{name_servers(split.standalone, incident) if is_named else 'a server without an id'} {verb} standalone"
+
+
+def _describe_unaccounted(incident: Incident) -> Iterator[tuple[str, str]]:
+    """Yield a line for each reason why the final state of some servers is unknown."""
+    for reason, text in TEXT_BY_UNKNOWN_STATE.items():
+        if sids := [item.server for item in incident.unaccounted if item.reason is reason]:
+            yield ("Warning", text.format(servers=name_servers(sids, incident)))
 
 
 def _describe_errors(incident: Incident) -> Iterator[tuple[str, str]]:
-    """Yield a line for each damaged disk, group of equal errors, and one-way partition."""
+    """Yield a line for each damaged disk and each group of equal errors."""
     for damage in {damage.server: damage for damage in incident.damages}.values():
         position = f" (last readable zxid {damage.last})" if damage.last else ""
         if damage.server in incident.out:
-            yield ("Cause", f"server {damage.server} cannot load {damage.what}{position}")
+            yield ("Cause", f"{name_server(damage.server, incident)} cannot load {damage.what}{position}")
         else:
-            yield ("Warning", f"server {damage.server} has a damaged file, {damage.what}{position}")
+            yield (
+                "Warning",
+                f"{name_server(damage.server, incident)} has a damaged file, {damage.what}{position}",
+            )
     groups = incident.group_root_errors()
     for group in groups[:MAX_ERROR_GROUPS]:
-        yield ("Cause", _describe_error_group(group, incident.since.rpartition(" ")[0]))
+        yield ("Cause", _describe_error_group(group, incident))
     if len(groups) > MAX_ERROR_GROUPS:
         yield ("Note", f"{len(groups) - MAX_ERROR_GROUPS} more not shown; `--json FILE` lists all causes")
-    blocked = {
-        (error.server, error.to)
-        for error in incident.complaints
-        if error.about == "reach" and "refused" not in error.server_message
-    }
-    for server, to in sorted((a, b) for a, b in blocked if b in incident.out and (b, a) not in blocked):
-        yield (
-            "Note",
-            f"the partition may be one-way; server {to} does not report a blocked connection to server {server}",
-        )
 
 
 def _describe_replaced_disks(incident: Incident) -> Iterator[tuple[str, str]]:
@@ -180,13 +228,20 @@ def _describe_replaced_disks(incident: Incident) -> Iterator[tuple[str, str]]:
             time = _format_time_clause("at", min(disk.when for disk in replaced))
             yield (
                 "Cause" if incident.loss else "Warning",
-                f"{format_servers(sids)} restarted with {directories}{time} ({explanation})",
+                f"{name_servers(sids, incident)} restarted with {directories}{time} ({explanation})",
             )
 
 
 def _describe_lost_range(incident: Incident) -> Iterator[str]:
     """Yield the range of the transactions that were lost with replaced disks, if any."""
-    if loss := incident.loss:
+    if (loss := incident.loss) and loss.is_probable:
+        holder = name_servers(loss.still_on, incident) if loss.still_on else "a server that has since joined"
+        verb = "had" if not loss.still_on else "have" if len(loss.still_on) > 1 else "has"
+        yield (
+            f"{holder} {verb} transactions up to {loss.until} that the leader lacks; "
+            "the leader's quorum probably started with empty or older data directories"
+        )
+    elif loss:
         transactions = f"the transactions after {loss.after}" if loss.after else "all transactions"
         yield (
             f"{transactions} up to at least {loss.until} (the last zxid in the logs) "
@@ -203,8 +258,9 @@ def _describe_intact_log(incident: Incident) -> Iterator[str]:
         yield f"the intact history of server {sid} ends at {end} and {coverage} of the records before the damage"
 
 
-def _describe_error_group(group: list[ReportedError], day: str) -> str:
-    """Describe a group of equal errors, with their count and times. The date ``day`` is omitted."""
+def _describe_error_group(group: list[ReportedError], incident: Incident) -> str:
+    """Describe a group of equal errors, with their count and times. The date of the incident is omitted."""
+    day = incident.since.rpartition(" ")[0]
     example, times = group[0], sum(error.times for error in group)
     first, last = (
         time.removeprefix(day).lstrip()
@@ -216,15 +272,15 @@ def _describe_error_group(group: list[ReportedError], day: str) -> str:
             f"at {first}" if times == 1 else first + _format_time_clause("to", last if first != last else "")
         )
     failure = (
-        _describe_unreachable_peers(group)
+        _describe_unreachable_peers(group, incident)
         if example.about == "reach"
-        else f"server {example.server} {PREDICATE_BY_ERROR_KIND[example.about]}"
+        else f"{name_server(example.server, incident)} {PREDICATE_BY_ERROR_KIND[example.about]}"
     )
     occurrences = f" ({', '.join(when)})" if when else ""
     return f"{failure}: {example.reason}{occurrences}"
 
 
-def _describe_unreachable_peers(group: list[ReportedError]) -> str:
+def _describe_unreachable_peers(group: list[ReportedError], incident: Incident) -> str:
     """Return ``server 1 cannot connect to servers 2 and 3, nor server 2 to server 3``."""
     servers = sorted({error.server for error in group})
     if {(error.server, error.to) for error in group} == set(permutations(servers, 2)):
@@ -236,7 +292,6 @@ def _describe_unreachable_peers(group: list[ReportedError]) -> str:
         peers = (
             format_servers(sids) if sids else join_with_and(sorted({str(error.address) for error in errors}))
         )
-        clauses.append(
-            f"nor server {server} to {peers}" if clauses else f"server {server} cannot connect to {peers}"
-        )
+        subject = name_server(server, incident)
+        clauses.append(f"nor {subject} to {peers}" if clauses else f"{subject} cannot connect to {peers}")
     return ", ".join(clauses)

@@ -1934,7 +1934,9 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
         (
             "ALONE=STANDALONE_MAIN_CLASS CAPTURES=CAPTURE_MAGIC_NUMBERS CONFIGURATION=CONFIG_FILE_PATTERN "
             "CONSOLE=CONSOLE_PREFIX Found=DiscoveredFiles LOGGING=LOGGING_CONFIG_PATTERN "
-            "NAMED=SERVER_FOLDER_PATTERN PEEKED=SNIFF_BYTES PLACE=UNKNOWN_OWNER_HINT "
+            "NAMED=zabcheck.traces.ingest.owners:SERVER_FOLDER_PATTERN "
+            "SERVER_FOLDER_PATTERN=zabcheck.traces.ingest.owners:SERVER_FOLDER_PATTERN "
+            "PEEKED=SNIFF_BYTES PLACE=UNKNOWN_OWNER_HINT "
             "PROSE=DOCUMENT_FILE_PATTERN SERVER_LINE=SERVER_LINE_PATTERN find=discover_files peek=read_prefix"
         ),
     ),
@@ -1964,12 +1966,12 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
         "zabcheck.traces.results.incident",
         (
             "Complaint=ReportedError Damage=DamagedFile "
-            "ELECTION_GRACE_SECONDS=zabcheck.traces.rules.incident_builder:ELECTION_GRACE_SECONDS Loss=DataLoss "
-            "MAX_CONNECT_ATTEMPTS=zabcheck.traces.rules.incident_builder:MAX_CONNECT_ATTEMPTS "
-            "MAX_JOIN_ATTEMPTS=zabcheck.traces.rules.incident_builder:MAX_JOIN_ATTEMPTS "
-            "MOST_TRIES=zabcheck.traces.rules.incident_builder:MAX_JOIN_ATTEMPTS "
-            "PATIENCE=zabcheck.traces.rules.incident_builder:ELECTION_GRACE_SECONDS "
-            "ROUNDS=zabcheck.traces.rules.incident_builder:MAX_CONNECT_ATTEMPTS Replaced=ReplacedDisk "
+            "ELECTION_GRACE_SECONDS=zabcheck.traces.rules.availability:ELECTION_GRACE_SECONDS Loss=DataLoss "
+            "MAX_CONNECT_ATTEMPTS=zabcheck.traces.rules.availability:MAX_CONNECT_ATTEMPTS "
+            "MAX_JOIN_ATTEMPTS=zabcheck.traces.rules.availability:MAX_JOIN_ATTEMPTS "
+            "MOST_TRIES=zabcheck.traces.rules.availability:MAX_JOIN_ATTEMPTS "
+            "PATIENCE=zabcheck.traces.rules.availability:ELECTION_GRACE_SECONDS "
+            "ROUNDS=zabcheck.traces.rules.availability:MAX_CONNECT_ATTEMPTS Replaced=ReplacedDisk "
             "build_incident=zabcheck.traces.rules.incident_builder:build_incident clock=format_log_time "
             "incident=zabcheck.traces.rules.incident_builder:build_incident"
         ),
@@ -2086,8 +2088,10 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.traces.rules.careers": (
         "zabcheck.traces.rules.server_status",
         (
-            "Career=ServerStatus Careers=ServerStatusRule MOST_REASONS=MAX_DISTINCT_ERRORS "
-            "Told=ErrorOccurrences short=strip_exception_class"
+            "Career=ServerStatus Careers=ServerStatusRule "
+            "MOST_REASONS=zabcheck.traces.rules.server_state:MAX_DISTINCT_ERRORS "
+            "Told=zabcheck.traces.rules.server_state:ErrorOccurrences "
+            "short=zabcheck.traces.rules.server_state:strip_exception_class"
         ),
     ),
     "zabcheck.traces.rules.clients": (

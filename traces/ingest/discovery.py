@@ -1,8 +1,9 @@
 """Classifies input files by name and content, and assigns logs and data files to servers.
 
 A log normally names its server. Any other file belongs to the server whose ``myid`` or log is in the same folder,
-or else whose number is in the folder's name (``s1``, ``zk-2``, ``s3-version-2.tar.gz``). Unrecognized files are
-listed.
+or else whose number is in the folder's name (``s1``, ``zk-2``, ``s3-version-2.tar.gz``). If the files of a single
+server name no id, as in an excerpt or on a standalone server, that server is *anonymous* and gets a placeholder id.
+Unrecognized files are listed.
 """
 
 from __future__ import annotations
@@ -21,6 +22,9 @@ from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.bundled import SYNTHETIC_MARKER
 from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id, find_duplicate_ids
+from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, FolderOwners, get_basename, get_dirname
+from zabcheck.traces.readers.client_history import is_client_history
+from zabcheck.traces.readers.four_letter_words import is_server_report
 from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, split_server_logs
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYTES, LayoutCache
@@ -33,7 +37,6 @@ if TYPE_CHECKING:
 
 # A file's type is detected from this many leading bytes.
 SNIFF_BYTES = 1 << 16
-SERVER_FOLDER_PATTERN = re.compile(r"^(?:s|srv|server|zk|zookeeper|node|peer|host)[-_.]?(\d+)(?:\D.*)?$")
 CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
 SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
 # Documents may quote a log, so they are read only if there is no other input.
@@ -44,8 +47,11 @@ UNKNOWN_OWNER_HINT = "put the file in a directory that contains the server's myi
 EPOCH_FILES = frozenset({ACCEPTED_EPOCH, CURRENT_EPOCH, UPDATING_EPOCH})
 # Console output of zabcheck's own server. It is skipped because that server's event file has the same data.
 CONSOLE_PREFIX = b"zabcheck: "
-# A standalone server has no id and is assigned 0.
+# ZooKeeper itself uses this id for a standalone server.
+ANONYMOUS_ID = 0
 STANDALONE_MAIN_CLASS = b"ZooKeeperServerMain"
+# This thread is named after the server's id. The id 0 may be that of a standalone server.
+SYNC_THREAD_PATTERN = re.compile(rb"\bSyncThread:([1-9]\d{0,17})\b")
 # pcap (microseconds and nanoseconds, each in both byte orders) and pcapng.
 CAPTURE_MAGIC_NUMBERS = (
     b"\xd4\xc3\xb2\xa1",
@@ -64,6 +70,8 @@ class DiscoveredFiles:
     logs: dict[int, dict[str, list[ServerLog]]] = field(default_factory=lambda: defaultdict(dict))
     # By server id, then by folder.
     disks: dict[int, dict[str, list[Source]]] = field(default_factory=lambda: defaultdict(dict))
+    # Saved output of ``srvr``, ``stat`` and ``mntr``, by server id.
+    server_reports: dict[int, list[Source]] = field(default_factory=dict)
     captures: list[Source] = field(default_factory=list)
     histories: list[Source] = field(default_factory=list)
     # JSON Lines in the schema of `zabcheck.traces.event`.
@@ -79,12 +87,22 @@ class DiscoveredFiles:
     errors: list[UnreadableError] = field(default_factory=list)
     # Whether the input has the marker file of a bundled synthetic example.
     is_synthetic: bool = False
+    # `ANONYMOUS_ID`, if a server's files name no id.
+    anonymous_server: int | None = None
+    # The ids implied by the folders of configuration files and of unrecognized or empty files.
+    named_servers: set[int] = field(default_factory=set)
 
     @property
     def is_empty(self) -> bool:
         """Whether no file contains evidence to validate."""
         return not (
-            self.logs or self.disks or self.captures or self.histories or self.event_files or self.itf_traces
+            self.logs
+            or self.disks
+            or self.server_reports
+            or self.captures
+            or self.histories
+            or self.event_files
+            or self.itf_traces
         )
 
 
@@ -94,37 +112,91 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     A file that is unreadable or has no known owner is skipped, and the reason is appended to ``read_errors``. A
     file that is listed twice is read once.
     """
-    files, folder_owners = DiscoveredFiles(), dict[str, int]()
+    files, owners = DiscoveredFiles(), FolderOwners()
     read_errors = [] if read_errors is None else read_errors
     disks: list[Source] = []
     logs: list[ServerLog] = []
+    reports: list[Source] = []
     unique = {source.name: source for source in sources}.values()
     for source in sorted(unique, key=lambda source: bool(DOCUMENT_FILE_PATTERN.search(source.basename))):
-        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or not files.is_empty):
+        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or reports or not files.is_empty):
             files.unrecognized.append(source.name)
             continue
         try:
             if source.basename == MYID:
-                folder_owners[_get_dirname(source.name)] = epoch_files.read_long(source)
+                owners.sid_by_folder[get_dirname(source.name)] = epoch_files.read_long(source)
             elif source.basename == SYNTHETIC_MARKER:
                 files.is_synthetic = True
             else:
-                _classify_file(files, source, disks, logs)
+                _classify_file(files, source, disks, logs, reports)
         except UnreadableError as error:
             _record_error(files, read_errors, error)
     myid_folders: dict[int, set[str]] = defaultdict(set)
-    for folder, sid in sorted(folder_owners.items()):
+    for folder, sid in sorted(owners.sid_by_folder.items()):
         home = folder.removesuffix("/data").removesuffix("/version-2")
         myid_folders[sid].add(home)
         files.server_folders.setdefault(sid, home)
-    _assign_logs(files, logs, folder_owners, myid_folders, read_errors)
-    for source in disks:
-        owner = _find_owner(source.name, folder_owners)
+    _assign_logs(files, logs, owners, myid_folders, read_errors)
+    _assign_disks(files, disks, owners, read_errors)
+    _assign_reports(files, reports, owners, read_errors)
+    others = (*files.unrecognized, *(source.name for source in files.configurations))
+    files.named_servers = {sid for name in others if (sid := owners.find_owner(name)) is not None}
+    return files
+
+
+def _assign_disks(
+    files: DiscoveredFiles, disks: list[Source], owners: FolderOwners, read_errors: list[str]
+) -> None:
+    """Assign each file of a data directory to a server and a folder."""
+    owned = [(source, owners.find_owner(source.name)) for source in disks]
+    identified = {*files.logs, *files.server_folders, *(sid for _, sid in owned)} - {
+        None,
+        files.anonymous_server,
+    }
+    unowned = [source for source, sid in owned if sid is None]
+    if unowned and not identified and _is_one_disk(unowned):
+        files.anonymous_server = ANONYMOUS_ID
+        owned = [(source, ANONYMOUS_ID) for source in disks]
+        files.server_folders[ANONYMOUS_ID] = _find_common_folder(disks)
+    for source, owner in owned:
         if owner is None:
             _record_error(files, read_errors, _make_unknown_owner_error(source, "data file"))
         elif owner not in files.duplicate_ids or _is_inside(source.name, files.server_folders[owner]):
-            files.disks[owner].setdefault(_get_dirname(source.name), []).append(source)
-    return files
+            files.disks[owner].setdefault(get_dirname(source.name), []).append(source)
+
+
+def _assign_reports(
+    files: DiscoveredFiles, reports: list[Source], owners: FolderOwners, read_errors: list[str]
+) -> None:
+    """Assign each ``srvr`` or ``mntr`` output to a server, by the file's name or else by its folder."""
+    owned = [(source, owners.find_report_owner(source.name)) for source in reports]
+    identified = {*files.logs, *files.disks, *(sid for _, sid in owned)} - {None, files.anonymous_server}
+    unowned = [source for source, sid in owned if sid is None]
+    if len({get_dirname(source.name) for source in unowned}) == 1 and not identified:
+        commands = [REPORT_COMMAND_PATTERN.findall(source.basename)[:1] for source in unowned]
+        if all(commands.count(command) == 1 for command in commands):
+            files.anonymous_server = ANONYMOUS_ID
+            owned = [(source, ANONYMOUS_ID) for source in reports]
+    for source, owner in owned:
+        if owner is None:
+            _record_error(files, read_errors, _make_unknown_owner_error(source, "output"))
+        else:
+            files.server_reports.setdefault(owner, []).append(source)
+
+
+def _find_common_folder(sources: list[Source]) -> str:
+    """Return the innermost folder that contains all the files."""
+    folder = get_dirname(sources[0].name)
+    while folder and not all(_is_inside(source.name, folder) for source in sources):
+        folder = get_dirname(folder)
+    return folder
+
+
+def _is_one_disk(sources: list[Source]) -> bool:
+    """Return whether the files can be one server's: at most one ``dataDir`` and one ``dataLogDir``."""
+    log_folders = {get_dirname(source.name) for source in sources if source.basename.startswith("log.")}
+    data_folders = {get_dirname(source.name) for source in sources if not source.basename.startswith("log.")}
+    return len(log_folders) <= 1 and len(data_folders) <= 1
 
 
 def _record_error(files: DiscoveredFiles, read_errors: list[str], error: UnreadableError) -> None:
@@ -140,25 +212,27 @@ def _make_unknown_owner_error(source: Source, noun: str) -> UnreadableError:
 def _assign_logs(
     files: DiscoveredFiles,
     logs: list[ServerLog],
-    folder_owners: dict[str, int],
+    owners: FolderOwners,
     myid_folders: dict[int, set[str]],
     read_errors: list[str],
 ) -> None:
     """Assign each log to a server and a rotation group. The logs of servers that share an id stay separate."""
     by_server: dict[int, list[ServerLog]] = defaultdict(list)
-    for log in logs:
-        sid = log.sid if log.sid is not None else _find_owner(log.name, folder_owners)
-        if sid is None and STANDALONE_MAIN_CLASS in read_prefix(log, SNIFF_BYTES):
-            sid = 0
+    owners.learn_offset((log.location, log.sid) for log in logs if log.sid is not None)
+    owned = [(log, _identify_log(log, owners)) for log in logs]
+    anonymous = _select_anonymous_logs(owned)
+    if anonymous:
+        files.anonymous_server = ANONYMOUS_ID
+    for log, owner in owned:
+        sid = ANONYMOUS_ID if log in anonymous else owner
         if sid is None:
             _record_error(files, read_errors, _make_unknown_owner_error(log, "log"))
             continue
         by_server[sid].append(log)
         if log.origin is None:
-            files.server_folders.setdefault(sid, _get_dirname(log.name))
-    _propagate_folder_owners(
-        folder_owners,
-        [(_get_dirname(log.name), sid) for sid, server_logs in by_server.items() for log in server_logs],
+            files.server_folders.setdefault(sid, get_dirname(log.name))
+    owners.propagate(
+        (get_dirname(log.name), sid) for sid, server_logs in by_server.items() for log in server_logs
     )
     files.duplicate_ids = find_duplicate_ids(myid_folders, by_server)
     read_errors += [describe_duplicate_id(sid, locations) for sid, locations in files.duplicate_ids.items()]
@@ -170,20 +244,32 @@ def _assign_logs(
             files.logs[sid].setdefault(rotation_group, []).append(log)
 
 
-def _propagate_folder_owners(folder_owners: dict[str, int], logs: list[tuple[str, int]]) -> None:
-    """Extend ``folder_owners`` with each ancestor folder that holds only one server's files.
+def _identify_log(log: ServerLog, owners: FolderOwners) -> int | None:
+    """Return the id of a log's server: from its lines, or else from the name of its container or folder."""
+    if log.sid is not None:
+        return log.sid
+    if log.origin is not None:
+        sid = owners.parse_id(log.origin)
+    else:
+        sids = set(SYNC_THREAD_PATTERN.findall(read_prefix(log, SNIFF_BYTES)))
+        sid = int(sids.pop()) if len(sids) == 1 else None
+    return owners.find_owner(log.name) if sid is None else sid
 
-    For example, ``zk-0`` belongs to the server whose log is in ``zk-0/logs``.
+
+def _select_anonymous_logs(owned: list[tuple[ServerLog, int | None]]) -> list[ServerLog]:
+    """Return the logs without an owner that belong to one server, which has no other log.
+
+    Next to identified logs, only a standalone server qualifies: any other log may belong to one of those servers.
     """
-    sids_below: dict[str, set[int]] = defaultdict(set)
-    for start, sid in [*folder_owners.items(), *logs]:
-        folder = start
-        while folder:
-            sids_below[folder].add(sid)
-            folder = _get_dirname(folder)
-    for folder, sids in sids_below.items():
-        if len(sids) == 1:
-            folder_owners.setdefault(folder, *sids)
+    unowned = [log for log, sid in owned if sid is None]
+    identified = {sid for _, sid in owned if sid is not None}
+    if not identified and len({(log.origin, _get_rotation_group(log.name)) for log in unowned}) == 1:
+        return unowned
+    standalone = [log for log in unowned if STANDALONE_MAIN_CLASS in read_prefix(log, SNIFF_BYTES)]
+    if ANONYMOUS_ID in identified or len({log.location for log in standalone}) != 1:
+        return []
+    groups = {(log.origin, _get_rotation_group(log.name)) for log in standalone}
+    return [log for log in unowned if (log.origin, _get_rotation_group(log.name)) in groups]
 
 
 def _is_inside(name: str, folder: str) -> bool:
@@ -192,9 +278,9 @@ def _is_inside(name: str, folder: str) -> bool:
 
 
 def _classify_file(
-    files: DiscoveredFiles, source: Source, disks: list[Source], logs: list[ServerLog]
+    files: DiscoveredFiles, source: Source, disks: list[Source], logs: list[ServerLog], reports: list[Source]
 ) -> None:
-    """Detect a file's type and add the file to ``files``, or to ``disks`` or ``logs``, which need an owner first."""
+    """Detect a file's type and add the file to ``files``, or to one of the lists of files that need an owner."""
     base = source.basename
     if (
         base in EPOCH_FILES
@@ -216,6 +302,10 @@ def _classify_file(
         or (not head and base.endswith(".out"))
     ):
         return
+    elif is_server_report(head):
+        reports.append(source)
+    elif is_client_history(head):
+        files.histories.append(source)
     elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and KNOWN_MESSAGE_PATTERN.search(head):
         hint = "write one JSON object per line, for example with `jq -c '.[]'`"
         raise UnreadableError(source.name, None, "the log is a JSON array on one line", hint=hint)
@@ -230,21 +320,19 @@ def _is_transaction_log(source: Source) -> bool:
     """Return whether the file is a binary ``log.<zxid>`` rather than a rotated text log with a similar name."""
     if parse_zxid_from_name(source.basename, "log") is None:
         return False
-    if _get_basename(_get_dirname(source.name)) == "version-2":
+    if get_basename(get_dirname(source.name)) == "version-2":
         return True
     head = read_prefix(source, len(HEADER_BYTES))
     return head.startswith(MAGIC) or not head or b"\0" in head
 
 
 def _classify_json_file(files: DiscoveredFiles, source: Source, head: bytes) -> bool:
-    """Add the file to ``files`` if it is an event file, a client history or an ITF trace; return whether it is."""
+    """Add the file to ``files`` if it is an event file or an ITF trace; return whether it is."""
     first = head.split(b"\n", 1)[0]
     if head.removeprefix(BOM_UTF8).lstrip()[:1] != b"{":
         return False
     if b'"track"' in first and b'"kind"' in first:
         files.event_files.append(source)
-    elif b'"client"' in first and b'"op"' in first:
-        files.histories.append(source)
     elif b'"#meta"' in head or b'"states"' in head:
         files.itf_traces.append(source)
     else:
@@ -279,30 +367,7 @@ def read_prefix(source: Source, size: int) -> bytes:
         return stream.read(size)
 
 
-def _find_owner(name: str, folder_owners: dict[str, int]) -> int | None:
-    """Return the id of the server that owns a file, or ``None``.
-
-    The innermost enclosing folder that has a known owner or a server number in its name decides.
-    """
-    folder = name
-    while folder := _get_dirname(folder):
-        for candidate in (folder, f"{folder}/data", f"{folder}/version-2"):
-            if candidate in folder_owners:
-                return folder_owners[candidate]
-        if match := SERVER_FOLDER_PATTERN.match(_get_basename(folder)):
-            return int(match[1])
-    return None
-
-
 def _get_rotation_group(name: str) -> str:
     """Return the path without rotation suffixes: ``logs/zookeeper.log`` for ``logs/zookeeper.log.3.gz``."""
-    stem = re.sub(r"[-._]*\d+", "", _get_basename(name).removesuffix(".gz"))
-    return f"{_get_dirname(name)}/{stem.rstrip('-._')}"
-
-
-def _get_dirname(name: str) -> str:
-    return name.rpartition("/")[0]
-
-
-def _get_basename(name: str) -> str:
-    return name.rpartition("/")[2]
+    stem = re.sub(r"[-._]*\d+", "", get_basename(name).removesuffix(".gz"))
+    return f"{get_dirname(name)}/{stem.rstrip('-._')}"

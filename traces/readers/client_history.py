@@ -2,13 +2,16 @@
 
 A line is an operation with its start, end and result, a connection state change (``"op": "state"``), or a claim
 (``"say"``, ``"unsay"``). Unknown keys are counted rather than rejected, so a harness may write extra data.
+Comment lines are skipped. The objects may also be saved as one JSON array.
 """
 
 from __future__ import annotations
 
 import json
+import re
 from codecs import BOM_UTF8
 from collections import Counter
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -23,6 +26,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 MAX_LINE_BYTES = 1 << 24
+# An array is decoded in memory, whereas lines are streamed.
+MAX_ARRAY_BYTES = 1 << 28
+ARRAY_HINT = "write one JSON object per line"
+COMMENT_PREFIXES = (b"#", b"//")
+ARRAY_START_PATTERN = re.compile(rb"\[\s*\{")
 
 
 class _OperationArguments(msgspec.Struct):
@@ -68,20 +76,57 @@ def format_line(fields: dict[str, Any]) -> str:
     return json.dumps(fields | CLIENT_HISTORY.fields) + "\n"
 
 
+def is_client_history(head: bytes) -> bool:
+    """Return whether the first bytes of a file are those of a client history."""
+    lines = [line for _, line in _skip_comments(head.splitlines())]
+    text = b"".join(lines).lstrip()
+    if ARRAY_START_PATTERN.match(text):
+        return b'"client"' in text and b'"op"' in text and b'"track"' not in text
+    first = lines[0] if text.startswith(b"{") else b""
+    return b'"client"' in first and b'"op"' in first and not (b'"track"' in first and b'"kind"' in first)
+
+
+def _skip_comments(lines: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
+    """Yield the lines that are neither blank nor comments, with their numbers."""
+    for number, line in enumerate(lines, 1):
+        text = line.removeprefix(BOM_UTF8).lstrip()
+        if text and not text.startswith(COMMENT_PREFIXES):
+            yield number, text
+
+
+def _split_entries(lines: Iterable[bytes], name: str) -> Iterator[tuple[str, int, bytes]]:
+    """Yield the unit (``line`` or ``entry``), the number and the JSON text of each entry."""
+    numbered = _skip_comments(lines)
+    if (first := next(numbered, None)) is None:
+        return
+    if not first[1].startswith(b"["):
+        yield from (("line", number, line) for number, line in chain([first], numbered))
+        return
+    text = bytearray()
+    for _, line in chain([first], numbered):
+        text += line
+        if len(text) > MAX_ARRAY_BYTES:
+            reason = f"the JSON array is longer than {MAX_ARRAY_BYTES:,} bytes"
+            raise UnreadableError(name, None, reason, hint=ARRAY_HINT)
+    try:
+        entries = msgspec.json.decode(text, type=list[msgspec.Raw])
+    except (msgspec.MsgspecError, RecursionError) as error:
+        raise UnreadableError(name, None, f"invalid JSON array: {error}", hint=ARRAY_HINT) from error
+    yield from (("entry", number, bytes(entry)) for number, entry in enumerate(entries, 1))
+
+
 def read_client_history(
     lines: Iterable[bytes], name: str, unknown: Counter[str] | None = None
 ) -> Iterator[Operation | SessionState | Claim]:
     """Yield the events of the history file ``name``, one track per client. Counts unknown keys in ``unknown``."""
     tracks: dict[str, Track] = {}
     unknown_counts = Counter[str]() if unknown is None else unknown
-    for number, line in enumerate(lines, 1):
-        if not line.strip():
-            continue
-        position = f"line {number}"
+    for unit, number, line in _split_entries(lines, name):
+        position = f"{unit} {number}"
         if len(line) > MAX_LINE_BYTES:
-            raise UnreadableError(name, position, f"the line is longer than {MAX_LINE_BYTES:,} bytes")
+            raise UnreadableError(name, position, f"the {unit} is longer than {MAX_LINE_BYTES:,} bytes")
         try:
-            fields = _DECODER.decode(line.removeprefix(BOM_UTF8))
+            fields = _DECODER.decode(line)
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
                 CLIENT_HISTORY.require_supported(fields.get(FORMAT_KEY))
             unknown_counts.update(fields.keys() - _KNOWN_KEYS)

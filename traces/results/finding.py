@@ -106,8 +106,13 @@ class Finding:
 
 def describe_known_bug(finding: Finding) -> str:
     """Return the finding's known bug with the affected and fixed releases, or an empty string."""
-    bug = find_bug(finding.known_bug) if finding.known_bug else None
-    return f"{finding.known_bug} ({bug.history})" if bug else finding.known_bug or ""
+    return describe_bug_name(finding.known_bug) if finding.known_bug else ""
+
+
+def describe_bug_name(name: str) -> str:
+    """Return a bug's name with its affected and fixed releases, if the bug is in the catalogue."""
+    bug = find_bug(name)
+    return f"{name} ({bug.history})" if bug else name
 
 
 def find_consistent_prefix(finding: Finding) -> dict[str, int]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from enum import Enum, auto
+from enum import Enum, StrEnum, auto
 from itertools import groupby
 from typing import TYPE_CHECKING, Literal
 
@@ -39,16 +39,47 @@ class ErrorCause(Enum):
     UNSPECIFIED = auto()  # the server logged no message
 
 
+class UnknownStateReason(StrEnum):
+    """The reason why the evidence does not show whether a server serves clients at the end."""
+
+    NO_EVIDENCE = "no evidence"  # none of the server's files is usable
+    NO_ROLE_LOGGED = "no role logged"  # an excerpt, or a log without INFO lines
+    SAMPLED_LOG = "sampled log"  # lines that ZooKeeper always logs are missing
+    STILL_JOINING = "still joining"  # the log ends during startup, an election or synchronization
+    EARLIER_STANDALONE = "earlier standalone"  # a standalone server's log ends before the ensemble starts
+
+
+@dataclass(frozen=True)
+class UnaccountedServer:
+    """A supplied server whose final state is unknown."""
+
+    server: int
+    reason: UnknownStateReason
+
+
+@dataclass(frozen=True)
+class SplitBrain:
+    """Servers that accept writes independently of each other."""
+
+    groups: tuple[tuple[int, tuple[int, ...]], ...] = ()
+    """(leader, followers) for each serving leader, if there are several."""
+    standalone: tuple[int, ...] = ()
+    """The servers that run standalone beside other servers."""
+    known_bug: str | None = None
+    """The name of the catalogued bug that the evidence suggests."""
+
+
 @dataclass(frozen=True)
 class ReportedError:
     """An error that a server has logged, with its occurrences since the server last served clients."""
 
     server: int
-    about: Literal["start", "stop", "join", "reach", "listen", "id"]
+    about: Literal["start", "stop", "join", "reach", "listen", "id", "write"]
     """The kind of failure.
 
     The server failed to ``start``, had to ``stop``, failed to ``join`` a leader, failed to ``reach`` another
-    server, failed to ``listen`` on its election port, or shares its ``id`` with another server.
+    server, failed to ``listen`` on its election port, shares its ``id`` with another server, or failed to ``write``
+    to its disk.
     """
     reason: str
     times: int
@@ -100,6 +131,8 @@ class DataLoss:
     when: str
     still_on: tuple[int, ...] = ()
     """Servers that cannot join the ensemble and still have these transactions on disk."""
+    is_probable: bool = False
+    """Whether the loss is inferred from a server that is ahead of its leader, without a record of the commits."""
 
 
 @dataclass(frozen=True)
@@ -133,6 +166,14 @@ class Incident:
     """Set if `changed` describes a disagreement between files rather than a reconfiguration."""
     advice: Advice | None = None
     """The recommended next step, if the cause is recognized."""
+    is_standalone: bool = False
+    """Whether the only server runs standalone. While it serves, it counts as the `leader`."""
+    anonymous: int | None = None
+    """The placeholder id of a server whose files name no id."""
+    absent: tuple[int, ...] = ()
+    """The servers that last served under an earlier leader, and are not known to have joined the current one."""
+    unaccounted: tuple[UnaccountedServer, ...] = ()
+    split_brain: SplitBrain | None = None
 
     @property
     def needs_help(self) -> bool:

@@ -6,8 +6,8 @@ No protocol tolerates that, so findings that span such a replacement are withdra
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import (
     Activated,
@@ -16,6 +16,7 @@ from zabcheck.traces.event import (
     Damaged,
     ElectionBegan,
     EpochSet,
+    Exited,
     FirstProposal,
     Hex,
     LearnerCame,
@@ -24,15 +25,21 @@ from zabcheck.traces.event import (
     Loaded,
     LogFileOpened,
     Looking,
+    Missing,
     Notified,
     PhaseEntered,
     Refused,
     RoleTaken,
+    SessionEstablished,
     SnapshotTaken,
+    Standalone,
     Started,
+    SyncInputs,
     SyncReceived,
     Unreached,
     UptodateReceived,
+    VoteTimeout,
+    Warned,
 )
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.readers.data_dir import parse_damage
@@ -52,156 +59,42 @@ from zabcheck.traces.results.incident import (
     ErrorCause,
     Incident,
     ReplacedDisk,
-    ReportedError,
     format_log_time,
 )
+from zabcheck.traces.results.inventory import ServerInventory
+from zabcheck.traces.results.status import Problem, ProblemKind
+from zabcheck.traces.rules.availability import ELECTION_GRACE_SECONDS
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.incident_builder import build_incident
-from zabcheck.traces.rules.role_tracker import RoleState
+from zabcheck.traces.rules.log_completeness import STEP_EVENTS
+from zabcheck.traces.rules.server_state import ServerStatus
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from typing import Any
+
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
 
-MAX_DISTINCT_ERRORS = 100  # per server
 # Fragments of the exception messages with which ZooKeeper ends a role.
 TIMEOUT_MESSAGE = "timed out"
 ROLLOVER_MESSAGE = "rolled over"
-REASON_BY_CAUSE = {
-    ErrorCause.UNKNOWN_HOST: "unknown host",
-    ErrorCause.SYNC_TIMEOUT: "synchronization did not finish within initLimit",
-    ErrorCause.DUPLICATE_ID: "another server has the same id",
-    ErrorCause.UNSPECIFIED: "no reason was logged",
-}
-
-
-@dataclass
-class ErrorOccurrences:
-    """The first and last log event of a recurring error, and the number of occurrences."""
-
-    first: Base
-    last: Base
-    count: int = 1
-    cause: ErrorCause | None = None
-
-
-@dataclass
-class ServerStatus:
-    """One server's health, reconstructed from the log events read so far. Times are wall-clock seconds."""
-
-    server: int
-    role_state: RoleState = field(default_factory=RoleState)  # owned by the `RoleTracker`
-    leader: int | None = None
-    is_serving: bool = False
-    served_since_start: bool = False  # true after serving at any time; cleared on restart
-    last_serving_start: float | None = None
-    last_serving_leader: int | None = None
-    is_stopped: bool = False  # refused to start, or terminated itself
-    status_known: bool = False  # the log has shown an election, a role or a stop
-    leaderless_since: float | None = None  # survives restarts; cleared when serving resumes
-    looking_since: float | None = None  # like `leaderless_since`, but also cleared on restart
-    log_end_time: float | None = None
-    epoch: int = 0  # the highest that the server was in
-    persisted_epoch: int = 0  # the highest on disk, as proved by votes, activations and first proposals
-    awaits_first_vote: bool = False  # since the last start
-    last_known_zxid: int = 0
-    election_zxid: int = 0  # at the start of the latest election
-    out_of_memory_alarm: Alarm | None = None  # taken as the cause of death if the log ends with it
-    is_synchronizing: bool = False
-    sync_event: SyncReceived | None = None  # in the current role
-    role_established: bool = False  # the current role reached activation or UPTODATE
-    # As leader, by sid.
-    last_learner_events: dict[int, LearnerCame | LearnerLost] = field(default_factory=dict)
-    # Since the server last served. Keyed by activity, reason and, for connection errors, the peer's sid and address.
-    errors: dict[tuple[Any, ...], ErrorOccurrences] = field(default_factory=dict)
-
-    @property
-    def role(self) -> str:
-        """The latest role since the last start, or ``"starting"``."""
-        return self.role_state.role
-
-    def mark_serving(self, event: Base) -> None:
-        """Record that the server serves clients from this event on, and clear its errors."""
-        if not self.is_serving:
-            self.last_serving_start, self.leaderless_since, self.looking_since = event.wall, None, None
-            self.errors.clear()
-        self.is_serving = self.served_since_start = self.status_known = True
-        self.is_stopped = self.is_synchronizing = False
-        self.last_serving_leader = self.leader
-
-    def mark_leaderless(self, event: Base) -> None:
-        """Record that the server has no leader, keeping the earliest time of the current outage."""
-        self.leaderless_since = event.wall if self.leaderless_since is None else self.leaderless_since
-        self.looking_since = event.wall if self.looking_since is None else self.looking_since
-        self.is_serving, self.status_known = False, True
-
-    def find_lost_learners(self) -> dict[int, float]:
-        """Return the learners that disconnected from this leader and have not reconnected, each with the time."""
-        return {
-            sid: event.wall or 0.0
-            for sid, event in self.last_learner_events.items()
-            if isinstance(event, LearnerLost)
-        }
-
-    def record_error(self, event: Base, activity: str, reason: str | ErrorCause | None, *peer: Any) -> None:
-        """Count an occurrence of an error in an activity such as ``"start"``, ``"join"`` or ``"reach"``."""
-        parsed = reason if isinstance(reason, ErrorCause) else parse_error_message(reason)
-        text, cause = (REASON_BY_CAUSE[parsed], parsed) if isinstance(parsed, ErrorCause) else (parsed, None)
-        key = activity, text, *peer
-        if occurrences := self.errors.get(key):
-            occurrences.last, occurrences.count = event, occurrences.count + 1
-        elif len(self.errors) < MAX_DISTINCT_ERRORS:
-            self.errors[key] = ErrorOccurrences(event, event, cause=cause)
-
-    def count_most_repeated_error(self, activity: str) -> int:
-        """Return how often the most frequent error of an activity has occurred."""
-        return max(
-            (occurrences.count for key, occurrences in self.errors.items() if key[0] == activity), default=0
-        )
-
-    def list_complaints(self) -> list[ReportedError]:
-        """Return the errors that the server has logged since it last served."""
-        return [
-            ReportedError(
-                self.server,
-                activity,
-                reason,
-                occurrences.count,
-                format_log_time(occurrences.first.wall),
-                format_log_time(occurrences.last.wall),
-                occurrences.first.at,
-                to=peer[0] if peer else None,
-                address=peer[1] if peer else None,
-                cause=occurrences.cause,
-            )
-            for (activity, reason, *peer), occurrences in self.errors.items()
-        ]
-
-
-def parse_error_message(message: str | None) -> str | ErrorCause:
-    """Return a server's message without its exception class, or a cause if the remainder would be uninformative."""
-    if not message:
-        return ErrorCause.UNSPECIFIED
-    class_name = message.partition(": ")[0]
-    if " " not in class_name and class_name.endswith("UnknownHostException"):
-        return ErrorCause.UNKNOWN_HOST  # the message is only the host name
-    return strip_exception_class(message)
-
-
-def strip_exception_class(reason: str) -> str:
-    """Shorten a Java exception to its message or, if it has none, to its simple class name."""
-    class_name, colon, message = reason.partition(": ")
-    if " " in class_name or not class_name.endswith(("Exception", "Error")):
-        return reason
-    return message if colon and message else class_name.rpartition(".")[2]
+DISK_SYMPTOMS = ("disk full", "disk unwritable")
 
 
 class ServerStatusRule(Rule):
     """Tracks every server's status through its log, and summarizes the incident at the end."""
 
-    def __init__(self, context: ValidationContext, disk_rule: DiskConsistencyRule) -> None:
+    def __init__(
+        self,
+        context: ValidationContext,
+        disk_rule: DiskConsistencyRule,
+        inventory: ServerInventory | None = None,
+    ) -> None:
         super().__init__(context)
+        self._inventory = inventory or ServerInventory()
+        self._incident: Incident | None = None
         self._disk_rule = disk_rule
         self._damages: dict[int, DamagedFile] = {}
         self._statuses: dict[int, ServerStatus] = {}
@@ -210,8 +103,15 @@ class ServerStatusRule(Rule):
         self._loss: DataLoss | None = None
 
     def get_handlers(self) -> EventHandlers:
-        return {
+        self._handlers: dict[type[Base], Callable[[Any], None]] = {
             Damaged: self._on_damaged,
+            Missing: self._on_missing,
+            Standalone: self._on_standalone,
+            Exited: self._on_exited,
+            Warned: self._on_warned,
+            SessionEstablished: self._on_session_established,
+            VoteTimeout: self._on_vote_timeout,
+            SyncInputs: self._on_sync_inputs,
             Started: self._on_started,
             Refused: self._on_start_refused,
             Alarm: self._on_alarm,
@@ -232,13 +132,97 @@ class ServerStatusRule(Rule):
                 self._on_zxid_event,
             ),
         }
+        return self._handlers | dict.fromkeys(STEP_EVENTS, self._on_step)
+
+    def _on_step(self, event: Base) -> None:
+        """Check that no earlier step of the server's election or role is missing, then handle the event."""
+        status = self._get_status(event)
+        status.steps.add(event)
+        status.logs_info |= not isinstance(event, (Left, SyncReceived))  # these two can be warnings
+        self._handlers[type(event)](event)
 
     def _get_status(self, event: Base) -> ServerStatus:
         """Return the status of the event's server, creating it on first use."""
-        sid = event.server or 0
+        return self._get_status_by_id(event.server or 0)
+
+    def _get_status_by_id(self, sid: int) -> ServerStatus:
         if sid not in self._statuses:
-            self._statuses[sid] = ServerStatus(sid, self.context.roles.get(sid))
+            is_standalone = sid == self._inventory.anonymous and self._inventory.is_anonymous_standalone
+            self._statuses[sid] = ServerStatus(sid, self.context.roles.get(sid), is_standalone=is_standalone)
         return self._statuses[sid]
+
+    def _on_missing(self, event: Missing) -> None:
+        """Forget the server's state at a gap in its log, which may hide any number of restarts and elections."""
+        if event.track.endswith("/log"):
+            self._get_status(event).forget_state()
+
+    def _on_standalone(self, event: Standalone) -> None:
+        """Mark the server as standalone. It logs no message when it begins to serve, only when it fails to."""
+        status = self._get_status(event)
+        status.is_standalone, status.leader = True, status.server
+        status.has_exited = False
+        status.mark_serving(event, clear_errors=False)
+
+    def _on_exited(self, event: Exited) -> None:
+        """Mark the server as stopped by a fatal error."""
+        status = self._get_status(event)
+        if not status.is_stopped:
+            status.record_error(event, "stop", event.reason)
+        status.mark_stopped(event)
+        status.has_exited = True
+
+    def _on_warned(self, event: Warned) -> None:
+        """Record a disk error, and the repetition of a fatal error in a log that does not show restarts."""
+        status = self._get_status(event)
+        if not status.is_stopped:
+            status.last_warning = event
+        elif status.last_warning is not None and status.last_warning.text == event.text:
+            status.stop_time = event.wall
+        if event.symptom in DISK_SYMPTOMS:
+            status.disk_error = event
+
+    def _on_session_established(self, event: SessionEstablished) -> None:
+        """Record that the server serves clients, which the log may not have shown otherwise."""
+        status = self._get_status(event)
+        if not status.status_known or not status.logs_info:
+            status.mark_serving(event)
+        self._detect_unlogged_role(status, event)
+
+    def _detect_unlogged_role(self, status: ServerStatus, event: Base) -> None:
+        """Handle an event that needs a role. If the server is long in an election, lines are missing."""
+        if status.looking_since is not None and not status.role_state.is_in_role:
+            status.has_unlogged_role |= (event.wall or 0) - status.looking_since >= ELECTION_GRACE_SECONDS
+
+    def _on_vote_timeout(self, event: VoteTimeout) -> None:
+        """Mark the server as being in an election, whose start may precede the log."""
+        status = self._get_status(event)
+        status.logs_info = True
+        if not status.role_state.is_in_role:
+            status.mark_electing(event)
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        """Record a data loss if a learner arrives with transactions of this epoch that this leader never sent.
+
+        The epoch was then used before, by servers that have since lost their data. The leader overwrites the copy.
+        """
+        status = self._get_status(event)
+        activation, learner = status.role_state.activation, status.last_learner_events.get(event.learner)
+        is_first_sync = event.learner not in status.synchronized_learners
+        status.synchronized_learners.add(event.learner)
+        if (
+            activation is not None
+            and status.role_state.is_in_role
+            and not status.steps.is_sampled
+            and is_first_sync
+            and event.learner not in activation.supporters
+            and isinstance(learner, LearnerCame)
+            and not learner.observer  # an observer may have been served by a follower
+            and event.peer_last >> 32 == activation.epoch
+            and event.peer_last > event.last_processed
+            and self._loss is None
+        ):
+            time = format_log_time(activation.wall)
+            self._loss = DataLoss(Hex(status.election_zxid), event.peer_last, time, is_probable=True)
 
     def _on_damaged(self, event: Damaged) -> None:
         """Record the first damaged file of each server."""
@@ -251,13 +235,17 @@ class ServerStatusRule(Rule):
         self._flag_unestablished_role(status, event)
         status.leader = status.looking_since = None
         status.is_serving = status.served_since_start = status.is_stopped = False
+        status.is_standalone = status.has_exited = status.is_election_logged = status.has_unlogged_role = (
+            False
+        )
+        status.inferred_role = status.disk_error = status.out_of_memory_alarm = None
         status.awaits_first_vote = True
+        status.start_time = event.wall
 
     def _on_start_refused(self, event: Refused) -> None:
         """Mark the server as stopped, and record its reason as an error and an anomaly."""
         status = self._get_status(event)
-        status.leaderless_since = event.wall if status.leaderless_since is None else status.leaderless_since
-        status.is_stopped, status.status_known, status.is_serving = True, True, False
+        status.mark_stopped(event)
         status.record_error(event, "start", event.reason)
         self.context.add_anomaly(AnomalyKind.START_REFUSED, StartRefused(event.server, event.reason), event)
 
@@ -272,15 +260,14 @@ class ServerStatusRule(Rule):
         elif event.what == "out of memory":
             status.out_of_memory_alarm = event
         elif event.what == "log thread died":
-            status.mark_leaderless(event)
-            status.is_stopped = True
+            status.mark_stopped(event)
             status.record_error(event, "stop", event.text)
 
     def _on_looking(self, event: Looking) -> None:
         """Mark the server as leaderless, after flagging a previous role that was never established."""
         status = self._get_status(event)
         self._flag_unestablished_role(status, event)
-        status.mark_leaderless(event)
+        status.mark_electing(event)
 
     def _flag_unestablished_role(self, status: ServerStatus, event: Base) -> None:
         """Add an anomaly if the role that this event ends never reached activation or UPTODATE."""
@@ -301,6 +288,17 @@ class ServerStatusRule(Rule):
     def _on_notified(self, event: Notified) -> None:
         """Infer the server's next leader from its own vote or a LEADING notification, and examine its vote's epoch."""
         status = self._get_status(event)
+        status.logs_info = True
+        if event.my_state == "looking":
+            if not status.status_known:
+                status.mark_electing(event)
+        elif event.my_state is not None and not status.status_known:
+            # The log begins during this role.
+            status.inferred_role = event.my_state
+            status.leader = event.server if event.my_state == "leading" else None
+            status.mark_serving(event)
+        elif event.my_state is not None:
+            self._detect_unlogged_role(status, event)
         if not status.is_serving and (
             event.state == "leading" or event.sender == event.server != event.leader
         ):
@@ -339,6 +337,9 @@ class ServerStatusRule(Rule):
         status = self._get_status(event)
         status.status_known, status.is_synchronizing = True, False
         status.sync_event, status.role_established = None, False
+        status.is_standalone, status.has_unlogged_role, status.inferred_role = False, False, None
+        status.last_learner_events.clear()
+        status.synchronized_learners.clear()
         status.leader = event.server if event.role == "leading" else event.leader or status.leader
 
     def _on_role_left(self, event: Left) -> None:
@@ -350,6 +351,7 @@ class ServerStatusRule(Rule):
         if not status.is_serving:
             status.record_error(event, "join", reason)
         status.mark_leaderless(event)
+        status.is_standalone = False
         if ROLLOVER_MESSAGE in (event.reason or ""):
             self._flag_epoch_exhausted(status.role_state.role_event, event)
 
@@ -392,7 +394,14 @@ class ServerStatusRule(Rule):
         if not is_unset(event.zxid):
             status.last_known_zxid = max(status.last_known_zxid, int(event.zxid))
             status.epoch = max(status.epoch, status.last_known_zxid >> 32)
+        if isinstance(event, (LogFileOpened, SnapshotTaken)):
+            self._detect_unlogged_role(status, event)
+            if status.is_standalone and not status.status_known:
+                status.mark_serving(event)
+        if isinstance(event, LogFileOpened):
+            status.disk_error = None
         if isinstance(event, FirstProposal):
+            status.is_standalone = False
             status.persisted_epoch = max(status.persisted_epoch, int(event.zxid) >> 32)
             leader = self._statuses.get(status.leader or 0)
             if leader is not None and leader.is_serving and leader.epoch == event.zxid >> 32:
@@ -440,7 +449,13 @@ class ServerStatusRule(Rule):
         status.mark_serving(event)
 
     def finish(self) -> None:
-        """Withdraw the findings that a replaced disk explains."""
+        """Withdraw the findings that a replaced disk explains, or that rest on a placeholder id."""
+        if (anonymous := self._inventory.anonymous) is not None:
+            self.context.withdraw_findings(
+                lambda finding: any(
+                    e.server == anonymous and e.track.endswith("/log") for e in finding.events
+                )
+            )
         if self._replaced_disks:
             self.context.withdraw_findings(self._spans_disk_replacement)
 
@@ -455,36 +470,58 @@ class ServerStatusRule(Rule):
         return replaced is not None and (event.track != replaced[1].track or event.seq >= replaced[1].seq)
 
     def summarize_incident(self, unknown_membership_reason: str | None) -> Incident | None:
-        """Return the state of the ensemble at the end of the logs, or ``None`` if no log shows a status."""
+        """Return the state of the ensemble at the end of the logs, or ``None`` without logs and ``srvr`` output."""
+        for sid in self._inventory.with_log:
+            self._get_status_by_id(sid)
         for sid, status in self._statuses.items():
-            last_event = self.context.last_events.get(self.context.log_tracks.get(sid, ""))
-            status.log_end_time = last_event.wall if last_event is not None else None
-            if (alarm := status.out_of_memory_alarm) is not None and alarm is last_event:
-                status.mark_leaderless(alarm)
-                status.is_stopped = True
-                status.record_error(alarm, "stop", alarm.text)
-        incident = build_incident(self._statuses, self.members)
+            status.end_log(self.context.last_events.get(self.context.log_tracks.get(sid, "")))
+        for sid, mode in self._inventory.modes.items():
+            self._get_status_by_id(sid).apply_reported_mode(mode)
+        histories = self._disk_rule.get_final_histories()
+        disk_zxids = {sid: history.last_zxid for sid, history in histories.items()}
+        self._incident = incident = build_incident(self._statuses, self.members, self._inventory, disk_zxids)
         if incident is None:
             return None
         loss = self._loss
-        if loss is not None:
+        if loss is not None and not loss.is_probable:
             holders = tuple(
                 sid
                 for sid in incident.out
                 if sid not in self._replaced_disks and self._statuses[sid].last_known_zxid >= loss.until
             )
             loss = replace(loss, still_on=holders)
-        undamaged = [
-            (history.last_zxid, sid)
-            for sid, history in self._disk_rule.get_final_histories().items()
-            if sid not in self._damages
-        ]
+        undamaged = [(zxid, sid) for sid, zxid in disk_zxids.items() if sid not in self._damages]
         zxid, server = max(undamaged, default=(0, 0))
         return replace(
             incident,
             replaced=tuple(disk for disk, _ in self._replaced_disks.values()),
-            loss=loss,
+            loss=loss or incident.loss,
             changed=unknown_membership_reason,
             damages=tuple(self._damages.values()),
             sound=(server, Hex(zxid)) if self._damages and zxid else None,
         )
+
+    def list_problems(self) -> Iterator[Problem]:
+        """Yield the problems of the incident, other than an outage or a data loss. Call after `summarize_incident`."""
+        incident = self._incident
+        if incident is None:
+            return
+        if (split := incident.split_brain) and split.groups:
+            yield Problem(ProblemKind.TWO_LEADERS, tuple(leader for leader, _ in split.groups))
+        if split and split.standalone:
+            named = tuple(sid for sid in split.standalone if sid != incident.anonymous)
+            yield Problem(ProblemKind.STANDALONE_BESIDE_ENSEMBLE, named)
+        if incident.loss and incident.loss.still_on and self._loss is None:
+            yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
+        for status in self._statuses.values():
+            for error in status.list_complaints():
+                if error.about == "id" and status.server not in incident.out:
+                    yield Problem(ProblemKind.DUPLICATE_ID, (status.server,), at=error.at)
+        if incident.leader is None and not incident.is_outage:
+            if incident.anonymous is None:
+                yield Problem(ProblemKind.LEADER_UNKNOWN)
+            else:
+                yield Problem(ProblemKind.UNACCOUNTED_SERVER)
+        elif incident.unaccounted:
+            sids = (item.server for item in incident.unaccounted if item.server != incident.anonymous)
+            yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sids))

@@ -1,0 +1,60 @@
+"""Builds the `ServerInventory` of a recording."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from functools import cache
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
+from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.readers.logs.rotation import sort_rotated_files
+from zabcheck.traces.results.inventory import ServerInventory
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.readers.logs.files import ServerLog
+
+# The name of PrepRequestProcessor's thread. On a leader, the port is -1.
+STANDALONE_THREAD_PATTERN = re.compile(rb"ProcessThread\(sid:0 cport:\d")
+
+
+def build_inventory(recording: OpenRecording) -> ServerInventory:
+    """Return the servers that have files in the recording."""
+    files = recording.files
+    anonymous_logs = files.logs.get(files.anonymous_server, {}) if files.anonymous_server is not None else {}
+
+    reports = read_server_reports(files.server_reports)
+
+    @cache
+    def read_last_line_time(sid: int) -> float | None:
+        times = (_read_last_line_time(logs) for logs in files.logs.get(sid, {}).values())
+        return max((time for time in times if time is not None), default=None)
+
+    return ServerInventory(
+        supplied=frozenset({*files.logs, *files.disks, *files.server_reports, *files.server_folders})
+        | (frozenset(files.named_servers) & frozenset(recording.members.sids)),
+        with_log=frozenset(files.logs),
+        anonymous=files.anonymous_server,
+        is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
+        modes={report.server: report.mode for report in reports.reports} if reports else {},
+        read_last_line_time=read_last_line_time,
+    )
+
+
+def _has_standalone_thread(logs: Iterable[ServerLog]) -> bool:
+    return any(STANDALONE_THREAD_PATTERN.search(read_prefix(log, SNIFF_BYTES)) for log in logs)
+
+
+def _read_last_line_time(logs: list[ServerLog]) -> float | None:
+    """Return the last timestamp in the newest of a log's rotated files."""
+    newest, time = sort_rotated_files({log.name for log in logs})[-1], None
+    with suppress(UnreadableError):  # reported when the events are read
+        for line in chain.from_iterable(log.read_lines() for log in logs if log.name == newest):
+            time = time if line.wall is None else line.wall
+    return time

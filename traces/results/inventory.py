@@ -1,0 +1,28 @@
+"""The facts about a recording's servers that come from its files rather than from its events."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from zabcheck.traces.results.server_reports import ServerMode
+
+
+@dataclass(frozen=True)
+class ServerInventory:
+    """The servers whose files were supplied."""
+
+    supplied: frozenset[int] = frozenset()
+    """The servers with any file, usable or not."""
+    with_log: frozenset[int] = frozenset()
+    anonymous: int | None = None
+    """The placeholder id of a server whose files do not name one."""
+    is_anonymous_standalone: bool = False
+    """Whether the thread names in that server's log are those of a standalone server."""
+    modes: Mapping[int, ServerMode] = field(default_factory=dict)
+    """The mode in each server's ``srvr`` or ``mntr`` output."""
+    read_last_line_time: Callable[[int], float | None] = field(default=lambda _sid: None, compare=False)
+    """Returns the time of a server's last log line, which need not be an event. May read a whole file."""

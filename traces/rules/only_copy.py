@@ -1,0 +1,60 @@
+"""Detects probable data loss from a server that is ahead of its leader.
+
+A transaction of epoch e proves that a quorum accepted e, so every later leader has a higher epoch. A leader with a
+lower one was elected by servers that lost their data. The logs need not show that loss, or the commits.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.event import Hex
+from zabcheck.traces.results.incident import DataLoss, format_log_time
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.traces.rules.leadership import LeaderGroup
+    from zabcheck.traces.rules.server_state import ServerStatus
+
+STALE_LEADER_PATTERN = re.compile(r"Leaders epoch, ([0-9a-f]{1,16}) is less than accepted epoch")
+
+
+def find_only_copy(
+    statuses: Mapping[int, ServerStatus], group: LeaderGroup | None, disk_zxids: Mapping[int, int]
+) -> DataLoss | None:
+    """Return the loss if servers outside the leader's ``group`` have transactions of a later epoch than the leader's.
+
+    ``disk_zxids`` has the last zxid of each supplied data directory.
+    """
+    zxids = {sid: status.last_known_zxid for sid, status in statuses.items()}
+    zxids |= {sid: max(zxid, zxids.get(sid, 0)) for sid, zxid in disk_zxids.items()}
+    ahead = {
+        sid: zxid
+        for sid, zxid in zxids.items()
+        if (epoch := _find_leader_epoch(statuses.get(sid), group)) is not None and zxid >> 32 > epoch
+    }
+    if not ahead or (group and ahead.keys() & group.sids):
+        return None  # a disk that is ahead of its own server's log was copied later than the log
+    return DataLoss(
+        after=Hex(group.leader.election_zxid if group else 0),
+        until=Hex(max(ahead.values())),
+        when=format_log_time(group.leader.last_serving_start if group else None),
+        still_on=tuple(sorted(ahead)),
+        is_probable=True,
+    )
+
+
+def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:
+    """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
+    for activity, reason, *_ in reversed(status.errors if status else {}):
+        if activity == "join" and (match := STALE_LEADER_PATTERN.search(reason)):
+            return int(match[1]) if match[1].isdigit() else None
+    if group is None or not group.leader.epoch:
+        return None
+    if status is None or status.log_end_time is None:
+        return group.leader.epoch
+    # The leader's log may simply end earlier than this server's. Only the clocks can exclude that.
+    start, last_served = group.leader.last_serving_start, status.last_serving_start or status.log_end_time
+    return group.leader.epoch if start is not None and last_served < start else None
