@@ -140,7 +140,7 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     _assign_disks(files, disks, owners, read_errors)
     _assign_reports(files, reports, owners, read_errors)
     others = (*files.unrecognized, *(source.name for source in files.configurations))
-    files.named_servers = {sid for name in others if (sid := owners.find_owner(name)) is not None}
+    files.named_servers = {owner for owner in map(owners.find_owner, others) if owner is not None}
     return files
 
 

@@ -6,6 +6,7 @@ server found the next one, and a sampled log may omit either.
 
 from __future__ import annotations
 
+import math
 import re
 from typing import TYPE_CHECKING
 
@@ -97,7 +98,7 @@ def _lacks_running_quorum(
         for sid, first, last in refusals
         if last - first >= ELECTION_GRACE_SECONDS
         and (status.log_end_time or 0) - last < ELECTION_GRACE_SECONDS
-        and (inventory.read_last_line_time(sid) or last) <= first
+        and (inventory.read_last_line_time(sid) or math.inf) <= status.convert_time(first, sid)
     }
     return bool(stopped) and not members.is_quorum(frozenset(members.voters) - stopped)
 
@@ -116,7 +117,11 @@ def find_stopped_peers(status: ServerStatus, statuses: Mapping[int, ServerStatus
     """
     for sid, occurrences in _list_refusals(status):
         peer = statuses.get(sid)
-        if peer and not peer.is_reported and (occurrences.last.wall or 0) > (peer.log_end_time or 0):
+        if (
+            peer
+            and not peer.is_reported
+            and status.convert_time(occurrences.last.wall, sid) > (peer.log_end_time or 0)
+        ):
             yield sid
 
 

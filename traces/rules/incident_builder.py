@@ -144,7 +144,11 @@ def _build_ensemble_incident(
             status.last_serving_leader == leader or (status.last_serving_leader is None and status.is_serving)
         )
     ]
-    departed = _find_departed_learners(statuses[leader], members) if leader in statuses else {}
+    departed = (
+        _find_departed_learners(statuses[leader], members)
+        if leader is not None and leader in statuses
+        else {}
+    )
     since = min(
         (status.last_serving_start for status in following if status.last_serving_start is not None),
         default=None,
@@ -192,7 +196,8 @@ def _rejoined_after_log(status: ServerStatus, statuses: Mapping[int, ServerStatu
     if status.is_stopped or status.is_reported or status.count_most_repeated_error("join"):
         return False
     return status.log_end_time is not None and any(
-        (leader.last_learner_events[status.server].wall or 0) > status.log_end_time + ELECTION_GRACE_SECONDS
+        leader.convert_time(leader.last_learner_events[status.server].wall, status.server)
+        > status.log_end_time + ELECTION_GRACE_SECONDS
         for leader in statuses.values()
         if leader.is_serving and status.server in leader.find_connected_learners()
     )
@@ -210,7 +215,7 @@ def _find_vouched_servers(
         for sid, event in statuses[leader].last_learner_events.items():
             # The leader may have been killed, so a later complaint of the learner takes precedence.
             complaint_time = statuses[sid].last_leaderless_time if sid in statuses else None
-            if sid in unknown and (complaint_time or 0) <= (event.wall or 0):
+            if sid in unknown and (complaint_time or 0) <= statuses[leader].convert_time(event.wall, sid):
                 yield sid
 
 

@@ -118,16 +118,15 @@ def _are_concurrent(
     if one.leader.is_reported and other.leader.is_reported:
         return True
 
-    def logs_after(group: LeaderGroup, time: float | None) -> bool:
-        return time is not None and any(
-            (inventory.read_last_line_time(sid) or statuses[sid].log_end_time or 0) > time
+    def logs_after(group: LeaderGroup, rival: ServerStatus) -> bool:
+        return rival.last_serving_start is not None and any(
+            (inventory.read_last_line_time(sid) or statuses[sid].log_end_time or 0)
+            > rival.convert_time(rival.last_serving_start, sid)
             for sid in group.sids & statuses.keys()
             if statuses[sid].is_serving
         )
 
-    return logs_after(one, other.leader.last_serving_start) and logs_after(
-        other, one.leader.last_serving_start
-    )
+    return logs_after(one, other.leader) and logs_after(other, one.leader)
 
 
 def select_leader(

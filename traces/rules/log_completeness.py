@@ -18,7 +18,7 @@ from zabcheck.traces.event import (
 
 # The steps that can directly precede each step at INFO level. A reconfiguration changes roles without an election.
 PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
-    ElectionBegan: (Looking,),
+    ElectionBegan: (Looking, ElectionBegan),
     RoleTaken: (ElectionBegan, Looking, Left, RoleTaken),
     SyncReceived: (RoleTaken,),
     UptodateReceived: (RoleTaken, SyncReceived),

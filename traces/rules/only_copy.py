@@ -56,5 +56,5 @@ def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -
     if status is None or status.log_end_time is None:
         return group.leader.epoch
     # The leader's log may simply end earlier than this server's. Only the clocks can exclude that.
-    start, last_served = group.leader.last_serving_start, status.last_serving_start or status.log_end_time
-    return group.leader.epoch if start is not None and last_served < start else None
+    start = group.leader.convert_time(group.leader.last_serving_start, status.server)
+    return group.leader.epoch if (status.last_serving_start or status.log_end_time) < start else None

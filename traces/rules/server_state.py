@@ -73,6 +73,7 @@ class ServerStatus:
     looking_since: float | None = None  # like `leaderless_since`, but also cleared on restart
     last_leaderless_time: float | None = None
     log_end_time: float | None = None
+    clock_offsets: dict[int | None, float] = field(default_factory=dict)  # by sid: its clock minus this one
     epoch: int = 0  # the highest that the server was in
     persisted_epoch: int = 0  # the highest on disk, as proved by votes, activations and first proposals
     awaits_first_vote: bool = False  # since the last start
@@ -99,6 +100,10 @@ class ServerStatus:
         if self.is_serving:
             return self.last_serving_leader is not None
         return self.is_reported or (self.logs_info and self.status_known and not self.steps.is_sampled)
+
+    def convert_time(self, time: float | None, sid: int) -> float:
+        """Convert a time on this server's clock to that of server ``sid``. An unknown time becomes 0."""
+        return 0.0 if time is None else time + self.clock_offsets.get(sid, 0.0)
 
     def mark_serving(self, event: Base, *, clear_errors: bool = True) -> None:
         """Record that the server serves clients from this event on, and clear its errors."""

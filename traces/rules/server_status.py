@@ -132,7 +132,7 @@ class ServerStatusRule(Rule):
                 self._on_zxid_event,
             ),
         }
-        return self._handlers | dict.fromkeys(STEP_EVENTS, self._on_step)
+        return {**self._handlers, **dict.fromkeys(STEP_EVENTS, self._on_step)}
 
     def _on_step(self, event: Base) -> None:
         """Check that no earlier step of the server's election or role is missing, then handle the event."""
@@ -475,6 +475,9 @@ class ServerStatusRule(Rule):
             self._get_status_by_id(sid)
         for sid, status in self._statuses.items():
             status.end_log(self.context.last_events.get(self.context.log_tracks.get(sid, "")))
+            status.clock_offsets = {
+                b: offset for (a, b), offset in self.context.clock_offsets.items() if a == sid
+            }
         for sid, mode in self._inventory.modes.items():
             self._get_status_by_id(sid).apply_reported_mode(mode)
         histories = self._disk_rule.get_final_histories()

@@ -170,7 +170,7 @@ def test_diagnoses_bind_failure(tmp_path: Path, golden) -> None:
     assert compute_exit_status(outcome) == ExitStatus.OUTAGE
 
 
-def test_diagnoses_one_way_partition(tmp_path: Path, golden) -> None:
+def test_draws_no_conclusion_from_a_missing_complaint(tmp_path: Path, golden) -> None:
     folder = write("firewall", tmp_path)
     log = folder / "s2" / "zookeeper.log"
     log.write_text(log.read_text().replace("channel to 1 at", "channel to 3 at"))
