@@ -24,6 +24,8 @@ from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
 from zabcheck.traces.rules.durability import DurabilityRule
 from zabcheck.traces.rules.logs.elections import ElectionRule
 from zabcheck.traces.rules.logs.epochs import EpochRule
+from zabcheck.traces.rules.logs.missing_evidence import MissingEvidenceRule
+from zabcheck.traces.rules.logs.segments import LogSegmentRule
 from zabcheck.traces.rules.logs.synchronization import SynchronizationRule
 from zabcheck.traces.rules.logs.transactions import TransactionRule
 from zabcheck.traces.rules.logs.vote_delivery import VoteDeliveryRule
@@ -176,6 +178,9 @@ class Validator:
             LockQueueRule(context),
             self.capture_usage,
         ]
+        if self.detect_gaps:
+            log_segments = LogSegmentRule(context)
+            self._rules = [log_segments, *self._rules, MissingEvidenceRule(context, log_segments)]
         self._membership = MembershipRule(
             context, self._rules, unknown_membership_reason=self.unknown_membership_reason
         )
