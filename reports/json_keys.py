@@ -140,11 +140,13 @@ ANOMALY: Keys = ("kind", "text", "events")
 REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "at", "to", "address")
 REPLACED_DISK: Keys = ("server", "when", "had", "has")
 DAMAGED_FILE: Keys = ("server", "what", "last")
-DATA_LOSS: Keys = ("after", "until", "when", "still_on")
+DATA_LOSS: Keys = ("after", "until", "when", "still_on", "is_probable")
 INCIDENT: Keys = (
     *("leader", "is_outage", "since", "followers", "parted", "voters", "needed", "left", "out"),
     *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),
-    *(JsonKey("damages", DAMAGED_FILE), "sound", "changed"),
+    *(JsonKey("damages", DAMAGED_FILE), "sound", "changed", "is_standalone", "anonymous", "absent"),
+    JsonKey("unaccounted", ("server", "reason")),
+    JsonKey("split_brain", ("groups", "standalone", "known_bug")),
 )
 
 # model/zookeeper/catalog/bugs.py

@@ -16,6 +16,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Notified, Started
+from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.parser import ServerLogParser
@@ -95,7 +96,9 @@ class LiveValidator:
     def __init__(self, recording: OpenRecording) -> None:
         self.recording = recording
         self._validator = Validator(
-            recording.members, unknown_membership_reason=recording.membership_conflict
+            recording.members,
+            unknown_membership_reason=recording.membership_conflict,
+            inventory=build_inventory(recording),
         )
         self._logs = {
             sid: _LiveLog(sid, rotation_groups[min(rotation_groups)])

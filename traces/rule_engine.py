@@ -12,6 +12,7 @@ from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, U
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
 from zabcheck.traces.results.finding import load_renderer
+from zabcheck.traces.results.inventory import ServerInventory
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason, Outcome, PropertyOutcome
 from zabcheck.traces.results.status import ProblemKind
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
@@ -155,6 +156,7 @@ class Validator:
     unknown_membership_reason: str | None = (
         None  # set if the inputs already show a changed or conflicting membership
     )
+    inventory: ServerInventory = field(default_factory=ServerInventory, kw_only=True)
     detect_gaps: bool = True  # false when a subset of the events is fed deliberately
 
     def __post_init__(self) -> None:
@@ -184,7 +186,7 @@ class Validator:
         self._membership = MembershipRule(
             context, self._rules, unknown_membership_reason=self.unknown_membership_reason
         )
-        self._server_status = ServerStatusRule(context, disk_rule)
+        self._server_status = ServerStatusRule(context, disk_rule, self.inventory)
         self._rules += [self._membership, self._server_status]
         self._coverage = CoverageTracker(context.roles)
         self._handlers: dict[type[Base], list[Callable[[Any], None]]] = {}

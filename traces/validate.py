@@ -15,6 +15,7 @@ from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.redaction import RedactedRecording
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
@@ -67,9 +68,14 @@ def validate_recording(
             shipped(recording.model_name), list(recording.read_events()), replace(limits, states=states)
         )
     start_time, outcomes, unfinished = time.monotonic(), [], None
+    inventory = build_inventory(recording)
     for view in range(recording.view_count):
         validator, unfinished = (
-            Validator(recording.members, unknown_membership_reason=recording.membership_conflict),
+            Validator(
+                recording.members,
+                unknown_membership_reason=recording.membership_conflict,
+                inventory=inventory,
+            ),
             None,
         )
         try:
@@ -77,7 +83,9 @@ def validate_recording(
             if (learned := validator.discovered_members) != recording.members:
                 # The events revealed reconfigurations, so repeat the pass with the full configuration history.
                 recording = replace(recording, members=learned)
-                validator = Validator(learned, unknown_membership_reason=recording.membership_conflict)
+                validator = Validator(
+                    learned, unknown_membership_reason=recording.membership_conflict, inventory=inventory
+                )
                 validator.feed(_iter_within_limits(recording.read_events(view), limits, start_time, listener))
         except StopSearch as stop:
             unfinished = stop.reason
