@@ -15,12 +15,15 @@ from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.event import Snapshot
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.redaction import RedactedRecording
+from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rule_engine import Validator, merge_outcomes
+from zabcheck.traces.rules.replicas import check_replicas
 from zabcheck.traces.step_matching.adapter import validate_step_recording
 
 if TYPE_CHECKING:
@@ -50,6 +53,7 @@ def validate_recording(
     recording: OpenRecording,
     limits: Limits | None = None,
     listener: Callable[[int, Base], None] | None = None,
+    comparison_listener: Callable[[str], None] | None = None,
 ) -> Outcome:
     """Validate every view of a recording and return the combined outcome.
 
@@ -59,6 +63,7 @@ def validate_recording(
             recordings of a model's own steps.
         listener: called every `LIMIT_CHECK_INTERVAL` events with the event count and the next event. It may raise
             `StopSearch` to end the validation with the findings so far.
+        comparison_listener: like ``listener``, but called with the current step while data trees are compared.
     """
     limits = limits or Limits()
     if recording.model_name is not None:
@@ -93,7 +98,19 @@ def validate_recording(
         if unfinished:
             break
         outcomes[-1] = outcomes[-1].add_problems(*_find_unused_captures(recording, validator))
-    outcome = add_advice(merge_outcomes(outcomes), recording.conflict_kind)
+
+    def on_comparison_progress(step: str) -> None:
+        check_limits(limits, start_time)
+        if comparison_listener is not None:
+            comparison_listener(step)
+
+    outcome, comparison_start = merge_outcomes(outcomes), time.monotonic()
+    if not unfinished and (replicas := check_replicas(recording, on_comparison_progress)):
+        outcome = replace(
+            outcome, replicas=replicas, seconds=outcome.seconds + time.monotonic() - comparison_start
+        )
+    outcome = replace(outcome, server_reports=read_server_reports(recording.files.server_reports))
+    outcome = add_advice(outcome, recording.conflict_kind)
     return add_ingest_remarks(
         recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
     )
@@ -178,7 +195,8 @@ def _iter_within_limits(
 ) -> Iterator[Base]:
     """Yield ``events``, periodically checking the limits and calling ``listener``."""
     for number, event in enumerate(events):
-        if number % LIMIT_CHECK_INTERVAL == 0:
+        # One `Snapshot` event can take seconds to read.
+        if number % LIMIT_CHECK_INTERVAL == 0 or type(event) is Snapshot:
             check_limits(limits, start_time)
             if listener is not None:
                 listener(number, event)

@@ -133,7 +133,8 @@ def run(arguments: Sequence[str]) -> int:
             announce_bundled(paths)
             recording = open_recording(paths, args.release, args.config, locks, names, allow_bundled=True)
             with interrupts, _show_read_progress(interrupts) as listener:
-                outcome = validate_recording(recording, parse_limits(vars(args)), listener)
+                show_step = interrupts.wrap_listener(redraw_status_line)
+                outcome = validate_recording(recording, parse_limits(vars(args)), listener, show_step)
         if recording.model_name is None:
             coverage.merge(outcome.coverage)
         page = build_validation_page(outcome, shown_paths) if writer.needs_diagram else None
