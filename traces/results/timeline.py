@@ -1,0 +1,120 @@
+"""The history of an ensemble in its logs: the intervals without a leader, and the warnings that servers logged.
+
+Times are seconds since 1970 on the clock of `IncidentTimeline.reference`. The exception is a server whose clock
+could not be aligned, whose times stay on its own clock.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import SymptomName
+
+# This many expiries in one burst suggest a common cause. Single sessions expire in normal operation.
+MIN_EXPIRY_BURST = 5
+
+Precision = Literal["exact", "at least", "about"]
+
+
+@dataclass(frozen=True)
+class WarningBurst:
+    """Occurrences of one symptom on one server in quick succession."""
+
+    server: int
+    symptom: SymptomName
+    start: float
+    """the time of the first line; for a pause or an fsync, the time at which that began"""
+    end: float
+    count: int
+    max_milliseconds: int | None
+    at: str
+    """the log location of the first line"""
+
+
+@dataclass(frozen=True)
+class SymptomSummary:
+    """All occurrences of one symptom on one server. Errors with different causes are summarized separately."""
+
+    server: int
+    symptom: SymptomName
+    count: int
+    first: float | None
+    last: float | None
+    max_milliseconds: int | None
+    largest_burst: int
+    text: str
+    """the innermost cause of the first occurrence; empty for the errors beyond the limit on distinct causes"""
+    at: str
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether a healthy ensemble logs this too."""
+        return self.symptom == "session expired" and self.largest_burst < MIN_EXPIRY_BURST
+
+
+@dataclass(frozen=True)
+class LeaderlessInterval:
+    """A period from the detection of a leader's failure, or from the start of the servers, to the next leader."""
+
+    start: float
+    end: float
+    """the end of the logs if `is_ongoing`"""
+    precision: Precision
+    """``"at least"`` if a boundary was not logged; ``"about"`` if the logs of some servers are missing"""
+    is_startup: bool = False
+    """whether the logs show no earlier leader"""
+    is_ongoing: bool = False
+    old_leader: int | None = None
+    new_leader: int | None = None
+    epoch: int | None = None
+    """the new leader's epoch"""
+    at: str = ""
+    """the log location of the start"""
+    warnings: tuple[WarningBurst, ...] = ()
+    """the bursts during the interval and shortly before, most severe first"""
+
+    @property
+    def seconds(self) -> float:
+        return self.end - self.start
+
+
+@dataclass(frozen=True)
+class ServingPeriod:
+    """A period in which a server served clients, or in which its log shows nothing to the contrary."""
+
+    server: int
+    is_leader: bool
+    start: float
+    end: float
+
+
+@dataclass(frozen=True)
+class ServerClock:
+    """The difference between a server's clock and the reference clock, from time zones or skew."""
+
+    server: int
+    offset: float | None
+    """seconds ahead of the reference; ``None`` if the logs share no message that would show the offset"""
+
+
+@dataclass(frozen=True)
+class IncidentTimeline:
+    """The leaderless intervals and warnings in the server logs of a recording, each in order of time."""
+
+    reference: int
+    """the server whose clock the times refer to"""
+    clocks: tuple[ServerClock, ...]
+    intervals: tuple[LeaderlessInterval, ...]
+    symptoms: tuple[SymptomSummary, ...]
+    """most severe first"""
+    bursts: tuple[WarningBurst, ...]
+    serving: tuple[ServingPeriod, ...]
+    is_truncated: bool = False
+    """whether the oldest intervals or bursts were dropped to bound memory; `symptoms` always counts all lines"""
+
+    @property
+    def interruptions(self) -> tuple[LeaderlessInterval, ...]:
+        """The intervals that follow the loss of a leader."""
+        return tuple(interval for interval in self.intervals if not interval.is_startup)

@@ -1,0 +1,95 @@
+"""Reports the servers that logged a digest mismatch and were not repaired afterwards."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.event import Alarm, Applied, FirstProposal, Loaded, Started, SyncReceived, UptodateReceived
+from zabcheck.traces.results.status import Problem, ProblemKind
+from zabcheck.traces.rules.base import Rule
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+
+
+@dataclass
+class _Mismatch:
+    """A server's first unrepaired mismatch, and the progress of a repair since its latest mismatch."""
+
+    alarm: Alarm
+    has_restarted: bool = False
+    is_receiving_snapshot: bool = False
+
+
+class LoggedDigestRule(Rule):
+    """Tracks whether each server's data tree is known to differ from that of its leader.
+
+    A mismatch is repaired by a completed SNAP or an empty disk. A restart alone reloads the same tree. But every
+    process logs its first mismatch, so a restarted follower that takes new transactions without one is repaired.
+    """
+
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self._mismatches: dict[int | None, _Mismatch] = {}
+        # The zxid of the last SNAP that the current process received.
+        self._snapshot_zxids: dict[int | None, int] = {}
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Alarm: self._on_alarm,
+            Started: self._on_started,
+            Loaded: self._on_loaded,
+            SyncReceived: self._on_sync_received,
+            UptodateReceived: self._on_uptodate,
+            FirstProposal: self._on_first_proposal,
+            Applied: self._on_applied,
+        }
+
+    def _on_alarm(self, event: Alarm) -> None:
+        """Record a mismatch. The rate-limited message may be logged late, after a SNAP has replaced the tree."""
+        is_obsolete = event.zxid is not None and event.zxid <= self._snapshot_zxids.get(event.server, -1)
+        if event.what == "digest mismatch" and not is_obsolete:
+            earlier = self._mismatches.get(event.server)
+            self._mismatches[event.server] = _Mismatch(earlier.alarm if earlier else event)
+
+    def _on_started(self, event: Started) -> None:
+        self._snapshot_zxids.pop(event.server, None)
+        if mismatch := self._mismatches.get(event.server):
+            mismatch.has_restarted, mismatch.is_receiving_snapshot = True, False
+
+    def _on_loaded(self, event: Loaded) -> None:
+        if event.zxid == 0:
+            self._mark_repaired(event)
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        if event.mode == "snap":
+            self._snapshot_zxids[event.server] = event.zxid
+        if mismatch := self._mismatches.get(event.server):
+            mismatch.is_receiving_snapshot = event.mode == "snap"
+
+    def _on_uptodate(self, event: UptodateReceived) -> None:
+        if (mismatch := self._mismatches.get(event.server)) and mismatch.is_receiving_snapshot:
+            self._mark_repaired(event)
+
+    def _on_first_proposal(self, event: FirstProposal) -> None:
+        if (mismatch := self._mismatches.get(event.server)) and mismatch.has_restarted:
+            self._mark_repaired(event)
+
+    def _on_applied(self, event: Applied) -> None:
+        """Treat a digest in a DEBUG log as a repair, since a server logs one only if it matches."""
+        if self._mismatches and event.digest is not None:
+            self._mark_repaired(event)
+
+    def _mark_repaired(self, event: Base) -> None:
+        self._mismatches.pop(event.server, None)
+
+    def list_problems(self) -> Iterator[Problem]:
+        """Yield one problem for all servers with an unrepaired mismatch, located at the first of them."""
+        if self._mismatches:
+            sids = tuple(sorted(sid or 0 for sid in self._mismatches))
+            first = next(iter(self._mismatches.values())).alarm
+            yield Problem(ProblemKind.LOGGED_DIGEST_MISMATCH, sids, at=first.at)

@@ -1,0 +1,110 @@
+"""Estimates the offsets between servers' clocks from the messages that both the sender and the receiver log.
+
+A message is received after it is sent, so each one bounds the offset from one side, as in NTP. The estimate is the
+offset that contradicts the fewest messages, preferring zero and then the difference between two time zones.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable
+
+    from zabcheck.traces.event import Base, FirstProposal, Notified, SyncReceived, SyncSent
+
+# All time zones differ by multiples of this.
+ZONE_STEP_SECONDS = 900
+# A sender may log a message this long after the receiver does. Smaller offsets are not corrected.
+TOLERANCE_SECONDS = 2.0
+# An offset is accepted only if some message then took less than this to arrive.
+MAX_DELAY_SECONDS = 60.0
+# Per server and direction; the oldest are dropped.
+MAX_MESSAGES = 256
+
+MessageTimes = dict["Hashable", float]
+
+
+class ClockAligner:
+    """Collects the times at which each server sent and received identifiable messages."""
+
+    def __init__(self) -> None:
+        # A message may be repeated, so only its first send is known to precede its last receipt.
+        self._first_sent: defaultdict[int, MessageTimes] = defaultdict(dict)
+        self._last_received: defaultdict[int, MessageTimes] = defaultdict(dict)
+        self._first_proposals: defaultdict[int, MessageTimes] = defaultdict(dict)
+
+    def on_notified(self, event: Notified) -> None:
+        """Record a vote. A server's notification to itself marks the time of sending."""
+        if event.state == "looking":
+            key = event.sender, event.round, event.leader, event.zxid, event.epoch
+            if event.sender == event.server:
+                _record(self._first_sent, event, key, overwrite=False)
+            else:
+                _record(self._last_received, event, key, overwrite=True)
+
+    def on_sync_sent(self, event: SyncSent) -> None:
+        _record(self._first_sent, event, (event.learner, event.mode, event.zxid), overwrite=False)
+
+    def on_sync_received(self, event: SyncReceived) -> None:
+        _record(self._last_received, event, (event.server, event.mode, event.zxid), overwrite=True)
+
+    def on_first_proposal(self, event: FirstProposal) -> None:
+        _record(self._first_proposals, event, event.zxid, overwrite=False)
+
+    def align(self, sids: Iterable[int]) -> list[dict[int, float]]:
+        """Partition the servers into groups with known offsets. Each group maps its sids to seconds ahead of its first."""
+        remaining, groups = sorted(sids), []
+        while remaining:
+            queue = [remaining.pop(0)]
+            offsets = {queue[0]: 0.0}
+            for known in queue:
+                for sid in list(remaining):
+                    if (offset := self._estimate_offset(known, sid)) is not None:
+                        offsets[sid] = offsets[known] + offset
+                        remaining.remove(sid)
+                        queue.append(sid)
+            groups.append(offsets)
+        return groups
+
+    def _estimate_offset(self, base: int, other: int) -> float | None:
+        """Return the seconds by which the clock of ``other`` is ahead of that of ``base``, if the logs show that."""
+        upper = _subtract_times(self._last_received[other], self._first_sent[base])
+        lower = _subtract_times(self._first_sent[other], self._last_received[base])
+        if not (upper or lower):
+            # Logs at WARN level have only this: followers receive a proposal at about the same time.
+            differences = _subtract_times(self._first_proposals[other], self._first_proposals[base])
+            zones = [_round_to_zone(d) for d in differences if abs(d - _round_to_zone(d)) < MAX_DELAY_SECONDS]
+            return max(zones, key=zones.count, default=None)
+
+        def rank(offset: float) -> tuple[int, bool, float]:
+            contradicted = sum(offset > bound + TOLERANCE_SECONDS for bound in upper)
+            contradicted += sum(offset < bound - TOLERANCE_SECONDS for bound in lower)
+            return contradicted, offset % ZONE_STEP_SECONDS != 0, abs(offset)
+
+        def is_supported(offset: float) -> bool:
+            return any(abs(bound - offset) < MAX_DELAY_SECONDS for bound in upper + lower)
+
+        candidates = set(map(_round_to_zone, upper + lower))
+        if upper and lower:
+            # Skew needs bounds from both sides, since a late message looks the same.
+            candidates |= {float(round((min(upper) + max(lower)) / 2))}
+        return min(filter(is_supported, candidates), key=rank, default=None)
+
+
+def _record(tables: defaultdict[int, MessageTimes], event: Base, key: Hashable, *, overwrite: bool) -> None:
+    times = tables[event.server or 0]
+    if event.wall is not None and (overwrite or key not in times):
+        times[key] = event.wall
+        if len(times) > MAX_MESSAGES:
+            del times[next(iter(times))]
+
+
+def _subtract_times(left: MessageTimes, right: MessageTimes) -> list[float]:
+    """Return the time difference for each message that is in both tables."""
+    return [time - right[key] for key, time in left.items() if key in right]
+
+
+def _round_to_zone(seconds: float) -> float:
+    return float(round(seconds / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS)

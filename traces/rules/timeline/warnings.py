@@ -1,0 +1,129 @@
+"""Counts one server's warnings in bounded memory, and assigns bursts of warnings to leaderless intervals."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections import defaultdict, deque
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, get_args
+
+from zabcheck.traces.event import SymptomName
+from zabcheck.traces.results.timeline import SymptomSummary, WarningBurst
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from zabcheck.traces.event import Warned
+    from zabcheck.traces.results.timeline import LeaderlessInterval
+
+SEVERITY_RANK = {symptom: rank for rank, symptom in enumerate(get_args(SymptomName))}
+# A burst ends at a longer pause between two lines, or after `MAX_BURST_SECONDS`.
+BURST_GAP_SECONDS = 5.0
+MAX_BURST_SECONDS = 30.0
+# Per server and symptom, so that frequent warnings do not displace rare ones. The oldest are dropped.
+MAX_BURSTS = 500
+# Per server. Further causes are counted together.
+MAX_DISTINCT_ERRORS = 50
+# A warning is listed with an interval that starts at most this long after it.
+LOOKBACK_SECONDS = 30.0
+MAX_BURSTS_PER_INTERVAL = 20
+# Errors that differ only in ids, ports or sizes have the same cause. A pseudonym's number identifies its cause.
+VARIABLE_PART_PATTERN = re.compile(r"0x[0-9a-f]+|(?<!message-)(?<!\d)\d+")
+
+
+@dataclass(slots=True)
+class _Tally:
+    """A run of occurrences of one symptom."""
+
+    first: Warned
+    last_time: float | None = None
+    count: int = 0
+    max_milliseconds: int | None = None
+    largest_burst: int = 0
+
+    def add(self, event: Warned) -> None:
+        self.last_time, self.count = event.wall, self.count + event.count
+        if event.milliseconds is not None:
+            self.max_milliseconds = max(self.max_milliseconds or 0, event.milliseconds)
+
+    def is_continued_at(self, time: float) -> bool:
+        """Return whether a line at this time belongs to the same burst."""
+        return (
+            abs(time - (self.last_time or 0)) <= BURST_GAP_SECONDS
+            and time - (self.first.wall or 0) <= MAX_BURST_SECONDS
+        )
+
+
+class WarningHistory:
+    """The totals and the latest bursts of one server's warnings."""
+
+    def __init__(self, server: int) -> None:
+        self.server = server
+        self.is_truncated = False
+        self.last_warning: Warned | None = None
+        # By symptom and, for errors, cause. The cause is ``None`` beyond `MAX_DISTINCT_ERRORS`.
+        self._totals: dict[tuple[SymptomName, str | None], _Tally] = {}
+        self._bursts: defaultdict[SymptomName, deque[_Tally]] = defaultdict(lambda: deque(maxlen=MAX_BURSTS))
+
+    def add(self, event: Warned) -> None:
+        """Count a warning."""
+        self.last_warning = event
+        cause: str | None = VARIABLE_PART_PATTERN.sub("", event.text or "") if event.symptom == "error" else ""
+        if cause and (event.symptom, cause) not in self._totals and len(self._totals) >= MAX_DISTINCT_ERRORS:
+            cause = None
+        total = self._totals.get((event.symptom, cause))
+        if total is None:
+            total = self._totals[event.symptom, cause] = _Tally(event)
+        total.add(event)
+        if event.wall is None:
+            total.largest_burst = total.count
+            return
+        bursts = self._bursts[event.symptom]
+        if not (bursts and bursts[-1].is_continued_at(event.wall)):
+            self.is_truncated |= len(bursts) == MAX_BURSTS
+            bursts.append(_Tally(event))
+        bursts[-1].add(event)
+        total.largest_burst = max(total.largest_burst, min(bursts[-1].count, total.count))
+
+    def summarize(self, offset: float) -> Iterator[SymptomSummary]:
+        """Yield the totals, with ``offset`` seconds subtracted from their times."""
+        for (symptom, cause), total in self._totals.items():
+            first, last = (None if time is None else time - offset for time in (total.first.wall, total.last_time))
+            text = "" if cause is None else total.first.text or ""
+            yield SymptomSummary(
+                self.server, symptom, total.count, first, last, total.max_milliseconds, total.largest_burst, text,
+                total.first.at,
+            )  # fmt: skip
+
+    def list_bursts(self, offset: float) -> Iterator[WarningBurst]:
+        """Yield the bursts, with ``offset`` seconds subtracted from their times."""
+        for symptom, bursts in self._bursts.items():
+            for burst in bursts:
+                start = (burst.first.wall or 0) - max(burst.first.milliseconds or 0, 0) / 1000 - offset
+                end = (burst.last_time or 0) - offset
+                yield WarningBurst(
+                    self.server, symptom, start, end, burst.count, burst.max_milliseconds, burst.first.at
+                )
+
+
+def attach_warnings(
+    intervals: Sequence[LeaderlessInterval], bursts: Iterable[WarningBurst]
+) -> Iterator[LeaderlessInterval]:
+    """Yield the intervals with their warnings. A burst belongs to the first interval that ends after its start."""
+    ends = [interval.end for interval in intervals]
+    attached = defaultdict(list)
+    for burst in bursts:
+        index = bisect_left(ends, burst.start)
+        if index < len(intervals) and burst.end >= intervals[index].start - LOOKBACK_SECONDS:
+            attached[index].append(burst)
+    for index, interval in enumerate(intervals):
+        ranked = sorted(
+            attached[index],
+            key=lambda burst: (
+                SEVERITY_RANK[burst.symptom],
+                burst.server != interval.old_leader,
+                -(burst.max_milliseconds or 0),
+            ),
+        )
+        yield replace(interval, warnings=tuple(ranked[:MAX_BURSTS_PER_INTERVAL]))
