@@ -5,7 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.event import Alarm, Applied, FirstProposal, Loaded, Started, SyncReceived, UptodateReceived
+from zabcheck.traces.event import (
+    Alarm,
+    Applied,
+    FirstProposal,
+    Loaded,
+    Started,
+    SyncReceived,
+    UptodateReceived,
+)
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.base import Rule
 

@@ -120,7 +120,9 @@ class IntervalFinder:
         """End the current interval, since a follower serves only under an established leader."""
         is_new_epoch = change.epoch is not None and self._epoch is not None and change.epoch > self._epoch
         if interval := self._open or (self._infer_interval() if is_new_epoch else None):
-            self._unconfirmed = replace(interval, end=change.time, new_leader=change.leader, epoch=change.epoch)
+            self._unconfirmed = replace(
+                interval, end=change.time, new_leader=change.leader, epoch=change.epoch
+            )
             # Otherwise the leader never stopped: the quorum returned in time, or the voters were different then.
             if is_new_epoch or not self._is_leader_active:
                 self.intervals.append(self._unconfirmed)

@@ -30,7 +30,12 @@ from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.timeline import IncidentTimeline, ServerClock
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.timeline.clocks import ClockAligner
-from zabcheck.traces.rules.timeline.intervals import IntervalFinder, ServerState, StateChange, list_serving_periods
+from zabcheck.traces.rules.timeline.intervals import (
+    IntervalFinder,
+    ServerState,
+    StateChange,
+    list_serving_periods,
+)
 from zabcheck.traces.rules.timeline.warnings import SEVERITY_RANK, WarningHistory, attach_warnings
 
 if TYPE_CHECKING:
@@ -106,7 +111,9 @@ class TimelineRule(Rule):
             time = max(time, earliest or time)
             previous_time = min(max(previous_time or time, earliest or 0), time)
             history.changes.append(
-                StateChange(event.server or 0, state, time, event.at, previous_time, history.leader, history.epoch)
+                StateChange(
+                    event.server or 0, state, time, event.at, previous_time, history.leader, history.epoch
+                )
             )
 
     def _on_started(self, event: Started) -> None:
@@ -183,7 +190,9 @@ class TimelineRule(Rule):
         """Count an OutOfMemoryError, unless it was already counted as the exception of the preceding line."""
         warnings = self._get_history(event).warnings
         last = warnings.last_warning
-        if event.what == "out of memory" and not (last and (last.symptom, last.wall) == (event.what, event.wall)):
+        if event.what == "out of memory" and not (
+            last and (last.symptom, last.wall) == (event.what, event.wall)
+        ):
             warnings.add(
                 Warned(event.what, event.text, track=event.track, seq=event.seq, wall=event.wall, at=event.at)
             )
@@ -192,7 +201,9 @@ class TimelineRule(Rule):
         """Return the clock offsets, in seconds, of the largest group of servers whose clocks can be aligned."""
         groups = self.clocks.align(self._histories)
         return max(
-            groups, key=lambda group: (len(group), sum(len(self._histories[sid].changes) for sid in group)), default={}
+            groups,
+            key=lambda group: (len(group), sum(len(self._histories[sid].changes) for sid in group)),
+            default={},
         )
 
     def build_timeline(self, incident: Incident | None) -> IncidentTimeline | None:
@@ -203,7 +214,9 @@ class TimelineRule(Rule):
         histories = sorted(self._histories.items())
         changes = {
             sid: [
-                replace(change, time=change.time - offsets[sid], previous_time=change.previous_time - offsets[sid])
+                replace(
+                    change, time=change.time - offsets[sid], previous_time=change.previous_time - offsets[sid]
+                )
                 for change in history.changes
             ]
             for sid, history in histories
@@ -211,23 +224,36 @@ class TimelineRule(Rule):
         }
         ends = {sid: self._find_log_end(sid) - offsets[sid] for sid in changes}
         # Before this time, the state changes of some server were dropped.
-        horizon = max((kept[0].time for kept in changes.values() if len(kept) == MAX_STATE_CHANGES), default=None)
+        horizon = max(
+            (kept[0].time for kept in changes.values() if len(kept) == MAX_STATE_CHANGES), default=None
+        )
         intervals = self._find_intervals(changes, max(ends.values(), default=0), incident)
         if horizon is not None:
             intervals = [interval for interval in intervals if interval.start > horizon]
         bursts = sorted(
-            (burst for sid, history in histories for burst in history.warnings.list_bursts(offsets.get(sid, 0))),
+            (
+                burst
+                for sid, history in histories
+                for burst in history.warnings.list_bursts(offsets.get(sid, 0))
+            ),
             key=lambda burst: burst.start,
         )
-        symptoms = (total for sid, history in histories for total in history.warnings.summarize(offsets.get(sid, 0)))
+        symptoms = (
+            total for sid, history in histories for total in history.warnings.summarize(offsets.get(sid, 0))
+        )
         return IncidentTimeline(
             reference=min(offsets),
             clocks=tuple(ServerClock(sid, offsets.get(sid)) for sid, _ in histories),
-            intervals=tuple(attach_warnings(intervals, (burst for burst in bursts if burst.server in offsets))),
+            intervals=tuple(
+                attach_warnings(intervals, (burst for burst in bursts if burst.server in offsets))
+            ),
             symptoms=tuple(sorted(symptoms, key=lambda total: (SEVERITY_RANK[total.symptom], -total.count))),
             bursts=tuple(bursts),
-            serving=tuple(period for sid in changes for period in list_serving_periods(changes[sid], ends[sid])),
-            is_truncated=horizon is not None or any(history.warnings.is_truncated for _, history in histories),
+            serving=tuple(
+                period for sid in changes for period in list_serving_periods(changes[sid], ends[sid])
+            ),
+            is_truncated=horizon is not None
+            or any(history.warnings.is_truncated for _, history in histories),
         )
 
     def _find_log_end(self, sid: int) -> float:

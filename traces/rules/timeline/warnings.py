@@ -69,7 +69,9 @@ class WarningHistory:
     def add(self, event: Warned) -> None:
         """Count a warning."""
         self.last_warning = event
-        cause: str | None = VARIABLE_PART_PATTERN.sub("", event.text or "") if event.symptom == "error" else ""
+        cause: str | None = (
+            VARIABLE_PART_PATTERN.sub("", event.text or "") if event.symptom == "error" else ""
+        )
         if cause and (event.symptom, cause) not in self._totals and len(self._totals) >= MAX_DISTINCT_ERRORS:
             cause = None
         total = self._totals.get((event.symptom, cause))
@@ -89,7 +91,9 @@ class WarningHistory:
     def summarize(self, offset: float) -> Iterator[SymptomSummary]:
         """Yield the totals, with ``offset`` seconds subtracted from their times."""
         for (symptom, cause), total in self._totals.items():
-            first, last = (None if time is None else time - offset for time in (total.first.wall, total.last_time))
+            first, last = (
+                None if time is None else time - offset for time in (total.first.wall, total.last_time)
+            )
             text = "" if cause is None else total.first.text or ""
             yield SymptomSummary(
                 self.server, symptom, total.count, first, last, total.max_milliseconds, total.largest_burst, text,

@@ -1,0 +1,258 @@
+"""The incident timeline as labelled lines."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
+from zabcheck.traces.results.incident import format_log_time
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from zabcheck.traces.event import SymptomName
+    from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.timeline import (
+        IncidentTimeline,
+        LeaderlessInterval,
+        SymptomSummary,
+        WarningBurst,
+    )
+
+# Limits of the default summary.
+MAX_EXPLAINED_SYMPTOMS = 2
+MAX_QUOTED_ERRORS = 2
+MAX_LISTED_DURATIONS = 5
+# The limit of ``--verbose`` on intervals and on symptoms. The JSON report has all of them.
+MAX_VERBOSE_LINES = 30
+
+NOUN_BY_SYMPTOM: dict[SymptomName, str] = {
+    "disk full": "disk-full error",
+    "disk unwritable": "unwritable-disk error",
+    "out of memory": "out-of-memory error",
+    "jvm pause": "JVM pause",
+    "slow fsync": "slow fsync",
+    "configuration error": "configuration error",
+    "tls failure": "TLS failure",
+    "sasl failure": "SASL failure",
+    "request too large": "oversized request",
+    "learner timeout": "follower timeout",
+    "client zxid ahead": "client rejection",
+    "connection limit": "refused connection",
+    "session expired": "expired session",
+    "error": "other error",
+}
+# A symptom without an explanation is quoted instead.
+EXPLANATION_BY_SYMPTOM: dict[SymptomName, str] = {
+    "jvm pause": "garbage collection or the host stopped the process",
+    "slow fsync": "writes waited for the disk of the transaction log",
+    "request too large": "the length exceeds jute.maxbuffer, or the sender is not a ZooKeeper client",
+    "learner timeout": "a follower did not acknowledge a proposal within syncLimit",
+    "client zxid ahead": "the client has seen a newer zxid than the server has",
+    "connection limit": "maxClientCnxns or maxCnxns was reached",
+    "session expired": "no heartbeat arrived within the session timeout",
+}
+# These affect single clients, or follow from a leader's failure, so a summary never names them as its precursor.
+CLIENT_SYMPTOMS = frozenset({"client zxid ahead", "connection limit", "session expired"})
+
+
+def list_timeline_fields(
+    timeline: IncidentTimeline | None, incident: Incident | None, *, verbose: bool = False
+) -> list[tuple[str, str]]:
+    """Return the (label, text) pairs on leaderless intervals, warnings and clocks. Empty for uneventful logs."""
+    if timeline is None:
+        return []
+    if verbose:
+        fields = [
+            *_limit_lines(
+                "Timeline", [_describe_interval(i, verbose=True) for i in timeline.intervals[::-1]]
+            )[::-1],
+            *_limit_lines(
+                "Logged", [_describe_symptom([total], verbose=True) for total in timeline.symptoms]
+            ),
+        ]
+    else:
+        fields = [*_summarize_intervals(timeline), *_summarize_symptoms(timeline, incident)]
+    if timeline.is_truncated:
+        fields.append(
+            ("Note", "the timeline omits the oldest part of the logs; the warning counts include it")
+        )
+    if clocks := describe_clocks(timeline, with_unaligned=verbose and bool(fields)):
+        fields.append(("Clocks", clocks))
+    return fields
+
+
+def _limit_lines(label: str, lines: Sequence[str]) -> list[tuple[str, str]]:
+    fields = [(label, line) for line in lines[:MAX_VERBOSE_LINES]]
+    if (omitted := len(lines) - MAX_VERBOSE_LINES) > 0:
+        fields.append((label, f"{omitted} more not shown; `--json FILE` lists all"))
+    return fields
+
+
+# Intervals
+
+
+def _summarize_intervals(timeline: IncidentTimeline) -> Iterator[tuple[str, str]]:
+    """Yield one line on the past interruptions, grouped by precursor. The headline reports an ongoing outage."""
+    past = [interval for interval in timeline.interruptions if not interval.is_ongoing]
+    if len(past) == 1:
+        yield "Timeline", _describe_interval(past[0])
+    elif past:
+        groups: dict[SymptomName | None, list[LeaderlessInterval]] = {}
+        for interval in past:
+            precursor = find_precursor(interval)
+            groups.setdefault(precursor.symptom if precursor else None, []).append(interval)
+        clauses = [
+            f"{len(group)} {f'after {_add_article(NOUN_BY_SYMPTOM[symptom])}' if symptom else 'with no warning'} "
+            f"({_list_durations(group)})"
+            for symptom, group in groups.items()
+        ]
+        details = f" ({_list_durations(past)})" if [*groups] == [None] else f": {', '.join(clauses)}"
+        period = format_period(past[0].start, past[-1].end)
+        yield "Timeline", f"{len(past)} intervals without a leader, {period}{details}"
+
+
+def find_precursor(interval: LeaderlessInterval) -> WarningBurst | None:
+    """Return the most severe warning that began before the interval and concerns more than single clients."""
+    return next(
+        (
+            burst
+            for burst in interval.warnings
+            if burst.start <= interval.start and burst.symptom not in CLIENT_SYMPTOMS
+        ),
+        None,
+    )
+
+
+def _list_durations(intervals: Sequence[LeaderlessInterval]) -> str:
+    if len(intervals) > MAX_LISTED_DURATIONS:
+        return f"longest {format_interval_length(max(intervals, key=lambda interval: interval.seconds))}"
+    return ", ".join(map(format_interval_length, intervals))
+
+
+def format_interval_length(interval: LeaderlessInterval) -> str:
+    """Return ``2.1 s`` or ``at least 3 min 5 s``."""
+    length = format_seconds(interval.seconds)
+    return length if interval.precision == "exact" else f"{interval.precision} {length}"
+
+
+def format_seconds(seconds: float) -> str:
+    """Format a duration with units, so that it cannot be read as a time of day."""
+    if seconds < 59.5:
+        return format_duration(seconds)
+    minutes, rest = divmod(round(seconds), 60)
+    parts = ((minutes // 60, "h"), (minutes % 60, "min"), (rest, "s"))
+    return " ".join(f"{number} {unit}" for number, unit in parts if number)
+
+
+def describe_leader_change(interval: LeaderlessInterval) -> str:
+    """Return ``leader 3, then leader 2 in epoch 5``, as far as the logs show either."""
+    before = "startup" if interval.is_startup else f"leader {interval.old_leader or 'unknown'}"
+    if interval.is_ongoing:
+        return f"{before}, then none until the logs end"
+    epoch = "" if interval.epoch is None else f" in epoch {interval.epoch}"
+    return f"{before}, then leader {interval.new_leader or 'unknown'}{epoch}"
+
+
+def _describe_interval(interval: LeaderlessInterval, *, verbose: bool = False) -> str:
+    text = (
+        f"no leader for {format_interval_length(interval)} from {format_log_time(interval.start)} "
+        f"({describe_leader_change(interval)})"
+    )
+    if verbose:
+        return f"{text}; {describe_bursts(interval.warnings)}" if interval.warnings else text
+    precursor = find_precursor(interval)
+    return f"{text}, after {describe_bursts([precursor])}" if precursor else text
+
+
+def describe_bursts(bursts: Iterable[WarningBurst]) -> str:
+    """Return one clause per symptom, such as ``3 slow fsyncs of up to 7.0 s on servers 1, 2 and 3``."""
+    groups: dict[SymptomName, list[WarningBurst]] = {}
+    for burst in bursts:
+        groups.setdefault(burst.symptom, []).append(burst)
+    return "; ".join(map(_count_occurrences, groups.values()))
+
+
+# Symptoms
+
+
+def _summarize_symptoms(timeline: IncidentTimeline, incident: Incident | None) -> Iterator[tuple[str, str]]:
+    """Yield lines on the known symptoms and the most frequent errors, except those that the incident quotes."""
+    quoted = {error.at for error in incident.complaints} if incident else set()
+    totals = [total for total in timeline.symptoms if total.at not in quoted]
+    is_stable = incident is not None and incident.leader is not None and not timeline.interruptions
+    if is_stable and all(total.is_routine for total in totals):
+        return
+    known: dict[str, list[SymptomSummary]] = {}
+    errors: dict[str, list[SymptomSummary]] = {}
+    for total in totals:
+        if total.symptom == "error":
+            errors.setdefault(total.text, []).append(total)
+        else:
+            known.setdefault(total.symptom, []).append(total)
+    if len(known) > MAX_EXPLAINED_SYMPTOMS:
+        yield "Logged", "; ".join(map(_count_occurrences, known.values()))
+    else:
+        yield from (("Logged", _describe_symptom(group)) for group in known.values())
+    ranked = sorted(errors.values(), key=lambda group: -sum(total.count for total in group))
+    lines = [_describe_symptom(group) for group in ranked[:MAX_QUOTED_ERRORS]]
+    if omitted := sum(total.count for group in ranked[MAX_QUOTED_ERRORS:] for total in group):
+        lines[-1] += f"; `--verbose` lists {format_count(omitted, 'more error')}"
+    yield from (("Logged", line) for line in lines)
+
+
+def _count_occurrences(group: Sequence[SymptomSummary] | Sequence[WarningBurst]) -> str:
+    """Return the count, the longest duration and the servers of one symptom."""
+    count, symptom = sum(item.count for item in group), group[0].symptom
+    text = format_count(count, "error" if symptom == "error" else NOUN_BY_SYMPTOM[symptom])
+    if longest := max(item.max_milliseconds or 0 for item in group):
+        text += f" of {'up to ' * (count > 1)}{format_seconds(longest / 1000)}"
+    return f"{text} on {format_servers({item.server for item in group})}"
+
+
+def _describe_symptom(group: Sequence[SymptomSummary], *, verbose: bool = False) -> str:
+    """Describe one symptom. Times are given for a single server only, since clocks may differ."""
+    first, text = group[0], _count_occurrences(group)
+    if len(group) == 1 and (period := format_period(first.first, first.last)):
+        text += f", {period}"
+    text += f": {explain_symptom(first)}"
+    return f"{text} ({first.at})" if verbose and first.at else text
+
+
+def explain_symptom(total: SymptomSummary) -> str:
+    """Return the meaning of a symptom, or else quote its cause."""
+    return EXPLANATION_BY_SYMPTOM.get(total.symptom) or total.text or "various causes"
+
+
+# Shared formatting
+
+
+def format_servers(sids: Iterable[int]) -> str:
+    """Return ``servers 1 and 2``. The id 0 stands for a server whose id is unknown."""
+    ordered = sorted(sids)
+    return "the server" if ordered == [0] else f"server{'s' * (len(ordered) > 1)} {join_with_and(ordered)}"
+
+
+def format_period(start: float | None, end: float | None) -> str:
+    """Return ``2026-01-02 03:04:05 to 03:05:00``, or one time if both are equal. Empty without timestamps."""
+    first, last = format_log_time(start), format_log_time(end)
+    if first == last or not (first and last):
+        return first or last
+    return f"{first} to {last.removeprefix(first.rpartition(' ')[0]).lstrip()}"
+
+
+def _add_article(noun: str) -> str:
+    return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
+
+
+def describe_clocks(timeline: IncidentTimeline, *, with_unaligned: bool = True) -> str:
+    """Name the reference clock and the offsets of the others. Empty if all clocks are known to agree."""
+    clauses = [
+        f"server {clock.server} logs {format_seconds(abs(clock.offset))} {'later' if clock.offset > 0 else 'earlier'}"
+        for clock in timeline.clocks
+        if clock.offset
+    ]
+    unaligned = [clock.server for clock in timeline.clocks if clock.offset is None]
+    if unaligned and (clauses or with_unaligned):
+        clauses.append(f"times of {format_servers(unaligned)} are as logged, with an unknown offset")
+    return f"times are on the clock of server {timeline.reference}; {'; '.join(clauses)}" if clauses else ""
