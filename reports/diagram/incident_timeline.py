@@ -43,7 +43,8 @@ STYLE = """
 .incident text { fill: var(--ink) } .incident text.soft { fill: var(--soft) } .incident .grid { stroke: var(--line) }
 .incident .leading { fill: var(--move) } .incident .following { fill: var(--move); fill-opacity: .3 }
 .incident .leaderless { fill: var(--bad); fill-opacity: .35 } .incident text.length { fill: var(--bad) }
-.incident .warning { fill: #d98a00 } .incident text.warning { fill: var(--doubt) } .incident .client { fill: var(--soft) }
+.incident .warning { fill: #d98a00 } .incident text.warning { fill: var(--doubt) }
+.incident .client { fill: var(--soft) }
 """
 
 

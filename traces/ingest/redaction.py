@@ -287,6 +287,7 @@ def _list_paths(files: DiscoveredFiles) -> Iterator[str]:
         *files.event_files,
         *files.itf_traces,
         *files.configurations,
+        *chain.from_iterable(files.server_reports.values()),
     ]
     for logs in files.logs.values():
         sources += chain.from_iterable(logs.values())

@@ -202,8 +202,7 @@ class ServerLogParser:
 
     def report_gap(self, error: UnreadableError) -> list[Event]:
         """Return the pending events and a `Missing` event for an unreadable part, and reset the parser's state."""
-        missing = self.track.create_event(Missing, "", what=str(error))
-        events = [*self.flush(), missing]
+        events = [*self.flush(), self.track.create_event(Missing, "", what=str(error))]
         self.incarnation, self.has_parsed_line = _Incarnation(), False
         return events
 

@@ -54,7 +54,7 @@ class ClockAligner:
         _record(self._first_proposals, event, event.zxid, overwrite=False)
 
     def align(self, sids: Iterable[int]) -> list[dict[int, float]]:
-        """Partition the servers into groups with known offsets. Each group maps its sids to seconds ahead of its first."""
+        """Partition the servers into groups with known offsets, in seconds ahead of the group's first server."""
         remaining, groups = sorted(sids), []
         while remaining:
             queue = [remaining.pop(0)]
