@@ -18,7 +18,17 @@ from zabcheck.traces.diagnosis.lifecycle import (
     ProcessStopped,
 )
 from zabcheck.traces.diagnosis.timeline import Timeline
-from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
+from zabcheck.traces.event import (
+    Activated,
+    Ballot,
+    Claim,
+    Closed,
+    Operation,
+    Record,
+    Sent,
+    SessionState,
+    Started,
+)
 from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import RelevantEvent
@@ -174,6 +184,8 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
     entries: list[tuple[float | None, Base]] = []
     # By server: the index in ``entries`` after its last activity, and the time of that activity.
     last_activity: dict[int | None, tuple[int, float | None]] = {}
+    # The servers with a connection that closed after their last activity.
+    closed: set[int | None] = set()
     stops: list[tuple[int, float | None, int | None]] = []
     records: list[tuple[float | None, Record]] = []
     for time, event in timeline:
@@ -185,8 +197,13 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
             stops.append((*last_activity[event.server], event.server))
         if type(event) in EVENT_HANDLERS:
             entries.append((time, event))
-        if event.track.endswith("/log") or isinstance(event, Closed):
+        if event.track.endswith("/log") or isinstance(event, (Sent, Ballot)):
             last_activity[event.server] = len(entries), time
+            closed.discard(event.server)
+        elif isinstance(event, Closed) and event.server not in closed:
+            # A crash closes the process's sockets at once. Later closes are the kernel's replies to peers.
+            last_activity[event.server] = len(entries), time
+            closed.add(event.server)
     for index, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):
         entries.insert(
             index, (time, ProcessStopped(track=f"s{server}/end", seq=index, server=server, wall=time))

@@ -35,6 +35,7 @@ class LearnerConnection:
     learner_track: str = ""
     leader_track: str = ""
     is_broken: bool = False  # after a gap or a protocol error; later packets are ignored
+    is_midstream: bool = False  # opened before the capture; each direction starts at an arbitrary packet
     closed_directions: int = 0
 
     def identify_sender(self, event: Sent) -> bool:
@@ -49,7 +50,7 @@ class LearnerConnection:
         leader, learner = (event.server, event.to) if by_leader else (event.to, event.server)
         self.leader = self.leader if leader is None else leader
         self.learner = self.learner if learner is None else learner
-        self.is_observer |= event.type == "OBSERVERINFO"
+        self.is_observer |= event.type == "OBSERVERINFO" or (self.is_midstream and event.type in INFORM_TYPES)
         return by_leader
 
     @property
@@ -78,12 +79,17 @@ class ConnectionTable(Generic[ConnectionT]):
     def __init__(self, factory: Callable[[str], ConnectionT]) -> None:
         self._factory = factory
         self._connections: OrderedDict[str, ConnectionT] = OrderedDict()
+        # The names of connections that had a gap before their first packet.
+        self._midstream: OrderedDict[str, None] = OrderedDict()
 
     def get_or_create(self, event: Sent) -> ConnectionT:
         """Return the connection that carries a packet, creating it on its first packet."""
         connection = self._connections.get(event.connection)
         if connection is None:
             connection = self._connections[event.connection] = self._factory(event.connection)
+            connection.is_midstream = (
+                event.connection in self._midstream and event.type not in LEARNER_INFO_TYPES
+            )
             if len(self._connections) > MAX_CONNECTIONS:
                 self._connections.popitem(last=False)
         return connection
@@ -91,6 +97,17 @@ class ConnectionTable(Generic[ConnectionT]):
     def find_by_track(self, track: str) -> ConnectionT | None:
         """Return the connection of which the track is one direction."""
         return self._connections.get(track.rpartition("/")[0])
+
+    def record_gap(self, track: str) -> LearnerConnection | None:
+        """Mark the track's connection as broken and return it. One without packets so far will be midstream."""
+        connection = self.find_by_track(track)
+        if connection is not None:
+            connection.is_broken = True
+        else:
+            self._midstream[track.rpartition("/")[0]] = None
+            if len(self._midstream) > MAX_CONNECTIONS:
+                self._midstream.popitem(last=False)
+        return connection
 
     def close_direction(self, track: str) -> None:
         """Mark one direction as closed, and remove the connection once both are closed."""

@@ -2,6 +2,9 @@
 
 Each direction of a connection is a track. A connection's protocol is detected from its first bytes or its port. A
 connection with an unknown protocol is reported, since it may be encrypted ZooKeeper traffic.
+
+A connection that was opened before the capture starts with a `Missing` event, and each direction is decoded from its
+first message boundary. A `Missing` event on the capture's own track means that the file could not be used in full.
 """
 
 from __future__ import annotations
@@ -21,11 +24,13 @@ from zabcheck.formats.wire.election_messages import (
     VoteMessage,
 )
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
+from zabcheck.formats.wire.resynchronization import find_notification_boundary, find_packet_boundary
 from zabcheck.traces.event import Ballot, Closed, Configured, Handshake, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.config_events import parse_config_text, parse_reconfig_transaction
 from zabcheck.traces.readers.pcap.addresses import SidResolver
 from zabcheck.traces.readers.pcap.reassembly import StreamData, StreamEnd, TcpReassembler
 from zabcheck.traces.readers.pcap.segments import CaptureGap, read_tcp_segments
+from zabcheck.traces.readers.pcap.usability import CaptureUsage
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
@@ -34,13 +39,16 @@ if TYPE_CHECKING:
     from zabcheck.formats.wire.quorum_packets import QuorumPacket
     from zabcheck.traces.event import Base
     from zabcheck.traces.readers.pcap.reassembly import StreamLost, TcpConnection, TcpFlow
-    from zabcheck.traces.readers.pcap.segments import Endpoint
+    from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
 PeerProtocol: TypeAlias = Literal["quorum", "election"]
 # The zxid field of these packets is a placeholder.
 PACKETS_WITHOUT_ZXID = frozenset({"REQUEST", "REVALIDATE", "SYNC", "UPTODATE"})
 # Bytes buffered from the accepting side while a connection's protocol is unknown.
 MAX_UNIDENTIFIED_BYTES = 1 << 16
+# The most recent bytes of a flow in which a message boundary is sought.
+RESYNCHRONIZATION_WINDOW_BYTES = 1 << 14
+OPENED_EARLIER = "the connection was opened before the capture started"
 # Protocols that cannot be decoded but may carry traffic between servers.
 OPAQUE_PROTOCOLS = ("TLS", "SASL")
 
@@ -75,10 +83,12 @@ class _FlowState:
     flow: TcpFlow
     track: Track
     decoder: QuorumDecoder | ElectionDecoder | None = None
-    # Bytes received before the protocol was detected.
+    # Bytes received before the protocol was detected or a message boundary was found.
     buffered: bytearray = field(default_factory=bytearray)
     # The sending server.
     sid: int | None = None
+    # Whether the flow's start was not captured and no message boundary has been found yet.
+    seeks_boundary: bool = False
 
 
 @dataclass(eq=False)
@@ -90,6 +100,7 @@ class _ConnectionState:
     server: _FlowState
     protocol: PeerProtocol | None = None
     abandoned: bool = False
+    has_quorum_packets: bool = False
 
 
 class _CaptureParser:
@@ -108,20 +119,36 @@ class _CaptureParser:
         self.capture_track = Track(prefix)
         self.location = name
         self.time: float | None = None
+        self.usage = CaptureUsage()
 
     def read(self, stream: BinaryIO) -> Iterator[Base]:
         """Reassemble the capture's TCP streams and yield their events."""
-        reassembler = TcpReassembler()
+        reassembler, has_gap = TcpReassembler(), False
         for segment in read_tcp_segments(stream, self.name):
             self.location = f"{self.name}, frame {segment.frame_number}"
             if isinstance(segment, CaptureGap):
                 yield self.capture_track.create_event(Missing, self.location, what=segment.reason)
+                has_gap = True
                 continue
             self.time = segment.time
+            self._count_segment(segment)
             for item in reassembler.feed(segment):
                 yield from self._on_stream_item(item)
         for lost in reassembler.finish():
             yield from self._on_lost(lost)
+        # A gap already explains a capture without messages.
+        if (reason := self.usage.explain_unusable()) and (self.usage.messages or not has_gap):
+            yield self.capture_track.create_event(Missing, self.name, what=reason)
+
+    def _count_segment(self, segment: TcpSegment) -> None:
+        """Add a segment to the usage counts. Without known ports, its bytes may belong to any application."""
+        if not self._is_foreign(segment.source, segment.target):
+            self.usage.captured_bytes += segment.length if self.ports else 0
+            self.usage.truncated_frames += len(segment.data) < segment.length
+
+    def _is_foreign(self, *endpoints: Endpoint) -> bool:
+        """Return whether the servers' ports are known, and no endpoint has one of them."""
+        return bool(self.ports) and not any(port in self.ports for _, port in endpoints)
 
     def _on_stream_item(self, item: StreamData | StreamLost | StreamEnd) -> Iterator[Base]:
         """Yield the events for one output of the reassembler: data, a gap, or the end of a flow."""
@@ -140,19 +167,51 @@ class _CaptureParser:
         state, side = self._get_states(lost.flow)
         side.decoder = None
         state.abandoned |= state.protocol is None
-        endpoints = lost.flow.source, lost.flow.target
-        message = (
-            f"connection {_format_endpoint(endpoints[0])} - {_format_endpoint(endpoints[1])}: {lost.reason}"
+        yield self._report_gap(state, side, lost.reason)
+
+    def _report_gap(self, state: _ConnectionState, side: _FlowState, reason: str) -> Base:
+        """Return a `Missing` event for a flow, or `Unrecognised` if no ZooKeeper port is involved."""
+        source, target = side.flow.source, side.flow.target
+        is_foreign = state.protocol is None and self._is_foreign(source, target)
+        if not is_foreign and (reason != OPENED_EARLIER or not self.usage.obstacle):
+            self.usage.obstacle = reason
+        message = f"connection {_format_endpoint(source)} - {_format_endpoint(target)}: {reason}"
+        return self._create_event(side, Unrecognised if is_foreign else Missing, what=message)
+
+    def _join_midstream(self, state: _ConnectionState) -> Base:
+        """Start to seek message boundaries on a connection that was opened before the capture."""
+        state.client.seeks_boundary = state.server.seeks_boundary = True
+        state.abandoned = self._is_foreign(state.client.flow.source, state.server.flow.source)
+        # The gap is the connecting side's: a learner's responses to its leader may have been missed.
+        is_reversed = state.client.flow.source[1] in self.ports
+        return self._report_gap(state, state.server if is_reversed else state.client, OPENED_EARLIER)
+
+    def _resynchronize(self, state: _ConnectionState, side: _FlowState, data: bytes) -> Iterator[Base]:
+        """Buffer the bytes of a flow until they contain a message boundary, and decode from there."""
+        window = bytes(side.buffered[-RESYNCHRONIZATION_WINDOW_BYTES:]) + data
+        protocol = (
+            state.protocol or self.ports.get(side.flow.source[1]) or self.ports.get(side.flow.target[1])
         )
-        foreign = (
-            self.ports and state.protocol is None and not any(port in self.ports for _, port in endpoints)
-        )
-        yield self._create_event(side, Unrecognised if foreign else Missing, what=message)
+        if protocol != "election" and (offset := find_packet_boundary(window)) is not None:
+            state.protocol, side.decoder = "quorum", QuorumDecoder(keep_payloads=False)
+        elif protocol != "quorum" and (offset := find_notification_boundary(window)) is not None:
+            state.protocol, side.decoder = "election", ElectionDecoder(from_initiator=False)
+        else:
+            side.buffered = bytearray(window)
+            return
+        side.seeks_boundary, side.buffered = False, bytearray()
+        yield from self._decode(state, side, window[offset:])
 
     def _on_data(self, flow: TcpFlow, data: bytes) -> Iterator[Base]:
         """Decode the next bytes of a flow, buffering them until the connection's protocol is known."""
+        is_new = flow.connection.parser_state is None
         state, side = self._get_states(flow)
+        if is_new and not flow.connection.syn_seen:
+            yield self._join_midstream(state)
         if state.abandoned:
+            return
+        if side.seeks_boundary:
+            yield from self._resynchronize(state, side, data)
             return
         if state.protocol is not None:
             yield from self._decode(state, side, data)
@@ -161,6 +220,8 @@ class _CaptureParser:
         reason = self._detect_protocol(state)
         if reason:
             state.abandoned = True
+            if not self._is_foreign(flow.source, flow.target):
+                self.usage.obstacle = reason
             endpoints = (
                 f"{_format_endpoint(state.client.flow.source)} - {_format_endpoint(state.server.flow.source)}"
             )
@@ -229,11 +290,13 @@ class _CaptureParser:
         if decoder is None:
             return
         damage = None
+        self.usage.decoded_bytes += len(data)
         try:
             messages = decoder.feed(data)
         except DecodeError as error:
             damage = error
             messages = decoder.take_decoded()
+        self.usage.messages += len(messages)
         for message in messages:
             if isinstance(message, IgnoredMessage):
                 yield self._create_event(side, Unrecognised, what=message.reason)
@@ -242,7 +305,8 @@ class _CaptureParser:
             elif isinstance(message, VoteMessage):
                 yield self._on_vote(side, other, message)
                 yield from self._emit_new_configs(parse_config_text(message.config.encode(), committed=True))
-            else:
+            elif state.has_quorum_packets or side.flow.connection.syn_seen or _identifies_sender(message):
+                state.has_quorum_packets = True
                 yield self._on_quorum_packet(state, side, other, message)
                 yield from self._emit_new_configs(
                     parse_config_text(message.data)
@@ -250,7 +314,7 @@ class _CaptureParser:
                     else parse_reconfig_transaction(message.transaction)
                 )
         if damage:
-            side.decoder = None
+            side.decoder, self.usage.obstacle = None, str(damage)
             endpoints = f"{_format_endpoint(side.flow.source)} - {_format_endpoint(side.flow.target)}"
             yield self._create_event(side, Unrecognised, what=f"connection {endpoints}: {damage}")
 
@@ -312,6 +376,14 @@ class _CaptureParser:
     def _create_event(self, side: _FlowState, kind: type[Base], **fields: object) -> Base:
         """Create the next event on a flow's track, at the current frame and time."""
         return side.track.create_event(kind, self.location, server=side.sid, wall=self.time, **fields)
+
+
+def _identifies_sender(packet: QuorumPacket) -> bool:
+    """Return whether the rules can tell the leader from the learner by this packet's type.
+
+    Both sides send PING and REVALIDATE, and the rules attribute them to the leader. Only a learner's PING has data.
+    """
+    return packet.type != "REVALIDATE" and (packet.type != "PING" or packet.data is None)
 
 
 def _format_endpoint(endpoint: Endpoint) -> str:

@@ -3,10 +3,11 @@
 Segments may be retransmitted, overlap or arrive out of order, and sequence numbers wrap around (RFC 1982 serial
 number arithmetic). Out-of-order data is buffered until the bytes before it arrive.
 
-The output of a flow is always a contiguous prefix of the sent stream, with each byte delivered once. This assumes
-that retransmissions carry the same bytes and that segments are within 2**31 of the expected sequence number. A gap
-in the capture is detected when the peer acknowledges bytes that never appear, or when the buffer overflows. The
-flow is then abandoned, because ZooKeeper's protocols have no markers at which a decoder could resynchronize.
+The output of a flow is always a contiguous part of the sent stream, with each byte delivered once. It starts at the
+first byte or, if the connection was opened before the capture, at the first captured payload. This assumes that
+retransmissions carry the same bytes and that segments are within 2**31 of the expected sequence number. A gap in the
+capture is detected when the peer acknowledges bytes that never appear, or when the buffer overflows. The flow is then
+abandoned.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ class TcpFlow:
     source: Endpoint
     target: Endpoint
     syn_sequence: int | None = None
-    # Whether the initial sequence number is known.
+    # Whether `next_sequence` is known.
     is_synchronized: bool = False
     # The next byte to deliver. Unwrapped, so it may exceed 32 bits.
     next_sequence: int = 0
@@ -72,7 +73,6 @@ class TcpConnection:
     flows: tuple[TcpFlow, ...] = ()
     syn_seen: bool = False
     segment_count: int = 0
-    has_data: bool = False
     # Reserved for the consumer of the reassembled streams.
     parser_state: object = None
 
@@ -131,12 +131,8 @@ class TcpReassembler:
         other = connection.server if flow is connection.client else connection.client
         if segment.flags & SYN:
             self._on_syn(flow, other, segment)
-        if segment.length and not connection.syn_seen and not connection.has_data:
-            connection.has_data = True
-            for direction in connection.flows:
-                direction.is_finished = True
-            yield StreamLost(flow, "the connection was opened before the capture started")
-            return
+        if not connection.syn_seen and not flow.is_synchronized and (segment.length or segment.flags & FIN):
+            flow.is_synchronized, flow.next_sequence = True, segment.sequence
         if (
             segment.flags & (ACK | RST) == ACK
             and connection.syn_seen
@@ -214,7 +210,6 @@ class TcpReassembler:
         if segment.flags & FIN and flow.fin_sequence is None:
             flow.fin_sequence = start + segment.length
         if segment.data and start + len(segment.data) > flow.next_sequence:
-            flow.connection.has_data = True
             self._buffer_payload(flow, start, segment.data)
         yield from self._drain_in_order(flow)
         if (

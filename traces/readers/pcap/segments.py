@@ -1,7 +1,10 @@
 """Extracts the TCP segments from a pcap or pcapng file.
 
-Other frames are skipped. Damaged frames and a truncated file are reported as `CaptureGap`, so that consumers know
-that bytes may be missing. A file that is not a capture, or has invalid block lengths, raises `UnreadableError`.
+Tunnels of container networks (VXLAN, Geneve, IP in IP, GRE) are unwrapped, and other frames are skipped. Damaged
+frames, unknown link types and a truncated file are reported as `CaptureGap`, so that consumers know that bytes may be
+missing.
+
+A file that is not a capture, or has invalid block lengths, raises `UnreadableError`.
 """
 
 from __future__ import annotations
@@ -26,8 +29,25 @@ Endpoint: TypeAlias = tuple[str, int]
 
 FIN, SYN, RST, ACK = 1, 2, 4, 16
 
+# The EtherTypes of 802.1Q, 802.1ad and its predecessor.
+VLAN_ETHER_TYPES = (b"\x81\x00", b"\x88\xa8", b"\x91\x00")
+# UDP ports. Linux, and therefore flannel and Cilium, defaults to 8472 rather than IANA's 4789.
+VXLAN_PORTS = (4789, 8472)
+GENEVE_PORT = 6081
+# IPv4 and IPv6 as the payload of an IP packet.
+IP_IN_IP_PROTOCOLS = (4, 41)
+
 # The exceptions that dpkt raises for a malformed frame.
-FRAME_DECODE_ERRORS = (dpkt.Error, struct.error, ValueError, IndexError, KeyError, TypeError, AttributeError)
+FRAME_DECODE_ERRORS = (
+    dpkt.Error,
+    struct.error,
+    ValueError,
+    IndexError,
+    KeyError,
+    TypeError,
+    AttributeError,
+    RecursionError,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,10 +82,12 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
     magic = source.peek(4)
     frames = _read_pcapng_frames(source) if magic == b"\n\r\r\n" else _read_pcap_frames(source)
     number = damaged = 0
+    unknown_links: set[int] = set()
     try:
         for number, (time, link, frame) in enumerate(frames, 1):
             if (decode := LINK_DECODERS.get(link)) is None:
-                raise source.make_error(f"unsupported link type {link}")
+                unknown_links.add(link)
+                continue
             try:
                 segment = _extract_tcp_segment(number, time, decode(frame))
             except FRAME_DECODE_ERRORS:
@@ -75,6 +97,8 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
                 yield segment
     except EOFError:
         yield CaptureGap(number, f"the file is truncated after frame {number}")
+    for link in sorted(unknown_links):
+        yield CaptureGap(number, f"frames of the unsupported link type {link} were skipped")
     if damaged:
         yield CaptureGap(number, f"damaged or fragmented frames were skipped ({damaged} in all)")
 
@@ -217,6 +241,18 @@ def _decode_raw_ip(frame: bytes) -> Any:
     return dpkt.ip6.IP6(frame) if frame[:1] and frame[0] >> 4 == 6 else dpkt.ip.IP(frame)
 
 
+def _decode_sll(frame: bytes) -> Any:
+    """Decode a frame of ``tcpdump -i any``. dpkt parses VLAN tags only after an Ethernet header."""
+    is_tagged = frame[14:16] in VLAN_ETHER_TYPES
+    return dpkt.ethernet.Ethernet(bytes(12) + frame[14:]) if is_tagged else dpkt.sll.SLL(frame)
+
+
+def _decode_sll2(frame: bytes) -> Any:
+    """Like `_decode_sll`, for the 20-byte header that starts with the EtherType."""
+    is_tagged = frame[:2] in VLAN_ETHER_TYPES
+    return dpkt.ethernet.Ethernet(bytes(12) + frame[:2] + frame[20:]) if is_tagged else dpkt.sll2.SLL2(frame)
+
+
 # By pcap LINKTYPE value.
 LINK_DECODERS: dict[int, Callable[[bytes], Any]] = {
     0: dpkt.loopback.Loopback,
@@ -227,25 +263,38 @@ LINK_DECODERS: dict[int, Callable[[bytes], Any]] = {
     101: _decode_raw_ip,
     228: _decode_raw_ip,
     229: _decode_raw_ip,
-    113: dpkt.sll.SLL,
-    276: dpkt.sll2.SLL2,
+    113: _decode_sll,
+    276: _decode_sll2,
 }
+
+
+def _unwrap_tunnel(packet: Any) -> Any:
+    """Return the frame or packet that an IP packet tunnels, or ``None`` if it is not part of a known tunnel."""
+    payload = packet.data
+    if isinstance(payload, dpkt.Packet) and not isinstance(payload, dpkt.udp.UDP):
+        return payload if packet.p in (*IP_IN_IP_PROTOCOLS, dpkt.ip.IP_PROTO_GRE) else None
+    if packet.p in IP_IN_IP_PROTOCOLS:
+        return _decode_raw_ip(payload)
+    if not isinstance(payload, dpkt.udp.UDP):
+        return None
+    datagram = bytes(payload.data)
+    if payload.dport in VXLAN_PORTS and datagram and datagram[0] & 0x08:  # the flag for a valid network id
+        return dpkt.ethernet.Ethernet(datagram[8:])
+    if payload.dport == GENEVE_PORT and datagram[2:4] == b"\x65\x58":  # the payload is Ethernet
+        return dpkt.ethernet.Ethernet(datagram[8 + 4 * (datagram[0] & 0x3F) :])
+    return None
 
 
 def _extract_tcp_segment(number: int, time: float, frame: Any) -> TcpSegment | None:
     """Return the TCP segment in a decoded frame, or ``None`` if the frame is not TCP."""
     packet = frame
-    while not isinstance(packet, dpkt.ip.IP | dpkt.ip6.IP6):
+    while not (is_ip := isinstance(packet, dpkt.ip.IP | dpkt.ip6.IP6)) or packet.p != dpkt.ip.IP_PROTO_TCP:
         if not isinstance(packet, dpkt.Packet):
             return None
-        packet = packet.data
+        packet = _unwrap_tunnel(packet) if is_ip else packet.data
     if isinstance(packet, dpkt.ip.IP):
-        if packet.p != dpkt.ip.IP_PROTO_TCP:
-            return None
         sent = packet.len - packet.hl * 4 if packet.len else 0
     else:
-        if packet.p != dpkt.ip.IP_PROTO_TCP:
-            return None
         sent = (
             packet.plen - sum(header.length for header in packet.all_extension_headers) if packet.plen else 0
         )

@@ -117,6 +117,11 @@ class LeaderEpochRule(CaptureQuorumRule):
         if connection.is_broken:
             return
         by_leader = connection.identify_sender(event)
+        if connection.is_midstream:
+            # The learner's earlier ACKs were not captured, so a missing quorum proves nothing.
+            self._mark_unreadable(get_capture_name(event.track), connection.learner)
+            if by_leader and event.type == "PING" and connection.leadership is None:
+                self._attach_midstream_connection(connection, event)
         if connection.leader is None or connection.learner is None:
             self._check_same_checksum(event)
             if event.type == "LEADERINFO":
@@ -146,6 +151,18 @@ class LeaderEpochRule(CaptureQuorumRule):
             )
             leadership.start_captured = False
             connection.leadership = leadership
+            leadership.connections.append(connection)
+
+    def _attach_midstream_connection(self, connection: LearnerSyncState, ping: Sent) -> None:
+        """Attach a connection to the leadership that a PING names.
+
+        Only an active leader pings, with its last proposed zxid. A proposal could belong to a DIFF of an older epoch.
+        """
+        if connection.leader is not None and ping.zxid is not None:
+            connection.leadership = leadership = self._get_or_create_leadership(
+                get_capture_name(ping.track), connection.leader, ping.zxid >> 32, ping
+            )
+            leadership.is_active = leadership.sync_started = True
             leadership.connections.append(connection)
 
     def _get_or_create_leadership(

@@ -59,6 +59,10 @@ LEADER_TRANSITIONS: dict[str, dict[str, str]] = {
     "history": dict.fromkeys(_HISTORY_TYPES, "history") | {"NEWLEADER": "established"},
     "established": dict.fromkeys(_HISTORY_TYPES | {"PING"}, "established") | {"UPTODATE": "broadcast"},
     "broadcast": dict.fromkeys(_BROADCAST_TYPES, "broadcast"),
+    # Any of the three stages above, on a connection that was opened before the capture.
+    "midstream": dict.fromkeys(_HISTORY_TYPES, "midstream")
+    | dict.fromkeys(("PING", "REVALIDATE", "SYNC"), "midstream")
+    | {"NEWLEADER": "established", "UPTODATE": "broadcast"},
 }
 LEARNER_TRANSITIONS: dict[str, dict[str, str]] = {
     "connecting": dict.fromkeys(LEARNER_INFO_TYPES, "connected"),
@@ -93,6 +97,11 @@ class ConnectionProtocolState(LearnerConnection):
     last_committed: int | None = None
     ack_seen: bool = False
     last_packet: Sent | None = None
+    first_proposed: int | None = None
+
+    def may_predate_capture(self, zxid: int) -> bool:
+        """Return whether the proposal with this zxid may have been sent before the first captured one."""
+        return self.is_midstream and (self.first_proposed is None or zxid < self.first_proposed)
 
 
 class PacketOrderRule(Rule):
@@ -140,8 +149,7 @@ class PacketOrderRule(Rule):
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
         """Stop checking a connection whose stream has a gap or cannot be parsed."""
         self._deferred.on_track_loss(event.track)
-        if (connection := self._connections.find_by_track(event.track)) is not None:
-            connection.is_broken = True
+        self._connections.record_gap(event.track)
 
     def _on_closed(self, event: Closed) -> None:
         """Close one direction of a connection. A clean close proves that the track lost no packet."""
@@ -155,6 +163,9 @@ class PacketOrderRule(Rule):
         if connection.is_broken:
             return
         by_leader = connection.identify_sender(event)
+        if connection.is_midstream and connection.last_packet is None:
+            connection.leader_stage, connection.learner_stage = "midstream", "acknowledged"
+            connection.ack_seen = True
         if not self._check_and_advance_stage(connection, event, by_leader=by_leader):
             connection.is_broken = True
             return
@@ -180,7 +191,8 @@ class PacketOrderRule(Rule):
             ),
         ):
             return False
-        self._check_peer_stage(connection, event, by_leader=by_leader)
+        if not connection.is_midstream:
+            self._check_peer_stage(connection, event, by_leader=by_leader)
         if by_leader:
             connection.leader_stage = transitions[event.type]
         else:
@@ -314,6 +326,7 @@ class PacketOrderRule(Rule):
                 AnomalyKind.UNUSUAL_EPOCH_START, UnusualEpochStart(connection.learner, zxid), event
             )
         connection.previous_zxid = zxid
+        connection.first_proposed = connection.first_proposed or zxid
         connection.proposed.add(zxid)
         if event.type in INFORM_TYPES:
             self._on_commit(connection, event)
@@ -339,7 +352,7 @@ class PacketOrderRule(Rule):
     def _on_commit(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Check that a COMMIT is for the oldest outstanding proposal, and that none is outstanding at an INFORM."""
         zxid, oldest = event.zxid, connection.outstanding.oldest
-        if zxid is None:
+        if zxid is None or connection.may_predate_capture(zxid):
             return
         self.check(
             COMMIT_CONSISTENT,
@@ -359,7 +372,9 @@ class PacketOrderRule(Rule):
     def _on_ack(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Check that an ACK is for a NEWLEADER or proposal sent on the connection. A failure is deferred."""
         zxid = event.zxid
-        if zxid is None:
+        if zxid is None or connection.may_predate_capture(zxid):
+            return
+        if connection.is_midstream and zxid & 0xFFFFFFFF == 0:  # for a NEWLEADER of an unknown epoch
             return
         acks_newleader = connection.leader_epoch is not None and zxid == connection.leader_epoch << 32
         newleader_sent = connection.leader_stage in ("established", "broadcast")

@@ -54,7 +54,7 @@ class CapturedLeadership:
     capture: str
     leader: int
     epoch: int
-    leaderinfo: Sent  # the first one
+    leaderinfo: Sent  # the first one or, if the epoch began before the capture, the first PING
     position: int  # at which the leadership was first seen
     start_captured: bool = False  # a quorum's FOLLOWERINFO packets were seen before the first LEADERINFO
     connections: list[LearnerSyncState] = field(default_factory=list)
@@ -99,10 +99,9 @@ class CaptureQuorumRule(Rule):
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
         """Mark a connection as broken or, if it was never parsed, its server as having unreadable traffic."""
         self._deferred.on_track_loss(event.track)
-        connection = self._connections.find_by_track(event.track)
-        if connection is not None:
-            connection.is_broken = True
-        elif event.track.count("/") > 1 and (isinstance(event, Missing) or is_opaque_connection(event)):
+        if self._connections.record_gap(event.track) is not None:
+            return
+        if event.track.count("/") > 1 and (isinstance(event, Missing) or is_opaque_connection(event)):
             self._mark_unreadable(get_capture_name(event.track), event.server)
 
     def _mark_unreadable(self, capture: str, sid: int | None) -> None:
