@@ -25,28 +25,58 @@ ADVICE_TEMPLATES = {
         "back up server {server} and keep its data; its epoch is ahead of the leader's, "
         "so the server may hold the only copy of some writes"
     ),
-    AdviceKind.ASSIGN_UNIQUE_IDS: "give each server a unique myid that matches its server.N line",
-    AdviceKind.FIX_NAME_RESOLUTION: "make sure that server {server} can resolve {host}",
+    AdviceKind.ASSIGN_UNIQUE_IDS: "give each server the myid of its own server.N line, and restart the servers that change",
+    AdviceKind.FIX_NAME_RESOLUTION: "make sure that server {server} can resolve {host}, then restart the server",
     AdviceKind.FIX_LISTEN_ADDRESS: (
         "check that the address in server.{server} belongs to that server's host and that its ports are free"
     ),
     AdviceKind.ADD_TO_PEER_LIST: (
-        "correct the myid file of server {server}, or add a server.{server} line to every zoo.cfg"
+        "set the myid of server {server} to the N of that host's server.N line, and restart the server"
     ),
     AdviceKind.FREE_DISK_SPACE: (
         "free disk space on server {server} and restart the server; "
         "do not delete snapshots or transaction logs by hand"
     ),
-    AdviceKind.ADD_MEMORY: "give server {server} more memory, such as a larger heap (-Xmx)",
+    AdviceKind.ADD_MEMORY: "restart server {server} with more memory, such as a larger heap (-Xmx)",
     AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}",
     AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server} and restart the server",
-    AdviceKind.REPLACE_WILDCARD_ADDRESS: "replace 0.0.0.0 with a reachable address for {to} in every zoo.cfg",
-    AdviceKind.START_PEER: "start {to}, or check why nothing is listening on {address}",
+    AdviceKind.REPLACE_WILDCARD_ADDRESS: "check the zoo.cfg of server {server}: 0.0.0.0 is not an address at which it can reach {to}",
+    AdviceKind.START_PEER: "start {to} with the existing data, or check why nothing is listening on {address}",
     AdviceKind.CHECK_NETWORK: (
         "check the route from server {server} to {address} for a firewall, a network policy or a wrong address"
     ),
     AdviceKind.RAISE_INIT_LIMIT: (
-        "raise initLimit on all servers if server {server} needs more time to synchronize"
+        "check whether server {server} can receive and write a snapshot within initLimit ticks"
+    ),
+    AdviceKind.RESYNC_FROM_LEADER: (
+        "back up all data directories; then stop server {server}, move version-2 out of both its dataDir and its "
+        "dataLogDir, keep myid, and start the server, which fetches a snapshot from the leader"
+    ),
+    AdviceKind.PRESERVE_DIVERGED_REPLICAS: (
+        "stop the clients and back up all data directories; the evidence does not show that one replica is complete"
+    ),
+    AdviceKind.PRESERVE_SPLIT_BRAIN: (
+        "stop the clients and back up all data directories; each side may have writes that the other lacks"
+    ),
+    AdviceKind.RAISE_MAX_BUFFER: (
+        "restart server {server} with the -Djute.maxbuffer of the other servers, which must exceed {length}; "
+        "keep its data"
+    ),
+    AdviceKind.FIX_TRUST_STORE: (
+        "give server {server} a trust store with the servers' certificates or their CA, set "
+        "ssl.quorum.trustStore.location and its password, and restart the server; check the other servers too"
+    ),
+    AdviceKind.CHECK_TLS: (
+        "compare sslQuorum and the ssl.quorum settings of server {server} with those of the other servers, "
+        "and check the certificates' names and expiry dates"
+    ),
+    AdviceKind.FIX_JAAS_FILE: (
+        "restart server {server} with -Djava.security.auth.login.config set to a readable JAAS file that has the "
+        "sections which the other servers use; keep its data"
+    ),
+    AdviceKind.FIX_DATA_DIRECTORY_SETTINGS: (
+        "in the zoo.cfg of server {server}, set dataDir to the directory with the snapshots and dataLogDir to the one "
+        "with the transaction logs, and restart the server; do not move any file"
     ),
 }
 
@@ -55,7 +85,16 @@ def list_action_fields(advice: Advice | None, *, has_lost: bool = False) -> list
     """Return the (label, text) pairs for the advice. A lost write without advice gets a backup."""
     if advice is None and has_lost:
         advice = Advice(AdviceKind.COPY_DATA_DIRECTORIES)
-    return [("Action", format_advice(advice))] if advice else []
+    if advice is None:
+        return []
+    fields = [("Action", format_advice(advice))]
+    if advice.kind is AdviceKind.RESYNC_FROM_LEADER:
+        condition = (
+            f"{format_servers(advice.peers)} must still be serving; "
+            f"their logs show that they have all committed data of server {advice.server}"
+        )
+        fields.append(("Requires", condition))
+    return fields
 
 
 def format_advice(advice: Advice) -> str:
@@ -65,6 +104,7 @@ def format_advice(advice: Advice) -> str:
         server=advice.server,
         to=format_servers(advice.peers) if advice.peers else addresses,
         address=addresses,
+        length=advice.length,
         host=join_with_and(address.rpartition(":")[0] or address for address in advice.addresses),
     )
 

@@ -106,7 +106,19 @@ def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent
         f"initially, {first}" if first and not is_faulty_step else first,
         *starmap(describer.describe_change, pairwise(events)),
     ]
-    return [(event, sentence) for event, sentence in zip(events, sentences, strict=True) if sentence]
+    dated = [events[0], *(_backdate_merged_event(lifecycle, describer, *pair) for pair in pairwise(events))]
+    return [(event, sentence) for event, sentence in zip(dated, sentences, strict=True) if sentence]
+
+
+def _backdate_merged_event(
+    lifecycle: Lifecycle, describer: _ChangeDescriber, before: LifecycleEvent, event: LifecycleEvent
+) -> LifecycleEvent:
+    """Give an event the number and time of the first event merged into it that has the same sentence."""
+    moments, sentence = lifecycle.moments, describer.describe_change(before, event)
+    for merged in moments[moments.index(before) + 1 : moments.index(event)]:
+        if describer.describe_change(before, merged) == sentence:
+            return replace(event, number=merged.number, time=merged.time)
+    return event
 
 
 def format_event_time(event: LifecycleEvent) -> str:

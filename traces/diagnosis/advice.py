@@ -1,7 +1,10 @@
 """Recommends the operator's next step for an incident.
 
-Advice is given only for specific, recognized errors. It never removes, replaces or skips stored data, because an
-error message cannot show that another server has a complete copy.
+Advice is given only for specific, recognized errors, and only if no data is known to be at risk: loss, split brain
+and divergence get a backup. No advice here moves stored data, because an error message cannot show that another
+server has a complete copy; `resync` looks for that evidence.
+
+Advice that changes a server needs a case in ``tests/real/test_remedies.py``.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind, ErrorCause
+from zabcheck.traces.results.status import ProblemKind, Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -34,6 +38,14 @@ class Remedy(NamedTuple):
         return (error.about, error.cause) == self.cause or bool(re.search(self.pattern, text))
 
 
+# Errors about a server's own files, which a snapshot from the leader replaces.
+DAMAGED_DATA_PATTERN = (
+    "^start .*(?:No snapshot found, but there are log entries|CRC check failed|is older than the last zxid)"
+)
+# At most 8 digits: a length of 100 MB or more, like a negative one, is more likely a corrupt file.
+RECORD_LENGTH_PATTERN = "Unreasonable length = ([0-9]{1,8})(?![0-9])"
+SPLIT_BRAIN_KINDS = (ProblemKind.TWO_LEADERS, ProblemKind.STANDALONE_BESIDE_ENSEMBLE)
+
 # In order of priority.
 REMEDIES = (
     Remedy("less than accepted epoch|Epoch of leader is lower", AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH),
@@ -46,6 +58,19 @@ REMEDIES = (
     Remedy("not in the peer list", AdviceKind.ADD_TO_PEER_LIST),
     Remedy("[Nn]o space left", AdviceKind.FREE_DISK_SPACE),
     Remedy("OutOfMemory|heap space|buffer memory", AdviceKind.ADD_MEMORY),
+    Remedy(DAMAGED_DATA_PATTERN, AdviceKind.BACK_UP_BEFORE_REPAIR),
+    Remedy(f"^(?:start|join) {RECORD_LENGTH_PATTERN}", AdviceKind.RAISE_MAX_BUFFER),
+    Remedy("Check if dataLogDir and dataDir configuration", AdviceKind.FIX_DATA_DIRECTORY_SETTINGS),
+    Remedy(
+        r"^start .*(?:JAAS configuration|(?i:jaas)[^ /]* \(No such file|Unable to locate a login configuration)",
+        AdviceKind.FIX_JAAS_FILE,
+    ),
+    Remedy("trustAnchors parameter must be non-empty", AdviceKind.FIX_TRUST_STORE),
+    Remedy(
+        "Failed to create (?:Trust|Key)Manager|SSL(?:Handshake)?Exception|SSL message|SSL/TLS record|fatal alert"
+        "|certification path|PKIX|[Kk]eystore|terminated the handshake|^(?:reach|join) NotAfter",
+        AdviceKind.CHECK_TLS,
+    ),
     Remedy("Address (?:already )?in use", AdviceKind.FREE_PORTS),
     Remedy(
         "^start (?:Error processing |myid file is missing|[^ ]+ is not set|serverid |Unrecognised |Address unresolved)",
@@ -71,7 +96,20 @@ def add_advice(outcome: Outcome, conflict_kind: ConflictKind | None) -> Outcome:
     if outcome.incident is None:
         return outcome
     incident = replace(outcome.incident, conflict_kind=conflict_kind)
-    return replace(outcome, incident=replace(incident, advice=recommend_next_step(incident)))
+    advice = (None if incident.loss else _recommend_backup(outcome)) or recommend_next_step(incident)
+    return replace(outcome, incident=replace(incident, advice=advice))
+
+
+def _recommend_backup(outcome: Outcome) -> Advice | None:
+    """Return a backup if the servers' data may conflict, since a restart can then truncate the only copy."""
+    for problem in outcome.problems:
+        if problem.kind is ProblemKind.ONLY_COPY:
+            return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=problem.servers)
+    if any(problem.kind in SPLIT_BRAIN_KINDS for problem in outcome.problems):
+        return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
+    if outcome.status is Status.DATA_LOSS:
+        return Advice(AdviceKind.COPY_DATA_DIRECTORIES)
+    return Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None
 
 
 def recommend_next_step(incident: Incident) -> Advice | None:
@@ -99,11 +137,13 @@ def _find_remedy(groups: list[list[ReportedError]]) -> Advice | None:
             ]:
                 server = matching[0].server
                 errors = [error for error in matching if error.server == server]
+                length = re.search(RECORD_LENGTH_PATTERN, errors[-1].server_message)
                 return Advice(
                     remedy.advice,
                     server,
                     peers=tuple(sorted({error.to for error in errors if error.to is not None})),
                     addresses=tuple(sorted({str(error.address) for error in errors})),
+                    length=int(length[1]) if length else None,
                 )
     return None
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 MEMORY, DISK, SNAPSHOT = "in memory", "on disk", "in a snapshot"
 COMMITTED = "committed"
-LOOKING, FOLLOWING = "is LOOKING", "follows the leader"
+LOOKING, LEADING, FOLLOWING = "is LOOKING", "is LEADING", "follows the leader"
 # The same action by several servers within this time is reported as one step.
 MERGE_WINDOW_SECONDS = 10.0
 
@@ -60,7 +60,7 @@ class LifecycleActor(NamedTuple):
         return cls("server", str(sid))
 
     def __str__(self) -> str:
-        return f"{self.kind} {self.name}"
+        return self.name if self.name == self.kind else f"{self.kind} {self.name}"
 
 
 class LifecycleAction(Enum):
@@ -255,9 +255,12 @@ class LifecycleTracker:
             self._record_step(event, actor, LifecycleAction.LEAVE_LEADER)
 
     def on_role_taken(self, event: RoleTaken) -> None:
-        """Remember the most recently elected leader."""
+        """End the server's election. A leader becomes active only once its epoch is established."""
+        actor = LifecycleActor.from_sid(event.server)
         if event.role == "leading":
-            self._leader = LifecycleActor.from_sid(event.server)
+            self._leader = actor
+        if event.role != "looking":
+            self._update_actor(actor, role=LEADING if event.role == "leading" else FOLLOWING, idle=False)
 
     def on_activated(self, event: Activated) -> None:
         """Establish an epoch. An earlier transaction is committed if the leader has it, otherwise lost or discarded."""

@@ -18,17 +18,7 @@ from zabcheck.traces.diagnosis.lifecycle import (
     ProcessStopped,
 )
 from zabcheck.traces.diagnosis.timeline import Timeline
-from zabcheck.traces.event import (
-    Activated,
-    Ballot,
-    Claim,
-    Closed,
-    Operation,
-    Record,
-    Sent,
-    SessionState,
-    Started,
-)
+from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
 from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import RelevantEvent
@@ -184,7 +174,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
     entries: list[tuple[float | None, Base]] = []
     # By server: the index in ``entries`` after its last activity, and the time of that activity.
     last_activity: dict[int | None, tuple[int, float | None]] = {}
-    # The servers with a connection that closed after their last activity.
+    # The servers with a connection that closed after their last log event.
     closed: set[int | None] = set()
     stops: list[tuple[int, float | None, int | None]] = []
     records: list[tuple[float | None, Record]] = []
@@ -197,11 +187,11 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
             stops.append((*last_activity[event.server], event.server))
         if type(event) in EVENT_HANDLERS:
             entries.append((time, event))
-        if event.track.endswith("/log") or isinstance(event, (Sent, Ballot)):
+        if event.track.endswith("/log"):
             last_activity[event.server] = len(entries), time
             closed.discard(event.server)
         elif isinstance(event, Closed) and event.server not in closed:
-            # A crash closes the process's sockets at once. Later closes are the kernel's replies to peers.
+            # Only the first close dates a crash: the kernel delays a FIN until a slow peer has read all data.
             last_activity[event.server] = len(entries), time
             closed.add(event.server)
     for index, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):

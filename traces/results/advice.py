@@ -7,7 +7,7 @@ from enum import Enum, auto
 
 
 class AdviceKind(Enum):
-    """An action recommended to the operator. None of them removes, replaces or skips stored data."""
+    """An action recommended to the operator. Only `RESYNC_FROM_LEADER` moves stored data, after a backup."""
 
     RESCUE_LOST_WRITES = auto()
     PRESERVE_ALL_VOLUMES = auto()
@@ -26,6 +26,34 @@ class AdviceKind(Enum):
     START_PEER = auto()
     CHECK_NETWORK = auto()
     RAISE_INIT_LIMIT = auto()
+    RESYNC_FROM_LEADER = auto()
+    PRESERVE_DIVERGED_REPLICAS = auto()
+    PRESERVE_SPLIT_BRAIN = auto()
+    RAISE_MAX_BUFFER = auto()
+    FIX_TRUST_STORE = auto()
+    CHECK_TLS = auto()
+    FIX_JAAS_FILE = auto()
+    FIX_DATA_DIRECTORY_SETTINGS = auto()
+
+
+# Backups and diagnostic steps. Every other kind changes a server, and has a test on real servers.
+READ_ONLY_ADVICE = frozenset(
+    {
+        AdviceKind.RESCUE_LOST_WRITES,
+        AdviceKind.PRESERVE_ALL_VOLUMES,
+        AdviceKind.BACK_UP_BEFORE_REPAIR,
+        AdviceKind.COPY_DATA_DIRECTORIES,
+        AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH,
+        AdviceKind.PRESERVE_DIVERGED_REPLICAS,
+        AdviceKind.PRESERVE_SPLIT_BRAIN,
+        AdviceKind.FIX_LISTEN_ADDRESS,
+        AdviceKind.FREE_PORTS,
+        AdviceKind.REPLACE_WILDCARD_ADDRESS,
+        AdviceKind.CHECK_NETWORK,
+        AdviceKind.RAISE_INIT_LIMIT,
+        AdviceKind.CHECK_TLS,
+    }
+)
 
 
 @dataclass(frozen=True)
@@ -36,6 +64,8 @@ class Advice:
     server: int | None = None
     """The server that reported the error."""
     peers: tuple[int, ...] = ()
-    """The servers that it could not reach or, for `AdviceKind.RESCUE_LOST_WRITES`, that still have the writes."""
+    """The servers that it could not reach or, for a rescue or a resynchronization, that have the data."""
     addresses: tuple[str, ...] = ()
     """The addresses in the error messages."""
+    length: int | None = None
+    """For `AdviceKind.RAISE_MAX_BUFFER`: the size of the rejected record, in bytes."""

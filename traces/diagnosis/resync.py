@@ -1,0 +1,224 @@
+"""Decides whether a broken server can be reset, so that it fetches a snapshot from the leader.
+
+A reset is advised only if all of these hold:
+
+1. Exactly one server, the *target*, has damaged files or a diverged tree, and nothing else is wrong.
+2. The leader and its other followers form a majority, the *healthy quorum*.
+3. The healthy servers' own logs show that they have the target's history; see `_has_history_of`. Equal epochs do not
+   suffice, because servers that lost their disks count from epoch 1 again.
+4. A diverged target is known to be the wrong one; see `_is_wrong_replica`. Being outnumbered does not suffice, because
+   a leader with an incomplete tree copies that tree to its followers by SNAP.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.diagnosis.advice import DAMAGED_DATA_PATTERN
+from zabcheck.traces.event import (
+    Activated,
+    Alarm,
+    ElectionBegan,
+    EpochSet,
+    FirstProposal,
+    Loaded,
+    Looking,
+    Missing,
+    Notified,
+    Refused,
+    Started,
+    SyncSent,
+    UptodateReceived,
+)
+from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.results.advice import Advice, AdviceKind
+from zabcheck.traces.results.status import ProblemKind, Status
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.results.replicas import ReplicaComparison
+
+# The advice that a reset may replace.
+BACKUP_KINDS = (AdviceKind.BACK_UP_BEFORE_REPAIR, AdviceKind.PRESERVE_DIVERGED_REPLICAS)
+# Problems that a reset of the one server which they name resolves.
+TARGET_PROBLEM_KINDS = (
+    ProblemKind.TREES_DIFFER,
+    ProblemKind.DIGEST_MISMATCH,
+    ProblemKind.LOGGED_DIGEST_MISMATCH,
+    ProblemKind.NOT_SERVING,
+    ProblemKind.FATAL_EXIT,
+)
+# The Stat fields of a parent that differ if a child is missing.
+CHILD_FIELDS = frozenset({"cversion", "pzxid", "numChildren"})
+
+
+@dataclass
+class LogEvidence:
+    """The facts from one server's log that bear on a reset. Epoch 0 means that none is known."""
+
+    # The next three cover the log since its last gap, or since the server last started without data.
+    first_epoch: int = 0
+    leaders_followed: set[int] = field(default_factory=set)
+    # By learner: the last epoch in which this server, as an established leader, synchronized it.
+    sync_epochs: dict[int, int] = field(default_factory=dict)
+    highest_epoch: int = 0
+    # The epoch of the current leadership, and the learners that were synchronized before it was established.
+    leading_epoch: int = 0
+    pending_learners: set[int] = field(default_factory=set)
+    elected_leader: int | None = None
+    # Since the server last joined a leader.
+    lacked_snapshot: bool = False
+    # It logged a digest mismatch after starting without a snapshot, and has not led since.
+    has_lost_snapshot: bool = False
+
+    def record_event(self, event: Base) -> None:
+        """Update the evidence with the log's next event."""
+        match event:
+            case Missing() | Loaded(zxid=0) | EpochSet(epoch=0):
+                self.first_epoch, self.leaders_followed, self.sync_epochs = 0, set(), {}
+                self.has_lost_snapshot = self.lacked_snapshot = False
+            case Started() | Looking():
+                self.leading_epoch, self.pending_learners, self.elected_leader = 0, set(), None
+            case Notified() if event.state == "leading" or event.sender == event.server:
+                self.elected_leader = event.leader
+            case UptodateReceived():
+                self.leaders_followed |= {self.elected_leader} if self.elected_leader is not None else set()
+                self.lacked_snapshot = False
+            case SyncSent() if self.leading_epoch:
+                self.sync_epochs[event.learner] = self.leading_epoch
+            case SyncSent():
+                self.pending_learners.add(event.learner)
+            case Activated():
+                self.leading_epoch, self.has_lost_snapshot = int(event.epoch), False
+                self.sync_epochs |= dict.fromkeys(
+                    (*self.pending_learners, *event.supporters), self.leading_epoch
+                )
+                self._record_epoch(event.epoch)
+            case EpochSet():
+                self._record_epoch(event.epoch)
+            case FirstProposal():
+                self._record_epoch(event.zxid >> 32)
+            case Loaded() | ElectionBegan() if not is_unset(event.zxid):
+                self.highest_epoch = max(self.highest_epoch, event.zxid >> 32)
+            case Refused() if "No snapshot found" in event.reason:
+                self.lacked_snapshot = True
+            case Alarm(what="digest mismatch") if self.lacked_snapshot:
+                self.has_lost_snapshot = True
+
+    def _record_epoch(self, epoch: int) -> None:
+        """Record that the server takes part in an epoch."""
+        self.first_epoch = self.first_epoch or int(epoch)
+        self.highest_epoch = max(self.highest_epoch, int(epoch))
+
+
+def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
+    """Replace the advice to take a backup by a reset of one server, if that is safe. May read the logs again."""
+    incident = outcome.incident
+    if incident is None or incident.advice is None or incident.advice.kind not in BACKUP_KINDS:
+        return outcome
+    target, leader = _find_target(outcome, incident), incident.leader
+    if target is None or leader is None or leader == target:
+        return outcome
+    healthy = tuple(sorted({leader, *incident.followers}.intersection(incident.voters) - {target}))
+    if not 0 < incident.needed <= len(healthy):
+        return outcome
+    evidence = _read_log_evidence(recording)
+    if not _has_history_of(target, leader, healthy, incident.needed, evidence):
+        return outcome
+    if _find_disk_epoch(outcome, target) > evidence[leader].leading_epoch:
+        return outcome
+    if outcome.status is Status.DIVERGED and not _is_wrong_replica(target, evidence, outcome.replicas):
+        return outcome
+    advice = Advice(AdviceKind.RESYNC_FROM_LEADER, target, healthy)
+    return replace(outcome, incident=replace(incident, advice=advice))
+
+
+def _find_target(outcome: Outcome, incident: Incident) -> int | None:
+    """Return the only server that is broken, if a reset would repair it and nothing else is wrong."""
+    if incident.changed or incident.loss or outcome.status not in (Status.DIVERGED, Status.OUTAGE):
+        return None
+    if any(problem.kind not in TARGET_PROBLEM_KINDS for problem in outcome.problems):
+        return None
+    damaged = {damage.server for damage in incident.damages}
+    suspects = {
+        *incident.out,
+        *damaged,
+        *(disk.server for disk in incident.replaced),
+        *(sid for problem in outcome.problems for sid in problem.servers),
+    }
+    if len(suspects) != 1:
+        return None
+    (target,) = suspects
+    if any(finding.server != target for finding in outcome.findings if not finding.doubt_reason):
+        return None
+    is_repairable = (
+        outcome.status is Status.DIVERGED
+        or target in damaged
+        or any(re.search(DAMAGED_DATA_PATTERN, f"{e.about} {e.server_message}") for e in incident.complaints)
+    )
+    return target if is_repairable else None
+
+
+def _read_log_evidence(recording: OpenRecording) -> dict[int, LogEvidence]:
+    """Return the evidence from each server's first log."""
+    evidence: dict[int, LogEvidence] = {}
+    for events in (recording.read_stored_events(), *recording.read_server_logs(0)):
+        for event in events:
+            if event.server is not None and event.track.endswith("/log"):
+                if event.server not in evidence:
+                    evidence[event.server] = LogEvidence()
+                evidence[event.server].record_event(event)
+    return evidence
+
+
+def _has_history_of(
+    target: int, leader: int, healthy: tuple[int, ...], needed: int, evidence: Mapping[int, LogEvidence]
+) -> bool:
+    """Return whether the logs of the healthy servers show that the leader has all that the target committed.
+
+    A synchronization makes two histories equal. If the current leader synchronized the target, all later commits went
+    through that leader. Otherwise a majority must have kept its disks since a synchronization with the target: that
+    majority intersects every later quorum, so Zab preserves the later commits.
+    """
+    epoch = evidence[leader].leading_epoch if leader in evidence else 0
+    if not epoch or (target in evidence and evidence[target].highest_epoch > epoch):
+        return False
+    if evidence[leader].sync_epochs.get(target) == epoch:
+        return True
+    logs = [evidence[sid] for sid in healthy if sid in evidence]
+    sync_epoch = max(log.sync_epochs.get(target, 0) for log in logs)
+    return needed <= sum(
+        target in log.leaders_followed or target in log.sync_epochs or 0 < log.first_epoch <= sync_epoch
+        for log in logs
+    )
+
+
+def _find_disk_epoch(outcome: Outcome, target: int) -> int:
+    """Return the epoch of the last transaction that the target's data directory shows, or 0."""
+    replicas = outcome.replicas.replicas if outcome.replicas else ()
+    damages = outcome.incident.damages if outcome.incident else ()
+    zxids = [replica.last_zxid for replica in replicas if replica.server == target]
+    zxids += [damage.last for damage in damages if damage.server == target and damage.last]
+    return max(zxids, default=0) >> 32
+
+
+def _is_wrong_replica(
+    target: int, evidence: Mapping[int, LogEvidence], replicas: ReplicaComparison | None
+) -> bool:
+    """Return whether the target lost its snapshot, or its tree has nothing that the other trees lack."""
+    if target in evidence and evidence[target].has_lost_snapshot:
+        return True
+    if replicas is None or replicas.odd_servers != (target,) or replicas.unfinished:
+        return False
+    return replicas.difference_count == len(replicas.differences) and all(
+        difference.missing_on == (target,)
+        or (not difference.missing_on and CHILD_FIELDS.issuperset(difference.fields))
+        for difference in replicas.differences
+    )
