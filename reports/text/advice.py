@@ -25,7 +25,7 @@ ADVICE_TEMPLATES = {
         "back up server {server} and keep its data; its epoch is ahead of the leader's, "
         "so the server may hold the only copy of some writes"
     ),
-    AdviceKind.ASSIGN_UNIQUE_IDS: "give each server the myid of its own server.N line, and restart the servers that change",
+    AdviceKind.ASSIGN_UNIQUE_IDS: "check that the myid of each server is the N of its own server.N line",
     AdviceKind.FIX_NAME_RESOLUTION: "make sure that server {server} can resolve {host}, then restart the server",
     AdviceKind.FIX_LISTEN_ADDRESS: (
         "check that the address in server.{server} belongs to that server's host and that its ports are free"

@@ -105,7 +105,8 @@ def _recommend_backup(outcome: Outcome) -> Advice | None:
     for problem in outcome.problems:
         if problem.kind is ProblemKind.ONLY_COPY:
             return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=problem.servers)
-    if any(problem.kind in SPLIT_BRAIN_KINDS for problem in outcome.problems):
+    reports = outcome.server_reports
+    if (reports and reports.is_split_brain) or any(p.kind in SPLIT_BRAIN_KINDS for p in outcome.problems):
         return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
     if outcome.status is Status.DATA_LOSS:
         return Advice(AdviceKind.COPY_DATA_DIRECTORIES)

@@ -153,6 +153,14 @@ def _find_target(outcome: Outcome, incident: Incident) -> int | None:
         *(disk.server for disk in incident.replaced),
         *(sid for problem in outcome.problems for sid in problem.servers),
     }
+    if replicas := outcome.replicas:
+        suspects |= {mismatch.server for mismatch in replicas.digest_mismatches}
+        if replicas.difference_count:
+            suspects |= {replica.server for replica in replicas.replicas}.difference(
+                replicas.agreeing_servers
+            )
+    if reports := outcome.server_reports:
+        suspects |= {*reports.unavailable, *(reports.odd_servers or (r.server for r in reports.conflicting))}
     if len(suspects) != 1:
         return None
     (target,) = suspects

@@ -46,6 +46,7 @@ READ_ONLY_ADVICE = frozenset(
         AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH,
         AdviceKind.PRESERVE_DIVERGED_REPLICAS,
         AdviceKind.PRESERVE_SPLIT_BRAIN,
+        AdviceKind.ASSIGN_UNIQUE_IDS,
         AdviceKind.FIX_LISTEN_ADDRESS,
         AdviceKind.FREE_PORTS,
         AdviceKind.REPLACE_WILDCARD_ADDRESS,

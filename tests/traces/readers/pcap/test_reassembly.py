@@ -113,14 +113,14 @@ def test_reset_after_gap_reports_loss() -> None:
     assert [type(item) for item in reassemble(connection.packets)] == [StreamLost, StreamEnd]
 
 
-def test_connection_without_handshake_is_lost(golden) -> None:
-    connection = Connection(A, B).open()
-    connection.send(0, b"data")
-    connection.send(1, b"data")
-    items = reassemble(connection.packets[2:])
-    assert [type(item) for item in items] == [StreamLost]
-    assert isinstance(items[0], StreamLost)
-    golden(items[0].reason)
+def test_connection_without_handshake_starts_at_its_first_payload() -> None:
+    connection = Connection(A, B)
+    connection.send(0, b"earlier", lost=True)
+    connection.send(0, b"question")
+    connection.send(1, b"answer")
+    items = reassemble(connection.packets)
+    assert [type(item) for item in items] == [StreamData, StreamData]
+    assert (join_data(items), join_data(items, B)) == (b"question", b"answer")
 
 
 def test_detects_gap_from_peer_ack(golden) -> None:

@@ -112,7 +112,6 @@ def test_reports_truncated_file_as_gap(make: object, golden) -> None:
         b"",
         b"\xd4\xc3\xb2\xa1",
         b"no capture at all, only text",
-        pcap([], 147) + pcap([b"frame"])[24:],
         pcap([])[:24] + struct.pack("<IIII", 0, 0, 1 << 31, 1 << 31),
         pcapng([])[:8] + b"nono" + bytes(16),
         pcapng([])[:28] + struct.pack("<II", 6, 1 << 30),

@@ -1,0 +1,184 @@
+"""The collection script, with a loopback listener for ``srvr`` and mocks of tcpdump, docker and kubectl."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+import threading
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
+# The script's PATH has only these tools and the mocks, so that it can never run a real docker or kubectl.
+TOOLS = "sh bash cat cmp cp cut grep head ls mkdir mktemp mv paste rm rmdir sed sort tail test timeout tr"
+DATA_FILES = {"log.1": b"\0\xff\r\n", "snapshot.0": b"\x01", "acceptedEpoch": b"1", "currentEpoch": b"1"}
+RESPONSE = "Zookeeper version: 3.9.5\nMode: follower\n"
+MOCKS = {
+    "tcpdump": 'for last; do :; done; echo "$last" >filter',
+    "docker": """
+        [ "$2" = zk ] || exit 1
+        case $1 in
+        exec) [ ! -e stopped ] && shift 2 && cd container && exec "$@" ;;
+        logs) echo "[myid:2] out"; echo err >&2 ;;
+        esac""",
+    "kubectl": """
+        [ "$2 $3 $4 $5 $6" = "-n prod zk -c main" ] || exit 1
+        case "$1 ${7:-}" in
+        "exec --") [ ! -e stopped ] && shift 7 && cd container && exec "$@" ;;
+        "logs --previous") cat previous ;;
+        "logs ") echo "[myid:2] out"; ;;
+        esac""",
+}
+CONTAINERS = [("--docker", "zk"), ("--kubectl", "prod/zk:main")]
+
+
+def collect(folder, *arguments, mocks=MOCKS):
+    """Run the script in ``folder``."""
+    tools = folder / "bin"
+    tools.mkdir()
+    for tool in TOOLS.split():
+        (tools / tool).symlink_to(shutil.which(tool))
+    for name, body in mocks.items():
+        (tools / name).write_text(f"#!/bin/sh\n{body}\n")
+        (tools / name).chmod(0o755)
+    command = [str(tools / "sh"), str(SCRIPT), *arguments]
+    return subprocess.run(
+        command, cwd=folder, env={"PATH": str(tools)}, capture_output=True, text=True, check=False, timeout=60
+    )
+
+
+def create_server(home, settings=""):
+    """Write the files of server 2, with separate data and log directories."""
+    for name, content in DATA_FILES.items():
+        directory = home / ("txn log" if name.startswith("log") else "data") / "version-2"
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_bytes(content)
+    (home / "data/myid").write_text("2\n")
+    (home / "logs").mkdir()
+    (home / "logs/zookeeper.log").write_text("a line\n")
+    (home / "zoo.cfg").write_text(f"dataDir = data \r\ndataLogDir=txn log\n{settings}")
+
+
+def read_data_files(target):
+    return {file.name: file.read_bytes() for file in (target / "version-2").iterdir()}
+
+
+@contextmanager
+def serve_srvr(host="127.0.0.1"):
+    """Answer one ``srvr`` request on loopback, and yield the port."""
+    try:
+        listener = socket.create_server((host, 0), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
+    except OSError:
+        pytest.skip(f"cannot listen on {host}")
+
+    def respond():
+        with listener.accept()[0] as connection:
+            if connection.recv(4) == b"srvr":
+                connection.sendall(RESPONSE.encode())
+
+    with listener:
+        threading.Thread(target=respond, daemon=True).start()
+        yield listener.getsockname()[1]
+
+
+def test_captures_the_ports_of_dynamic_and_ipv6_server_lines(tmp_path):
+    create_server(tmp_path, "dynamicConfigFile=zoo.cfg.dynamic.100000000\n")
+    active = "server.1=[::1]:2001:3001:participant;[::1]:1\nserver.2=a:2002:3002|[::1]:2012:3012\n"
+    (tmp_path / "zoo.cfg.dynamic.100000000").write_text(active)
+    (tmp_path / "zoo.cfg.dynamic.next").write_text("server.3=b:2003:3003:observer\nversion=100000005")
+    done = collect(tmp_path, "zoo.cfg", "logs", "out", "1")
+    assert (done.returncode, done.stderr) == (0, "")
+    ports = (2001, 2002, 2003, 2012, 3001, 3002, 3003, 3012)
+    assert (tmp_path / "filter").read_text().strip() == " or ".join(f"tcp port {port}" for port in ports)
+    for name in ("zoo.cfg", "zoo.cfg.dynamic.100000000", "zoo.cfg.dynamic.next"):
+        assert (tmp_path / "out/s2" / name).read_bytes() == (tmp_path / name).read_bytes()
+
+
+def test_copies_the_files_if_tcpdump_fails(tmp_path):
+    create_server(tmp_path, "server.2=a:2888:3888\n")
+    done = collect(tmp_path, "zoo.cfg", "logs", "out", "1", mocks={"tcpdump": "exit 1"})
+    assert done.returncode == 0
+    assert "tcpdump failed" in done.stderr
+    assert read_data_files(tmp_path / "out/s2") == DATA_FILES
+
+
+@pytest.mark.parametrize(
+    ("host", "settings"),
+    [
+        ("127.0.0.1", "clientPort={}"),
+        ("127.0.0.2", "clientPort={}\nclientPortAddress=127.0.0.2"),
+        ("127.0.0.1", "server.2=a:2888:3888;{}"),
+        ("127.0.0.1", "server.2=a:2888:3888:participant;0.0.0.0:{}"),
+        ("::1", "server.2=[::1]:2888:3888;[::1]:{}"),
+    ],
+)
+def test_saves_srvr_from_the_client_address(tmp_path, host, settings):
+    with serve_srvr(host) as port:
+        create_server(tmp_path, settings.format(port))
+        assert collect(tmp_path, "zoo.cfg", "logs", "out").stderr == ""
+    assert (tmp_path / "out/s2/srvr.txt").read_text() == RESPONSE
+
+
+def test_stopped_server_has_no_srvr_file(tmp_path):
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        create_server(tmp_path, f"clientPort={reserved.getsockname()[1]}")
+        done = collect(tmp_path, "zoo.cfg", "logs", "out")
+    assert done.returncode == 0
+    assert "no response to srvr" in done.stderr
+    assert not (tmp_path / "out/s2/srvr.txt").exists()
+
+
+def test_standalone_server_needs_no_id(tmp_path):
+    create_server(tmp_path)
+    (tmp_path / "data/myid").unlink()
+    assert collect(tmp_path, "zoo.cfg", "logs", "out").stderr == ""
+    (target,) = (tmp_path / "out").iterdir()
+    assert read_data_files(target) == DATA_FILES
+
+
+@pytest.mark.parametrize("container", CONTAINERS, ids=["docker", "kubectl"])
+def test_collects_from_a_container(tmp_path, container):
+    (tmp_path / "previous").write_text("earlier\n")
+    with serve_srvr() as port:
+        create_server(tmp_path / "container", f"clientPort={port}")
+        done = collect(tmp_path, *container, "zoo.cfg", "out")
+    assert (done.returncode, done.stderr) == (0, "")
+    target = tmp_path / "out/s2"
+    assert read_data_files(target) == DATA_FILES
+    assert (target / "srvr.txt").read_text() == RESPONSE
+    assert {file.name: file.read_text() for file in target.glob("zookeeper.log*")} == {
+        "--docker": {"zookeeper.log": "[myid:2] out\nerr\n"},
+        "--kubectl": {"zookeeper.log": "[myid:2] out\n", "zookeeper.log.1": "earlier\n"},
+    }[container[0]]
+
+
+@pytest.mark.parametrize("container", CONTAINERS, ids=["docker", "kubectl"])
+def test_saves_the_log_of_a_stopped_container_once(tmp_path, container):
+    (tmp_path / "stopped").touch()
+    (tmp_path / "previous").write_text("[myid:2] out\n")
+    done = collect(tmp_path, *container, "zoo.cfg", "out")
+    assert done.returncode == 0
+    assert "saved only the log" in done.stderr
+    assert sorted((tmp_path / "out").rglob("*")) == [tmp_path / "out/s2", tmp_path / "out/s2/zookeeper.log"]
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "",
+        "--docker zk",
+        "--docker other zoo.cfg out",
+        "zoo.cfg logs out soon",
+        "logs logs out",
+        "zoo.cfg none out",
+    ],
+)
+def test_rejects_bad_arguments(tmp_path, arguments):
+    create_server(tmp_path)
+    done = collect(tmp_path, *arguments.split())
+    assert done.returncode == 2
+    assert "collect-recording: error: " in done.stderr

@@ -1,0 +1,386 @@
+"""Advice that changes a server repairs real servers, and leaves the same complete tree on all of them.
+
+Each case breaks an ensemble, collects it with the collection script, and applies the advice that `validate` gives.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import time
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from kazoo.client import KazooClient
+
+from tests.real.ensemble import TIMEOUT, Ensemble, installed
+from zabcheck import validate
+from zabcheck.implementation.local.apache import build_java_command
+from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
+
+SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
+LARGE_BUFFER = "-Djute.maxbuffer=4000000"
+JAAS = """
+QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_test="test"; };
+QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="test" password="test"; };
+"""
+SASL_SETTINGS = {
+    f"quorum.auth.{name}": "true" for name in ("enableSasl", "learnerRequireSasl", "serverRequireSasl")
+}
+
+
+class Deployment(Ensemble):
+    """An ensemble with a separate dataLogDir, JVM options per server, and a record of the acknowledged writes."""
+
+    def __init__(self, folder, jars):
+        super().__init__(folder, jars=jars)
+        self.options = {sid: [] for sid in self.clients}
+        self.acknowledged = {}
+        for sid in self.clients:
+            self.configure(sid, {"dataLogDir": "./txn", "snapCount": 20, "forceSync": "no", "syncLimit": 40})
+
+    def get_home(self, sid):
+        return self.folder / f"s{sid}"
+
+    def configure(self, sid, settings):
+        """Set keys in zoo.cfg."""
+        path = self.get_home(sid) / "zoo.cfg"
+        old = dict(line.split("=", 1) for line in path.read_text().splitlines())
+        path.write_text("".join(f"{key}={value}\n" for key, value in (old | settings).items()))
+
+    def start(self, sid):
+        command = build_java_command("./conf", "zoo.cfg", self.jars)
+        index = command.index("-cp")
+        with (self.folder / f"s{sid}.out").open("ab") as output:
+            self.processes[sid] = subprocess.Popen(
+                [*command[:index], *self.options[sid], *command[index:]],
+                cwd=self.get_home(sid),
+                stdout=output,
+                stderr=output,
+            )
+
+    def restart(self, sid):
+        if sid in self.processes:
+            self.kill(sid)
+        self.start(sid)
+
+    def start_and_fail(self, sid):
+        """Start a server and wait until it exits with an error."""
+        self.start(sid)
+        assert self.processes[sid].wait(TIMEOUT) != 0
+        del self.processes[sid]
+
+    def start_and_fill(self):
+        """Start all servers, write enough for several snapshots, and return a follower's id."""
+        for sid in self.clients:
+            self.start(sid)
+        leader = self.leader()
+        self.write(60)
+        self.assert_trees_complete()
+        return min(self.clients.keys() - {leader})
+
+    @contextmanager
+    def connect(self, sid):
+        client = KazooClient(f"127.0.0.1:{self.clients[sid]}", timeout=10)
+        client.start(timeout=TIMEOUT)
+        try:
+            yield client
+        finally:
+            client.stop()
+            client.close()
+
+    def write(self, count, size=10):
+        with self.connect(self.leader()) as client:
+            for _ in range(count):
+                path, value = f"/n{len(self.acknowledged)}", os.urandom(size)
+                client.create(path, value)
+                self.acknowledged[path] = value
+
+    def read_tree(self, sid):
+        """Return the value and Stat of each znode that the test may have written."""
+        with self.connect(sid) as client:
+            client.sync("/")
+            return {
+                f"/{name}": client.get(f"/{name}") for name in client.get_children("/") if name != "zookeeper"
+            }
+
+    def assert_trees_complete(self):
+        self.leader()
+        first, *others = map(self.read_tree, self.clients)
+        assert {path: value for path, (value, _) in first.items()} == self.acknowledged
+        assert others == [first, first]
+
+    def wait_for_log(self, sid, pattern, count=1):
+        log, deadline = self.get_home(sid) / "zookeeper.log", time.monotonic() + TIMEOUT
+        while not log.exists() or len(re.findall(pattern, log.read_text())) < count:
+            assert time.monotonic() < deadline, f"{log} lacks {pattern}"
+            time.sleep(0.3)
+
+    def wait_for_outage(self, sid):
+        """Wait until a server has been LOOKING for longer than an election takes."""
+        self.wait_for_log(sid, "Notification time out: 6400")
+
+    def request_advice(self, kind):
+        """Collect all servers, and return the advice for them, which must be of this kind."""
+        out = self.folder / "recording"
+        shutil.rmtree(out, ignore_errors=True)
+        for sid in self.clients:
+            command = ["sh", str(SCRIPT), "zoo.cfg", ".", str(out / f"host{'abc'[sid - 1]}")]
+            subprocess.run(command, cwd=self.get_home(sid), check=True, capture_output=True)
+        incident = validate(out).incident
+        assert incident.advice is not None, incident
+        assert incident.advice.kind is kind, incident
+        return incident.advice
+
+
+def resync_from_leader(ensemble, broken):
+    advice = ensemble.request_advice(AdviceKind.RESYNC_FROM_LEADER)
+    assert (advice.server, {*advice.peers}) == (broken, ensemble.clients.keys() - {broken})
+    if advice.server in ensemble.processes:
+        ensemble.kill(advice.server)
+    for directory in ("data", "txn"):
+        home = ensemble.get_home(advice.server)
+        (home / directory / "version-2").rename(home / f"{directory}-moved")
+    ensemble.start(advice.server)
+
+
+def delete_snapshots(ensemble, sid):
+    """Kill a server, purge its oldest transaction log as autopurge does, and delete its snapshots."""
+    ensemble.kill(sid)
+    home = ensemble.get_home(sid)
+    for file in (home / "txn/version-2/log.100000001", *home.glob("data/version-2/snapshot.*")):
+        file.unlink()
+    ensemble.start_and_fail(sid)
+
+
+def repair_deleted_snapshots(ensemble):
+    sid = ensemble.start_and_fill()
+    delete_snapshots(ensemble, sid)
+    ensemble.write(3)
+    resync_from_leader(ensemble, sid)
+
+
+def repair_former_leader(ensemble):
+    ensemble.start_and_fill()
+    sid = ensemble.leader()
+    delete_snapshots(ensemble, sid)
+    ensemble.write(3)
+    resync_from_leader(ensemble, sid)
+
+
+def repair_diverged_tree(ensemble):
+    sid = ensemble.start_and_fill()
+    delete_snapshots(ensemble, sid)
+    ensemble.options[sid] = ["-Dzookeeper.snapshot.trust.empty=true"]
+    ensemble.start(sid)
+    ensemble.write(3)
+    assert len(ensemble.read_tree(sid)) < len(ensemble.acknowledged)
+    resync_from_leader(ensemble, sid)
+
+
+def repair_corrupt_log(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    # Every file is damaged, so that recovery reads a damaged record whichever snapshot is the latest.
+    for log in ensemble.get_home(sid).glob("txn/version-2/log.*"):
+        content = bytearray(log.read_bytes())
+        content[40] ^= 1
+        log.write_bytes(content)
+    ensemble.start_and_fail(sid)
+    resync_from_leader(ensemble, sid)
+
+
+def repair_stale_epoch_file(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    (ensemble.get_home(sid) / "data/version-2/currentEpoch").write_text("0")
+    ensemble.start_and_fail(sid)
+    resync_from_leader(ensemble, sid)
+
+
+def repair_max_buffer(ensemble):
+    ensemble.options = {sid: [LARGE_BUFFER] for sid in ensemble.clients}
+    sid = ensemble.start_and_fill()
+    ensemble.write(1, size=3_000_000)
+    ensemble.assert_trees_complete()
+    ensemble.kill(sid)
+    ensemble.options[sid] = []
+    ensemble.start_and_fail(sid)
+    advice = ensemble.request_advice(AdviceKind.RAISE_MAX_BUFFER)
+    assert 3_000_000 <= advice.length < 4_000_000
+    ensemble.options[advice.server] = [LARGE_BUFFER]
+    ensemble.restart(advice.server)
+
+
+def repair_swapped_directories(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    shutil.copy(ensemble.get_home(sid) / "data/myid", ensemble.get_home(sid) / "txn")
+    ensemble.configure(sid, {"dataDir": "./txn", "dataLogDir": "./data"})
+    ensemble.start_and_fail(sid)
+    advice = ensemble.request_advice(AdviceKind.FIX_DATA_DIRECTORY_SETTINGS)
+    ensemble.configure(advice.server, {"dataDir": "./data", "dataLogDir": "./txn"})
+    ensemble.restart(advice.server)
+
+
+def repair_missing_jaas_file(ensemble):
+    (ensemble.folder / "jaas.conf").write_text(JAAS)
+    option = f"-Djava.security.auth.login.config={ensemble.folder / 'jaas.conf'}"
+    for sid in ensemble.clients:
+        ensemble.configure(sid, SASL_SETTINGS)
+        ensemble.options[sid] = [option]
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    ensemble.options[sid] = []
+    ensemble.start_and_fail(sid)
+    advice = ensemble.request_advice(AdviceKind.FIX_JAAS_FILE)
+    ensemble.options[advice.server] = [option]
+    ensemble.restart(advice.server)
+
+
+def repair_empty_trust_store(ensemble):
+    store = ensemble.folder / "keys.p12"
+    options = "-genkeypair -keyalg RSA -dname CN=zk -ext san=ip:127.0.0.1 -storepass secret -keystore"
+    subprocess.run(["keytool", *options.split(), str(store)], check=True, capture_output=True)
+    settings = {"sslQuorum": "true"}
+    for name in ("keyStore", "trustStore"):
+        settings |= {f"ssl.quorum.{name}.location": store, f"ssl.quorum.{name}.password": "secret"}
+    for sid in ensemble.clients:
+        ensemble.configure(sid, settings)
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    empty = shutil.copy(store, ensemble.folder / "empty.p12")
+    options = "-delete -alias mykey -storepass secret -keystore"
+    subprocess.run(["keytool", *options.split(), str(empty)], check=True, capture_output=True)
+    ensemble.configure(sid, {"ssl.quorum.trustStore.location": empty})
+    ensemble.start(sid)
+    ensemble.wait_for_outage(sid)
+    advice = ensemble.request_advice(AdviceKind.FIX_TRUST_STORE)
+    ensemble.configure(advice.server, settings)
+    ensemble.restart(advice.server)
+
+
+def repair_invalid_setting(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    ensemble.configure(sid, {"peerType": "voter"})
+    ensemble.start_and_fail(sid)
+    advice = ensemble.request_advice(AdviceKind.FIX_CONFIGURATION)
+    ensemble.configure(advice.server, {"peerType": "participant"})
+    ensemble.restart(advice.server)
+
+
+def repair_unlisted_id(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    myid = ensemble.get_home(sid) / "data/myid"
+    myid.write_text("103")
+    ensemble.start_and_fail(sid)
+    assert ensemble.request_advice(AdviceKind.ADD_TO_PEER_LIST).server == 103
+    myid.write_text(str(sid))
+    ensemble.restart(sid)
+
+
+def repair_stopped_peers(ensemble):
+    sid = ensemble.start_and_fill()
+    for other in ensemble.clients.keys() - {sid}:
+        ensemble.kill(other)
+    ensemble.wait_for_outage(sid)
+    for peer in ensemble.request_advice(AdviceKind.START_PEER).peers:
+        ensemble.start(peer)
+
+
+def repair_name_resolution(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    # With this option the JVM resolves names from the file alone, and sends no DNS query.
+    hosts = ensemble.folder / "hosts"
+    hosts.write_text("127.0.0.1 localhost\n")
+    ensemble.options[sid] = [f"-Djdk.net.hosts.file={hosts}"]
+    config = ensemble.get_home(sid) / "zoo.cfg"
+    config.write_text(re.sub(rf"(server\.[^{sid}])=127.0.0.1", r"\1=peer.invalid", config.read_text()))
+    ensemble.start(sid)
+    ensemble.wait_for_outage(sid)
+    advice = ensemble.request_advice(AdviceKind.FIX_NAME_RESOLUTION)
+    names = " ".join({address.rpartition(":")[0].partition("/")[0] for address in advice.addresses})
+    hosts.write_text(f"127.0.0.1 localhost {names}\n")
+    ensemble.restart(advice.server)
+
+
+def repair_small_heap(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.write(30, size=900_000)
+    ensemble.assert_trees_complete()
+    ensemble.kill(sid)
+    ensemble.options[sid] = ["-Xmx24m"]
+    ensemble.start_and_fail(sid)
+    # The JVM writes an uncaught error to its own output, which zkServer.sh saves in the log directory.
+    shutil.copy(ensemble.folder / f"s{sid}.out", ensemble.get_home(sid) / "zookeeper.out")
+    advice = ensemble.request_advice(AdviceKind.ADD_MEMORY)
+    ensemble.options[advice.server] = []
+    ensemble.restart(advice.server)
+
+
+def repair_full_disk(ensemble):
+    sid = ensemble.start_and_fill()
+    ensemble.restart(sid)
+    with ensemble.connect(ensemble.leader()) as client:
+        # Writes to /dev/full fail with ENOSPC. The server's next transaction log has one of these names.
+        zxid = client.create("/marker", include_data=True)[1].czxid
+        client.delete("/marker")
+    directory = ensemble.get_home(sid) / "txn/version-2"
+    links = [directory / f"log.{zxid + offset:x}" for offset in range(4, 40)]
+    for link in links:
+        link.symlink_to("/dev/full")
+    with ensemble.connect(ensemble.leader()) as client:
+        for _ in range(30):
+            client.set("/n0", ensemble.acknowledged["/n0"])
+    ensemble.wait_for_log(sid, "No space left on device")
+    ensemble.kill(sid)
+    for link in links:
+        link.unlink()
+    ensemble.restart(ensemble.request_advice(AdviceKind.FREE_DISK_SPACE).server)
+
+
+CASES = {
+    repair_deleted_snapshots: AdviceKind.RESYNC_FROM_LEADER,
+    repair_former_leader: AdviceKind.RESYNC_FROM_LEADER,
+    repair_diverged_tree: AdviceKind.RESYNC_FROM_LEADER,
+    repair_corrupt_log: AdviceKind.RESYNC_FROM_LEADER,
+    repair_stale_epoch_file: AdviceKind.RESYNC_FROM_LEADER,
+    repair_max_buffer: AdviceKind.RAISE_MAX_BUFFER,
+    repair_swapped_directories: AdviceKind.FIX_DATA_DIRECTORY_SETTINGS,
+    repair_missing_jaas_file: AdviceKind.FIX_JAAS_FILE,
+    repair_empty_trust_store: AdviceKind.FIX_TRUST_STORE,
+    repair_invalid_setting: AdviceKind.FIX_CONFIGURATION,
+    repair_unlisted_id: AdviceKind.ADD_TO_PEER_LIST,
+    repair_stopped_peers: AdviceKind.START_PEER,
+    repair_name_resolution: AdviceKind.FIX_NAME_RESOLUTION,
+    repair_small_heap: AdviceKind.ADD_MEMORY,
+    repair_full_disk: AdviceKind.FREE_DISK_SPACE,
+}
+
+
+def test_all_advice_is_tested_or_read_only():
+    assert set(CASES.values()) == set(AdviceKind) - READ_ONLY_ADVICE
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("repair", CASES, ids=lambda repair: repair.__name__.removeprefix("repair_"))
+def test_advice_restores_the_complete_tree_on_all_servers(repair, tmp_path):
+    releases = installed()
+    if not releases:
+        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
+        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
+    ensemble = Deployment(tmp_path, next(iter(releases.values())))
+    try:
+        repair(ensemble)
+        ensemble.write(3)
+        ensemble.assert_trees_complete()
+    finally:
+        ensemble.stop()
