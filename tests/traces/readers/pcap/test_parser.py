@@ -106,7 +106,8 @@ def test_reports_undecodable_protocol(data: bytes, *, is_opaque: bool, golden) -
     connection = Connection(F, L).open()
     connection.send(0, data)
     connection.send(0, data)
-    (event,) = read_capture(capture(*connection.packets), "x")
+    event, unusable = read_capture(capture(*connection.packets), "x")
+    assert (type(unusable), unusable.track) == (Missing, "wire")
     assert isinstance(event, Unrecognised)
     assert is_opaque_connection(event) == is_opaque
     golden(event.what)
@@ -116,8 +117,7 @@ def test_abandons_connection_where_only_the_server_sends() -> None:
     connection = Connection(F, L).open()
     for _ in range(70):
         connection.send(1, bytes(1000))
-    (event,) = read_capture(capture(*connection.packets), "x")
-    assert isinstance(event, Unrecognised)
+    assert list_kinds(list(read_capture(capture(*connection.packets), "x"))) == ["Unrecognised", "Missing"]
 
 
 def test_reports_invalid_packet(golden) -> None:
@@ -136,17 +136,18 @@ def test_detects_legacy_election_protocol_by_port() -> None:
         "Handshake",
         "Ballot",
     ]
-    assert list_kinds(list(read_capture(capture(*connection.packets), "x"))) == ["Unrecognised"]
+    assert list_kinds(list(read_capture(capture(*connection.packets), "x"))) == ["Unrecognised", "Missing"]
 
 
 def test_reports_connection_opened_before_capture() -> None:
     connection = open_quorum_connection()
     events = list(read_capture(capture(*connection.packets[2:]), "x", {"10.0.0.1": 1}))
-    assert list_kinds(events) == ["Missing"]
+    assert list_kinds(events) == ["Missing", "Missing"]
     assert isinstance(events[0], Missing)
-    assert events[0].server == 1
+    assert (events[0].server, events[1].track) == (1, "wire")
     assert list_kinds(list(read_capture(capture(*connection.packets[2:]), "x", {}, {2181: "quorum"}))) == [
-        "Unrecognised"
+        "Unrecognised",
+        "Missing",
     ]
 
 
