@@ -40,7 +40,9 @@ ADVICE_TEMPLATES = {
     AdviceKind.ADD_MEMORY: "restart server {server} with more memory, such as a larger heap (-Xmx)",
     AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}",
     AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server} and restart the server",
-    AdviceKind.REPLACE_WILDCARD_ADDRESS: "check the zoo.cfg of server {server}: 0.0.0.0 is not an address at which it can reach {to}",
+    AdviceKind.REPLACE_WILDCARD_ADDRESS: (
+        "check the zoo.cfg of server {server}: 0.0.0.0 is not an address at which it can reach {to}"
+    ),
     AdviceKind.START_PEER: "start {to} with the existing data, or check why nothing is listening on {address}",
     AdviceKind.CHECK_NETWORK: (
         "check the route from server {server} to {address} for a firewall, a network policy or a wrong address"
