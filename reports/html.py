@@ -16,10 +16,12 @@ from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
+from zabcheck.reports.diagram.incident_timeline import render_timeline_svg
 from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import describe_outcome, list_other_remarks
+from zabcheck.reports.timeline_tables import build_timeline_tables
 from zabcheck.traces.results.finding import merge_duplicate_findings
 from zabcheck.traces.results.status import Status
 
@@ -180,9 +182,14 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         diagram=diagram,
         title=incident[0] if incident else _RECORDING_TITLES[outcome.verdict],
         summary=(*incident[1:], outcome.reason, *list_other_remarks(outcome)),
-        tables=tuple(table for table in (findings, anomalies, properties, notes) if table.rows),
+        tables=tuple(
+            table
+            for table in (findings, *build_timeline_tables(outcome.timeline), anomalies, properties, notes)
+            if table.rows
+        ),
         needs_attention=needs_attention(outcome),
         is_recording=True,
+        timeline_svg=render_timeline_svg(outcome.timeline),
     )
 
 

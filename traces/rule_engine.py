@@ -23,6 +23,7 @@ from zabcheck.traces.rules.client.recipe_safety import RecipeSafetyRule
 from zabcheck.traces.rules.client.session_consistency import SessionConsistencyRule
 from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
 from zabcheck.traces.rules.durability import DurabilityRule
+from zabcheck.traces.rules.logged_digests import LoggedDigestRule
 from zabcheck.traces.rules.logs.elections import ElectionRule
 from zabcheck.traces.rules.logs.epochs import EpochRule
 from zabcheck.traces.rules.logs.missing_evidence import MissingEvidenceRule
@@ -34,6 +35,7 @@ from zabcheck.traces.rules.membership import MembershipRule
 from zabcheck.traces.rules.packets.leader_epochs import LeaderEpochRule
 from zabcheck.traces.rules.packets.packet_order import PacketOrderRule
 from zabcheck.traces.rules.server_status import ServerStatusRule
+from zabcheck.traces.rules.timeline.rule import TimelineRule
 from zabcheck.traces.track import format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -119,6 +121,11 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
         ),
         notes=tuple(dict.fromkeys(note for outcome in outcomes for note in outcome.notes)),
         problems=_merge_problems(outcomes),
+        timeline=max(
+            (outcome.timeline for outcome in outcomes if outcome.timeline),
+            key=lambda timeline: (len(timeline.intervals), len(timeline.bursts)),
+            default=None,
+        ),
         incident=max(
             (outcome.incident for outcome in outcomes if outcome.incident),
             key=lambda incident: (
@@ -162,6 +169,7 @@ class Validator:
     def __post_init__(self) -> None:
         self.context = context = ValidationContext(self.members)
         epoch_rule, disk_rule = EpochRule(context), DiskConsistencyRule(context)
+        self._timeline = TimelineRule(context)
         self.capture_usage = CaptureUsageRule(context)
         # `finish` runs in this order. DurabilityRule reads the findings of earlier rules, LockQueueRule reads the
         # discarded zxids, and the two rules appended below revise the findings of all others.
@@ -179,6 +187,8 @@ class Validator:
             RecipeSafetyRule(context),
             LockQueueRule(context),
             self.capture_usage,
+            LoggedDigestRule(context),
+            self._timeline,
         ]
         if self.detect_gaps:
             log_segments = LogSegmentRule(context)
@@ -287,6 +297,9 @@ class Validator:
         verdict, reason = self._decide_verdict(properties, unfinished)
         finding_remarks = tuple(describe_data_loss(self.context))
         membership_doubt = self._membership.doubt
+        incident = self._server_status.summarize_incident(
+            load_renderer().describe_doubt(membership_doubt) if membership_doubt else None
+        )
         return Outcome(
             verdict=verdict,
             reason=str(reason),
@@ -302,9 +315,8 @@ class Validator:
             remarks=(*self._damage_remarks, *finding_remarks),
             finding_remarks=finding_remarks,
             notes=tuple(self.notes),
-            incident=self._server_status.summarize_incident(
-                load_renderer().describe_doubt(membership_doubt) if membership_doubt else None
-            ),
+            incident=incident,
+            timeline=self._timeline.build_timeline(incident),
             problems=tuple(
                 problem
                 for rule in self._rules

@@ -13,6 +13,7 @@ from zabcheck.formats import zxids
 from zabcheck.model import MODEL_NAMES, shipped
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
+from zabcheck.traces.diagnosis.resync import add_resync_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.event import Snapshot
@@ -110,10 +111,12 @@ def validate_recording(
             outcome, replicas=replicas, seconds=outcome.seconds + time.monotonic() - comparison_start
         )
     outcome = replace(outcome, server_reports=read_server_reports(recording.files.server_reports))
-    outcome = add_advice(outcome, recording.conflict_kind)
-    return add_ingest_remarks(
+    outcome = add_ingest_remarks(
         recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
     )
+    # Advice comes last, because its preconditions depend on all other results.
+    outcome = add_advice(outcome, recording.conflict_kind)
+    return outcome if unfinished else add_resync_advice(outcome, recording)
 
 
 def _find_unused_captures(recording: OpenRecording, validator: Validator) -> Iterator[Problem]:

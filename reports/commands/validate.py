@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from zabcheck.reports import json_keys
+from zabcheck.reports.commands.timeline_json import build_timeline_document
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.events import (
     describe_consistent_prefix,
@@ -234,6 +235,7 @@ def build_validation_document(
             for problem in outcome.problems
         ],
         "incident": None if outcome.incident is None else serialize(outcome.incident, json_keys.INCIDENT),
+        "timeline": build_timeline_document(outcome.timeline),
         **build_replica_document(outcome.replicas, outcome.server_reports),
         "verdict": outcome.verdict,
         "reason": outcome.reason,

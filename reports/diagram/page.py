@@ -22,7 +22,7 @@ from markupsafe import Markup
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports import json_keys
-from zabcheck.reports.diagram import lifecycle_svg
+from zabcheck.reports.diagram import incident_timeline, lifecycle_svg
 from zabcheck.reports.diagram.data import SAME_AS_BASELINE
 from zabcheck.reports.diagram.notation import explain_trace_notation
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
@@ -80,6 +80,7 @@ class ReportPage:
     charts: tuple[Chart, ...] = ()
     needs_attention: bool = False  # shows the title as an alert
     is_recording: bool = False  # `verdict` is the overall status, which also starts the window title
+    timeline_svg: str = ""
 
 
 # Concatenated into one script in this order.
@@ -89,7 +90,7 @@ SCRIPTS = ("line_breaks.js", "folding.js", "expression.js", "watch_columns.js", 
 def render_page(page: ReportPage) -> bytes:
     """Render ``page`` as a self-contained HTML file."""
     diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
-    style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE
+    style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE + incident_timeline.STYLE * bool(page.timeline_svg)
     sequence_svg = render_sequence_svg(diagram, standalone=False, style=False) if diagram else ""
     return (
         TEMPLATES.get_template("page.html")
@@ -109,6 +110,7 @@ def render_page(page: ReportPage) -> bytes:
             step_names=sorted({row.name for row in diagram.rows}) if diagram else (),
             sequence_svg=Markup(sequence_svg),  # noqa: S704 - escaped by the SVG renderer
             lane_header=Markup(render_lane_header_svg(diagram)) if diagram else "",  # noqa: S704 - likewise
+            timeline_svg=Markup(page.timeline_svg),  # noqa: S704 - likewise
             legend=_TRACE_LEGEND if diagram is None or diagram.is_model_trace else _RECORDING_LEGEND,
             tables=[_sanitize_table(table) for table in (*_build_step_table(diagram), *page.tables)],
             charts=[(chart.title, Markup(chart.svg)) for chart in page.charts],  # noqa: S704 - likewise

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.incident import describe_data_harm, format_headline, list_incident_fields
 from zabcheck.reports.text.replicas import describe_divergence, describe_reported_state, list_replica_fields
+from zabcheck.reports.text.servers import name_servers
+from zabcheck.reports.text.timeline import list_timeline_fields
 from zabcheck.traces.results.status import ProblemKind, Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.status import Problem
 
@@ -106,19 +108,19 @@ def _describe_problems(outcome: Outcome) -> Iterator[tuple[Status, str]]:
             continue
         is_covered = incident and (incident.is_outage or (servers and {*servers} <= {*incident.out}))
         if not (problems[0].status is Status.OUTAGE and is_covered):
-            yield problems[0].status, _format_clause(kind, servers)
+            yield problems[0].status, _format_clause(kind, servers, incident)
 
 
-def _format_clause(kind: ProblemKind, sids: Sequence[int]) -> str:
-    servers = f"server{'s' * (len(sids) > 1)} {join_with_and(sids)}" if sids else "the server"
+def _format_clause(kind: ProblemKind, sids: Sequence[int], incident: Incident | None) -> str:
+    servers = name_servers(sids, incident)
     return CLAUSES_BY_KIND[kind][-1 if len(sids) > 1 else 0].format(servers=servers)
 
 
-def describe_problem(problem: Problem) -> str:
+def describe_problem(problem: Problem, incident: Incident | None) -> str:
     """Return a problem with its evidence, as one clause."""
     if problem.kind is ProblemKind.UNUSABLE_FILE:
         return ": ".join(filter(None, (problem.at, problem.detail)))
-    clause = _format_clause(problem.kind, problem.servers)
+    clause = _format_clause(problem.kind, problem.servers, incident)
     return f"{clause}{f': {problem.detail}' * bool(problem.detail)}{f' ({problem.at})' * bool(problem.at)}"
 
 
@@ -129,7 +131,7 @@ def list_status_fields(
     incident_fields = list_incident_fields(outcome, with_finding=with_finding)
     shown = [text for _, text in incident_fields]
     fields = [
-        (_choose_label(problem, outcome.status), describe_problem(problem))
+        (_choose_label(problem, outcome.status), describe_problem(problem, outcome.incident))
         for problem in sorted(outcome.problems, key=lambda problem: problem.status.rank)
         if (problem.detail or problem.at)
         and not (problem.detail and any(problem.detail in text for text in shown))
@@ -142,6 +144,7 @@ def list_status_fields(
         *fields,
         *incident_fields,
         *list_replica_fields(outcome.replicas, outcome.server_reports, verbose=verbose),
+        *list_timeline_fields(outcome.timeline, outcome.incident, verbose=verbose),
     ]
 
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.replicas import ReplicaComparison
     from zabcheck.traces.results.server_reports import ServerReports
     from zabcheck.traces.results.status import Problem
+    from zabcheck.traces.results.timeline import IncidentTimeline
     from zabcheck.traces.results.trace_property import TraceProperty
 
 # Final statuses of a transaction that the initial history of a later epoch omits.
@@ -139,6 +140,8 @@ class Outcome:
     """the subset of `remarks` that restate a finding"""
     problems: tuple[Problem, ...] = ()
     """the reasons for `status` that no other field holds"""
+    timeline: IncidentTimeline | None = None
+    """the leaderless intervals and warnings in the server logs, if there are logs"""
     replicas: ReplicaComparison | None = None
     """the comparison of the data trees, if there are data directories"""
     server_reports: ServerReports | None = None
