@@ -27,6 +27,7 @@ from zabcheck.traces.event import (
     NewleaderReceived,
     Notified,
     Operation,
+    PhaseEntered,
     Record,
     RoleTaken,
     Sent,
@@ -83,7 +84,8 @@ class LogSegment:
     second_election_seq: int | None = None
     last_step: type[Base] | None = None  # the latest of the main thread's events
     role_epoch: int | None = None  # of the latest role, if the log shows it
-    synchronized_learners: set[int] = field(default_factory=set)  # whose `SyncInputs` are in the segment
+    # Learners with `SyncInputs` in the latest role. None if the segment lacks the start of that role.
+    synchronized_learners: set[int] | None = None
 
 
 class LogSegmentRule(Rule):
@@ -107,7 +109,8 @@ class LogSegmentRule(Rule):
             Activated: self._on_activated,
             FirstProposal: self._on_first_proposal,
             LearnerCame: lambda event, _: self.first_mentions[event.learner].setdefault(event.track, event),
-            SyncInputs: lambda event, segment: segment.synchronized_learners.add(event.learner),
+            PhaseEntered: self._on_phase_entered,
+            SyncInputs: self._on_sync_inputs,
             SyncSent: self._on_sync_sent,
             SyncReceived: lambda event, _: self._clocks.add_received(event),
         }
@@ -187,10 +190,23 @@ class LogSegmentRule(Rule):
 
     def _on_role_taken(self, event: RoleTaken, segment: LogSegment) -> None:
         segment.has_observed |= event.role == "observing"
-        segment.role_epoch = None
+        segment.role_epoch, segment.synchronized_learners = None, set()
 
     def _on_activated(self, event: Activated, segment: LogSegment) -> None:
+        """Record the supporters as voters, and detect a leader's log without the lines of its learner threads."""
         segment.voters.update(set(event.supporters) - set(self.members.recorded_observers))
+        if segment.synchronized_learners == set() and len(event.supporters) > 1:
+            self._record_omission(event)
+            self.segments[event.server or 0][-1].voters.update(segment.voters)
+
+    def _on_phase_entered(self, event: PhaseEntered, segment: LogSegment) -> None:
+        """Detect a learner's log without the lines of its synchronization."""
+        if event.phase == "broadcast" and event.role != "leading" and segment.last_step is RoleTaken:
+            self._record_omission(event)
+
+    def _on_sync_inputs(self, event: SyncInputs, segment: LogSegment) -> None:
+        if segment.synchronized_learners is not None:
+            segment.synchronized_learners.add(event.learner)
 
     def _on_first_proposal(self, event: FirstProposal, segment: LogSegment) -> None:
         """Record the leader's epoch. A proposal before UPTODATE may be from an earlier epoch."""
@@ -200,7 +216,7 @@ class LogSegmentRule(Rule):
     def _on_sync_sent(self, event: SyncSent, segment: LogSegment) -> None:
         """Record a clock sample, and detect a synchronization whose inputs are not logged."""
         self._clocks.add_sent(event)
-        if segment.gap is None and event.learner not in segment.synchronized_learners:
+        if segment.synchronized_learners is not None and event.learner not in segment.synchronized_learners:
             self._record_omission(event)
 
     def finish(self) -> None:
