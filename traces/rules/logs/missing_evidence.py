@@ -141,7 +141,7 @@ class MissingEvidenceRule(Rule):
         last, detail = finding.events[-1], finding.detail
         sid = (detail.leader if isinstance(detail, PacketWithoutQuorum) else finding.server) or 0
         segments = self._logs.segments.get(sid, [])
-        if finding.kind in (FindingKind.UNSENT_VOTE, FindingKind.ROLE_CONTRADICTS_LEADER):
+        if finding.kind is FindingKind.UNSENT_VOTE:
             # A server does not log its replies to servers outside its list.
             receiver = getattr(last, "to", last.server)
             candidates = [s for s in segments[:-1] if len(s.voters) > 1 and receiver not in s.voters]
@@ -165,6 +165,8 @@ class MissingEvidenceRule(Rule):
     def _is_explained_by_voters(self, finding: Finding, segment: LogSegment) -> bool:
         """Return whether the finding could be legal with the voters that its segment shows."""
         sid, detail = finding.events[-1].server or 0, finding.detail
+        if not segment.voters:
+            return False
         if segment.voters == {sid}:
             # A sole voter needs no quorum, but then must have been restarted with the final list.
             return any(s.gap is None and s.first_seq > segment.first_seq for s in self._logs.segments[sid])

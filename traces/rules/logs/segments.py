@@ -152,14 +152,16 @@ class LogSegmentRule(Rule):
         self.context.possible_log_gaps.setdefault(event.server or 0, gap)
         self.context.roles.mark_possible_gap(event.server)
 
-    def _record_omission(self, event: Base) -> None:
+    def _record_omission(self, event: Base, *, ends_segment: bool = True) -> None:
         """Record that lines are absent before the event. Only text logs can omit lines without a sequence gap."""
         if event.wall is None or not event.at.rpartition(":")[2].isdigit():
             return
         omission = LinesOmitted(event.server or 0, event.at)
         self.omissions.setdefault(omission.server, omission)
         self._omission_count += 1
-        self._begin_segment_after_gap(event, omission)
+        self.context.possible_log_gaps.setdefault(omission.server, omission)
+        if ends_segment:
+            self._begin_segment_after_gap(event, omission)
 
     def _on_election_began(self, event: ElectionBegan, segment: LogSegment) -> None:
         segment.election_count += 1
@@ -196,8 +198,7 @@ class LogSegmentRule(Rule):
         """Record the supporters as voters, and detect a leader's log without the lines of its learner threads."""
         segment.voters.update(set(event.supporters) - set(self.members.recorded_observers))
         if segment.synchronized_learners == set() and len(event.supporters) > 1:
-            self._record_omission(event)
-            self.segments[event.server or 0][-1].voters.update(segment.voters)
+            self._record_omission(event, ends_segment=False)  # the main thread's lines are complete
 
     def _on_phase_entered(self, event: PhaseEntered, segment: LogSegment) -> None:
         """Detect a learner's log without the lines of its synchronization."""
