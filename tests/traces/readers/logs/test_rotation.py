@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.traces.readers.logs.rotation import sort_rotated_files
+from zabcheck.traces.readers.logs.rotation import list_missing_files, sort_rotated_files
 
 
 @pytest.mark.parametrize(
@@ -18,6 +18,7 @@ from zabcheck.traces.readers.logs.rotation import sort_rotated_files
          "zookeeper-2026-11-22-10.log", "zookeeper.log"],
         ["zookeeper.log-20261121.gz", "zookeeper.log-20261122", "zookeeper.log"],
         ["zookeeper.2.log.xz", "zookeeper.1.log", "zookeeper.log"],
+        ["zookeeper.previous.log", "zookeeper.log"],
         ["s1/2026-11-22/zookeeper.log.2", "s1/2026-11-22/zookeeper.log.1", "s1/2026-11-22/zookeeper.log"],
     ],
 )  # fmt: skip
@@ -30,3 +31,21 @@ def test_sorts_oldest_file_first(in_order: list[str]) -> None:
 def test_sorting_is_an_idempotent_permutation(names: list[str]) -> None:
     assert sorted(sort_rotated_files(names)) == sorted(names)
     assert sort_rotated_files(sort_rotated_files(names)) == sort_rotated_files(names)
+
+
+@pytest.mark.parametrize(
+    ("older", "newer", "missing"),
+    [
+        ("s1/zookeeper.log.3.gz", "s1/zookeeper.log.1", ["s1/zookeeper.log.2"]),
+        ("zookeeper.log.3", "zookeeper.log", ["zookeeper.log.2", "zookeeper.log.1"]),
+        ("zookeeper.2.log", "zookeeper.log", ["zookeeper.1.log"]),
+        ("zookeeper.log.2", "zookeeper.log.1.gz", []),
+        ("zookeeper.log.1", "zookeeper.log.0", []),
+        ("zookeeper.log.0", "zookeeper.log", []),
+        ("zookeeper.log.2026-11-20", "zookeeper.log.2026-11-22", []),
+        ("zookeeper.31337.log", "zookeeper.log", []),
+        ("old/zookeeper.log.3", "new/zookeeper.log", []),
+    ],
+)
+def test_lists_missing_numbered_files(older: str, newer: str, missing: list[str]) -> None:
+    assert list_missing_files(older, newer) == missing
