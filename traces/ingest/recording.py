@@ -46,6 +46,7 @@ from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import DiscoveredFiles, discover_files, read_prefix
 from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id
 from zabcheck.traces.ingest.inputs import expand_inputs
+from zabcheck.traces.ingest.removed_servers import drop_configs_of_removed_servers
 from zabcheck.traces.membership.config_events import (
     build_config_history,
     decode_quorums,
@@ -265,7 +266,8 @@ def open_recording(
         if configuration is None
         else [zoo_cfg.read_ensemble(Path(configuration))]
     )
-    config_events, ensembles = _build_config_events(configs), _select_latest_ensembles(configs)
+    config_events = _build_config_events(configs)
+    ensembles = _select_latest_ensembles(drop_configs_of_removed_servers(configs, files))
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
     conflict_kind, conflict = _find_membership_conflict(ensembles, files)
     notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
@@ -430,7 +432,9 @@ def _infer_members(
         )
         return replace(members, may_use_oracle=len(header.voters) == 2 and header.made_by == EXPORTER_NAME)
     peers, observers = _find_logged_members(files)
-    sids = frozenset(files.logs) | frozenset(files.disks) | peers
+    sids = frozenset({*files.logs, *files.disks, *files.server_reports, *peers})
+    if len(sids) > 1:
+        sids -= {files.anonymous_server}
     if sids <= observers:
         observers = frozenset()  # an ensemble needs a voter
     voters = (sids - observers) or _find_client_servers(files)
@@ -446,7 +450,8 @@ def _infer_members(
     assumed = f"the voters {', '.join(map(str, sorted(voters)))}"
     if observers:
         assumed += f" and the observer{'s' * (len(observers) > 1)} {', '.join(map(str, sorted(observers)))}"
-    notes.append(f"{problem}; assuming {assumed}")
+    if files.anonymous_server is None:
+        notes.append(f"{problem}; assuming {assumed}")
     members = build_recorded_ensemble(voters, observers, None, release_name)
     return replace(members, may_use_oracle=len(voters) == 2)
 

@@ -22,6 +22,7 @@ from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.anomalies import CheckSkipped
 from zabcheck.traces.results.details.doubts import DifferentServerList, OracleQuorum
+from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.validate import validate_recording
 
@@ -87,6 +88,19 @@ def test_servers_outside_the_final_list_may_have_voted_earlier(cases: Path) -> N
     for path in folder.glob("*/zoo.cfg"):
         path.write_text(re.sub(r"server\.[45]=.*\n", "", path.read_text()))
     assert validate(folder).findings == ()
+
+
+@pytest.mark.parametrize(("stopped", "conflict"), [(True, None), (False, ConflictKind.DIFFERENT_CONFIGS)])
+def test_ignores_server_list_of_removed_server(stopped: bool, conflict: ConflictKind, cases: Path) -> None:  # noqa: FBT001 - a test parameter
+    folder = cases / "grown-3-to-5"
+    for sid in (1, 2, 3, 5):
+        path = folder / f"zk{sid}" / "zoo.cfg"
+        path.write_text(re.sub(r"server\.4=.*\n", "", path.read_text()))
+    if stopped:
+        log = folder / "zk4" / "zookeeper.log"
+        log.write_bytes(b"".join(degradations.read_entries(log)[:40]))
+    recording = open_recording([str(folder)])
+    assert (recording.conflict_kind, 4 in recording.members.voters) == (conflict, not stopped)
 
 
 def test_infers_observer_from_its_log(cases: Path) -> None:
