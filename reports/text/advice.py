@@ -22,36 +22,36 @@ ADVICE_TEMPLATES = {
         "copy all data directories now; one of them, or a backup, may still contain the transaction"
     ),
     AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH: (
-        "back up server {server} and keep its data; its epoch is ahead of the leader's, "
+        "back up {server} and keep its data; its epoch is ahead of the leader's, "
         "so the server may hold the only copy of some writes"
     ),
     AdviceKind.ASSIGN_UNIQUE_IDS: "check that the myid of each server is the N of its own server.N line",
-    AdviceKind.FIX_NAME_RESOLUTION: "make sure that server {server} can resolve {host}, then restart the server",
+    AdviceKind.FIX_NAME_RESOLUTION: "make sure that {server} can resolve {host}, then restart the server",
     AdviceKind.FIX_LISTEN_ADDRESS: (
-        "check that the address in server.{server} belongs to that server's host and that its ports are free"
+        "check that the address in the server.N line of {server} belongs to its host and that its ports are free"
     ),
     AdviceKind.ADD_TO_PEER_LIST: (
-        "set the myid of server {server} to the N of that host's server.N line, and restart the server"
+        "set the myid of {server} to the N of that host's server.N line, and restart the server"
     ),
     AdviceKind.FREE_DISK_SPACE: (
-        "free disk space on server {server} and restart the server; "
+        "free disk space on {server} and restart the server; "
         "do not delete snapshots or transaction logs by hand"
     ),
-    AdviceKind.ADD_MEMORY: "restart server {server} with more memory, such as a larger heap (-Xmx)",
-    AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}",
-    AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server} and restart the server",
+    AdviceKind.ADD_MEMORY: "restart {server} with more memory, such as a larger heap (-Xmx)",
+    AdviceKind.FREE_PORTS: "find out which process is using the ports of {server}",
+    AdviceKind.FIX_CONFIGURATION: "correct the configuration of {server} and restart the server",
     AdviceKind.REPLACE_WILDCARD_ADDRESS: (
-        "check the zoo.cfg of server {server}: 0.0.0.0 is not an address at which it can reach {to}"
+        "check the zoo.cfg of {server}: 0.0.0.0 is not an address at which it can reach {to}"
     ),
     AdviceKind.START_PEER: "start {to} with the existing data, or check why nothing is listening on {address}",
     AdviceKind.CHECK_NETWORK: (
-        "check the route from server {server} to {address} for a firewall, a network policy or a wrong address"
+        "check the route from {server} to {address} for a firewall, a network policy or a wrong address"
     ),
     AdviceKind.RAISE_INIT_LIMIT: (
-        "check whether server {server} can receive and write a snapshot within initLimit ticks"
+        "check whether {server} can receive and write a snapshot within initLimit ticks"
     ),
     AdviceKind.RESYNC_FROM_LEADER: (
-        "back up all data directories; then stop server {server}, move version-2 out of both its dataDir and its "
+        "back up all data directories; then stop {server}, move version-2 out of both its dataDir and its "
         "dataLogDir, keep myid, and start the server, which fetches a snapshot from the leader"
     ),
     AdviceKind.PRESERVE_DIVERGED_REPLICAS: (
@@ -61,23 +61,23 @@ ADVICE_TEMPLATES = {
         "stop the clients and back up all data directories; each side may have writes that the other lacks"
     ),
     AdviceKind.RAISE_MAX_BUFFER: (
-        "restart server {server} with the -Djute.maxbuffer of the other servers, which must exceed {length}; "
+        "restart {server} with the -Djute.maxbuffer of the other servers, which must exceed {length}; "
         "keep its data"
     ),
     AdviceKind.FIX_TRUST_STORE: (
-        "give server {server} a trust store with the servers' certificates or their CA, set "
+        "give {server} a trust store with the servers' certificates or their CA, set "
         "ssl.quorum.trustStore.location and its password, and restart the server; check the other servers too"
     ),
     AdviceKind.CHECK_TLS: (
-        "compare sslQuorum and the ssl.quorum settings of server {server} with those of the other servers, "
+        "compare sslQuorum and the ssl.quorum settings of {server} with those of the other servers, "
         "and check the certificates' names and expiry dates"
     ),
     AdviceKind.FIX_JAAS_FILE: (
-        "restart server {server} with -Djava.security.auth.login.config set to a readable JAAS file that has the "
+        "restart {server} with -Djava.security.auth.login.config set to a readable JAAS file that has the "
         "sections which the other servers use; keep its data"
     ),
     AdviceKind.FIX_DATA_DIRECTORY_SETTINGS: (
-        "in the zoo.cfg of server {server}, set dataDir to the directory with the snapshots and dataLogDir to the one "
+        "in the zoo.cfg of {server}, set dataDir to the directory with the snapshots and dataLogDir to the one "
         "with the transaction logs, and restart the server; do not move any file"
     ),
 }
@@ -103,7 +103,7 @@ def format_advice(advice: Advice) -> str:
     """Return the advice as an imperative in lower case, without a final period."""
     addresses = join_with_and(advice.addresses)
     return ADVICE_TEMPLATES[advice.kind].format(
-        server=advice.server,
+        server="the server" if advice.server is None else f"server {advice.server}",
         to=format_servers(advice.peers) if advice.peers else addresses,
         address=addresses,
         length=advice.length,

@@ -56,7 +56,7 @@ REMEDIES = (
         AdviceKind.FIX_LISTEN_ADDRESS,
     ),
     Remedy("not in the peer list", AdviceKind.ADD_TO_PEER_LIST),
-    Remedy("[Nn]o space left", AdviceKind.FREE_DISK_SPACE),
+    Remedy("[Nn]o space left|Disk quota exceeded", AdviceKind.FREE_DISK_SPACE),
     Remedy("OutOfMemory|heap space|buffer memory", AdviceKind.ADD_MEMORY),
     Remedy(DAMAGED_DATA_PATTERN, AdviceKind.BACK_UP_BEFORE_REPAIR),
     Remedy(f"^(?:start|join) {RECORD_LENGTH_PATTERN}", AdviceKind.RAISE_MAX_BUFFER),
@@ -97,6 +97,8 @@ def add_advice(outcome: Outcome, conflict_kind: ConflictKind | None) -> Outcome:
         return outcome
     incident = replace(outcome.incident, conflict_kind=conflict_kind)
     advice = (None if incident.loss else _recommend_backup(outcome)) or recommend_next_step(incident)
+    if advice is not None and advice.server == incident.anonymous:
+        advice = replace(advice, server=None)
     return replace(outcome, incident=replace(incident, advice=advice))
 
 

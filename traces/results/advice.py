@@ -63,7 +63,7 @@ class Advice:
 
     kind: AdviceKind
     server: int | None = None
-    """The server that reported the error."""
+    """The server that reported the error, unless it has no id."""
     peers: tuple[int, ...] = ()
     """The servers that it could not reach or, for a rescue or a resynchronization, that have the data."""
     addresses: tuple[str, ...] = ()

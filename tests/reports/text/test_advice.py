@@ -46,15 +46,13 @@ def diagnose(logs, tmp_path):
 @pytest.mark.parametrize(
     "message",
     [
-        "No snapshot found, but there are log entries. Something is broken!",
-        "Unreasonable length = 3000088",
-        "The current epoch, 1, is older than the last zxid, 8589934593",
-        "CRC check failed",
-        f"{'/directory' * 10}/jaas.conf (No such file or directory)",
+        "Unreasonable length = -1946157056",
+        "Unreasonable length = 1946157056",
+        f"{'/directory' * 10}/server.conf (No such file or directory)",
         "/etc/resolver/myid.jks (Permission denied)",
         "Receive timed out",
     ],
-    ids=["snapshot", "length", "epoch", "crc", "jaas", "permission", "timeout"],
+    ids=["negative-length", "huge-length", "file", "permission", "timeout"],
 )
 def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_path, golden):
     incident, text = diagnose(fail_to_start(before(), wrap(message)), tmp_path)
@@ -65,6 +63,37 @@ def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_p
     golden(text)
 
 
+@pytest.mark.parametrize(
+    ("message", "kind"),
+    [
+        (
+            "No snapshot found, but there are log entries. Something is broken!",
+            AdviceKind.BACK_UP_BEFORE_REPAIR,
+        ),
+        ("The current epoch, 1, is older than the last zxid, 8589934593", AdviceKind.BACK_UP_BEFORE_REPAIR),
+        ("CRC check failed", AdviceKind.BACK_UP_BEFORE_REPAIR),
+        ("Unreasonable length = 3000088", AdviceKind.RAISE_MAX_BUFFER),
+        (f"{'/directory' * 10}/jaas.conf (No such file or directory)", AdviceKind.FIX_JAAS_FILE),
+        (
+            "Log directory has snapshot files. Check if dataLogDir and dataDir configuration is correct.",
+            AdviceKind.FIX_DATA_DIRECTORY_SETTINGS,
+        ),
+    ],
+    ids=["snapshot", "epoch", "crc", "length", "jaas", "swapped"],
+)
+def test_known_startup_error_without_a_quorum_keeps_the_data(message, kind, tmp_path):
+    incident, text = diagnose(fail_to_start(outages.no_quorum(), wrap(message)), tmp_path)
+    assert incident.advice.kind is kind
+    assert "version-2" not in text
+
+
+def test_redacted_advice_names_no_host(tmp_path, capsys):
+    assert main(["validate", str(outages.write("unresolved", tmp_path)), "--redact"]) == 4
+    output = capsys.readouterr().out
+    assert "can resolve host-" in output
+    assert ".zk" not in output
+
+
 @pytest.mark.parametrize("refusals", [0, 2])
 def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path, golden):
     log = outages.ServerLog(1)
@@ -72,7 +101,7 @@ def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path, golden):
     log.cannot_reach(2, 3, times=refusals)
     log.cannot_reach(2, 3, why=wrap(TRUST_ERROR), times=8)
     incident, text = diagnose({1: log}, tmp_path)
-    assert incident.advice is None
+    assert incident.advice.kind is AdviceKind.FIX_TRUST_STORE
     golden(text)
 
 
@@ -111,6 +140,8 @@ def test_no_reported_outage_gets_destructive_advice(report, tmp_path):
 
 @pytest.mark.parametrize("kind", AdviceKind, ids=lambda kind: kind.name)
 def test_every_kind_of_advice_has_harmless_text(kind, golden):
-    text = format_advice(Advice(kind, server=1, peers=(2, 3), addresses=("zk-2:3888", "zk-3:3888")))
+    text = format_advice(
+        Advice(kind, server=1, peers=(2, 3), addresses=("zk-2:3888", "zk-3:3888"), length=3000088)
+    )
     assert not HARMFUL.search(text)
     golden(text)
