@@ -290,6 +290,7 @@ class Validator:
                 and the verdict is at best inconclusive.
         """
         self._record_incomplete_logs()
+        self._timeline.align_clocks()
         if unfinished is None:
             for rule in self._rules:
                 rule.finish()

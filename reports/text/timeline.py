@@ -77,7 +77,8 @@ def list_timeline_fields(
         fields.append(
             ("Note", "the timeline omits the oldest part of the logs; the warning counts include it")
         )
-    if clocks := describe_clocks(timeline, with_unaligned=verbose and bool(fields)):
+    shows_times = bool(fields) or (incident is not None and bool(incident.since or incident.complaints))
+    if shows_times and (clocks := describe_clocks(timeline, verbose=verbose)):
         fields.append(("Clocks", clocks))
     return fields
 
@@ -177,9 +178,12 @@ def describe_bursts(bursts: Iterable[WarningBurst]) -> str:
 
 
 def _summarize_symptoms(timeline: IncidentTimeline, incident: Incident | None) -> Iterator[tuple[str, str]]:
-    """Yield lines on the known symptoms and the most frequent errors, except those that the incident quotes."""
+    """Yield lines on the known symptoms and the most frequent errors, without repeating the incident's quotes."""
     quoted = {error.at for error in incident.complaints} if incident else set()
-    totals = [total for total in timeline.symptoms if total.at not in quoted]
+    fatal = (
+        {error.at for error in incident.complaints if error.about in ("start", "stop")} if incident else set()
+    )
+    totals = [total for total in timeline.symptoms if total.at not in fatal]
     is_stable = incident is not None and incident.leader is not None and not timeline.interruptions
     if is_stable and all(total.is_routine for total in totals):
         return
@@ -190,7 +194,9 @@ def _summarize_symptoms(timeline: IncidentTimeline, incident: Incident | None) -
             errors.setdefault(total.text, []).append(total)
         else:
             known.setdefault(total.symptom, []).append(total)
-    if len(known) > MAX_EXPLAINED_SYMPTOMS:
+    if len(known) > MAX_EXPLAINED_SYMPTOMS or any(
+        total.at in quoted for group in known.values() for total in group
+    ):
         yield "Logged", "; ".join(map(_count_occurrences, known.values()))
     else:
         yield from (("Logged", _describe_symptom(group)) for group in known.values())
@@ -245,14 +251,15 @@ def _add_article(noun: str) -> str:
     return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
 
 
-def describe_clocks(timeline: IncidentTimeline, *, with_unaligned: bool = True) -> str:
-    """Name the reference clock and the offsets of the others. Empty if all clocks are known to agree."""
+def describe_clocks(timeline: IncidentTimeline, *, verbose: bool = False) -> str:
+    """Name the reference clock and the offsets of the others. Empty if nothing suggests that the clocks differ."""
     clauses = [
         f"server {clock.server} logs {format_seconds(abs(clock.offset))} {'later' if clock.offset > 0 else 'earlier'}"
         for clock in timeline.clocks
         if clock.offset
     ]
     unaligned = [clock.server for clock in timeline.clocks if clock.offset is None]
-    if unaligned and (clauses or with_unaligned):
+    is_suspect = any(clock.offset is None and not clock.overlaps_reference for clock in timeline.clocks)
+    if unaligned and (clauses or is_suspect or verbose):
         clauses.append(f"times of {format_servers(unaligned)} are as logged, with an unknown offset")
     return f"times are on the clock of server {timeline.reference}; {'; '.join(clauses)}" if clauses else ""

@@ -37,6 +37,7 @@ FILE_SUFFIX_PATTERN = re.compile(
 )
 # The line, frame or byte offset after a file name in a source location.
 POSITION_SUFFIX_PATTERN = re.compile(r"(:\d+|,? (frame|at byte|byte|line) \d+)$")
+ERROR_SUBJECT_END_PATTERN = re.compile(r": | at byte |, (?:line|frame) ")
 # A sequential znode: a name followed by the server's ten-digit counter.
 SEQUENTIAL_NODE_PATTERN = re.compile(r"(.*?)-*(\d{10})")
 # Path components that exist in every ensemble.
@@ -313,6 +314,13 @@ def redact_recording(recording: OpenRecording, redactor: Redactor) -> RedactedRe
         for address in server.addresses:
             redactor.redact_host(address.host)
     redactor.register_paths(_list_paths(recording.files))
+    # A file that could not be read or assigned appears only at the start of its error message.
+    subjects = (
+        ERROR_SUBJECT_END_PATTERN.split(error)[0]
+        for error in recording.read_errors
+        if error != recording.membership_conflict
+    )
+    redactor.register_paths(subject for subject in subjects if "/" in subject)
     fields: dict[str, Any] = {f: getattr(recording, f) for f in recording.__dataclass_fields__} | {
         "membership_conflict": recording.membership_conflict
         and redactor.redact_text(recording.membership_conflict),

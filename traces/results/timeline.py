@@ -97,6 +97,8 @@ class ServerClock:
     server: int
     offset: float | None
     """seconds ahead of the reference; ``None`` if the logs share no message that would show the offset"""
+    overlaps_reference: bool = True
+    """whether the timestamps of the two logs overlap, which suggests that their time zone is the same"""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Builds the incident timeline from server logs. The timeline describes a recording and never affects a verdict.
+"""Builds the incident timeline from server logs. Also estimates the clock offsets that other rules use.
 
 Logs in different time zones arrive out of order. So `rule` keeps a bounded history for each server, and merges the
 histories at the end: `clocks` aligns them, `intervals` finds the periods without a leader, and `warnings` counts

@@ -29,7 +29,7 @@ from zabcheck.traces.event import (
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.timeline import IncidentTimeline, ServerClock
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.timeline.clocks import ClockAligner
+from zabcheck.traces.rules.timeline.clocks import MAX_DELAY_SECONDS, ClockAligner
 from zabcheck.traces.rules.timeline.intervals import (
     IntervalFinder,
     ServerState,
@@ -73,7 +73,9 @@ class TimelineRule(Rule):
 
     def __init__(self, context: ValidationContext) -> None:
         super().__init__(context)
-        self.clocks = ClockAligner()
+        self._clocks = ClockAligner()
+        # By sid: seconds ahead of the reference clock.
+        self._offsets: dict[int, float] = {}
         self._histories: dict[int, _ServerHistory] = {}
 
     def get_handlers(self) -> EventHandlers:
@@ -85,7 +87,7 @@ class TimelineRule(Rule):
             Notified: self._on_notified,
             RoleTaken: self._on_role_taken,
             Activated: self._on_activated,
-            SyncSent: self.clocks.on_sync_sent,
+            SyncSent: self._clocks.on_sync_sent,
             SyncReceived: self._on_sync_received,
             EpochSet: self._on_epoch_set,
             UptodateReceived: self._on_following,
@@ -142,7 +144,7 @@ class TimelineRule(Rule):
 
     def _on_notified(self, event: Notified) -> None:
         """Infer the next leader from the server's own vote or from a LEADING notification."""
-        self.clocks.on_notified(event)
+        self._clocks.on_notified(event)
         if event.state == "leading" or event.sender == event.server:
             self._get_history(event).leader = event.leader
 
@@ -159,7 +161,7 @@ class TimelineRule(Rule):
 
     def _on_sync_received(self, event: SyncReceived) -> None:
         """Record the message's time. Release 3.4 logs nothing more before the learner serves."""
-        self.clocks.on_sync_received(event)
+        self._clocks.on_sync_received(event)
         start = self.context.roles.get(event.server).start_event
         if not logs_sync_details((start.release if start else None) or self.members.release):
             self._on_following(event)
@@ -178,7 +180,7 @@ class TimelineRule(Rule):
 
     def _on_first_proposal(self, event: FirstProposal) -> None:
         """Complete the epoch of a serving follower. During synchronization, a proposal may be of an older epoch."""
-        self.clocks.on_first_proposal(event)
+        self._clocks.on_first_proposal(event)
         history = self._get_history(event)
         if history.state is ServerState.FOLLOWING and history.changes[-1].epoch is None:
             history.changes[-1].epoch = int(event.zxid) >> 32
@@ -197,18 +199,21 @@ class TimelineRule(Rule):
                 Warned(event.what, event.text, track=event.track, seq=event.seq, wall=event.wall, at=event.at)
             )
 
-    def estimate_offsets(self) -> dict[int, float]:
-        """Return the clock offsets, in seconds, of the largest group of servers whose clocks can be aligned."""
-        groups = self.clocks.align(self._histories)
-        return max(
+    def align_clocks(self) -> None:
+        """Estimate the clock offsets for all rules. The timeline uses the largest group of aligned servers."""
+        groups = self._clocks.align(self._histories)
+        self.context.clock_offsets = {
+            (a, b): group[b] - group[a] for group in groups for a in group for b in group
+        }
+        self._offsets = max(
             groups,
             key=lambda group: (len(group), sum(len(self._histories[sid].changes) for sid in group)),
             default={},
         )
 
     def build_timeline(self, incident: Incident | None) -> IncidentTimeline | None:
-        """Return the timeline, or ``None`` without server logs. ``incident`` decides whether an outage is ongoing."""
-        offsets = self.estimate_offsets()
+        """Return the timeline, or ``None`` without server logs. Call after `align_clocks`."""
+        offsets = self._offsets
         if not offsets:
             return None
         histories = sorted(self._histories.items())
@@ -243,7 +248,9 @@ class TimelineRule(Rule):
         )
         return IncidentTimeline(
             reference=min(offsets),
-            clocks=tuple(ServerClock(sid, offsets.get(sid)) for sid, _ in histories),
+            clocks=tuple(
+                ServerClock(sid, offsets.get(sid), self._overlaps(sid, min(offsets))) for sid, _ in histories
+            ),
             intervals=tuple(
                 attach_warnings(intervals, (burst for burst in bursts if burst.server in offsets))
             ),
@@ -255,6 +262,15 @@ class TimelineRule(Rule):
             is_truncated=horizon is not None
             or any(history.warnings.is_truncated for _, history in histories),
         )
+
+    def _overlaps(self, *sids: int) -> bool:
+        """Return whether the servers' logs have a time in common, as logged. True if a log has no timestamps."""
+        tracks = [self.context.log_tracks.get(sid, "") for sid in sids]
+        starts, ends = (
+            [event.wall for track in tracks if (event := events.get(track)) and event.wall is not None]
+            for events in (self.context.first_events, self.context.last_events)
+        )
+        return not (starts and ends) or max(starts) <= min(ends) + MAX_DELAY_SECONDS
 
     def _find_log_end(self, sid: int) -> float:
         """Return the time of the server's last event, on its own clock. The server must have a state change."""
