@@ -169,8 +169,10 @@ class LiveValidator:
         learners whose own state is unknown are added.
         """
         memo = {id(self._validator.members): self._validator.members}
-        outcome = add_advice(deepcopy(self._validator, memo).build_outcome(), self.recording.conflict_kind)
-        outcome = outcome.add_problems(*list_ingest_problems(self.recording))
+        outcome = deepcopy(self._validator, memo).build_outcome()
+        outcome = add_advice(
+            outcome.add_problems(*list_ingest_problems(self.recording)), self.recording.conflict_kind
+        )
         incident = outcome.incident
         if incident is None or incident.leader is None:
             return outcome

@@ -133,7 +133,7 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
         (
             *starmap(Field, list_status_fields(outcome, verbose=True)),
             *_explain_verdict(outcome),
-            *(Field("Note", remark) for remark in list_other_remarks(outcome)),
+            *(Field("Note", remark) for remark in list_other_remarks(outcome, verbose=True)),
         ),
     )
     _show_lifecycle(console, outcome)

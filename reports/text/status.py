@@ -8,6 +8,7 @@ from zabcheck.reports.text.incident import describe_data_harm, format_headline, 
 from zabcheck.reports.text.replicas import describe_divergence, describe_reported_state, list_replica_fields
 from zabcheck.reports.text.servers import name_servers
 from zabcheck.reports.text.timeline import list_timeline_fields
+from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import ProblemKind, Status
 
 if TYPE_CHECKING:
@@ -17,7 +18,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.status import Problem
 
-# The JSON report lists all problems.
 MAX_PROBLEM_FIELDS = 4
 
 # The clause of the headline for one server, and for several if it differs.
@@ -42,6 +42,11 @@ CLAUSES_BY_KIND: dict[ProblemKind, tuple[str, ...]] = {
     ProblemKind.DUPLICATE_ID: ("several servers have the same id",),
     ProblemKind.UNACCOUNTED_SERVER: ("the state of {servers} is unknown",),
     ProblemKind.LEADER_UNKNOWN: ("the leader is unknown",),
+}
+SUMMARY_BY_CAUSE = {
+    InconclusiveCause.SEQUENCE_GAP: "events are missing",
+    InconclusiveCause.DAMAGED_FILE: "a file is damaged",
+    InconclusiveCause.UNREADABLE_INPUT: "part of the input could not be used",
 }
 
 
@@ -73,7 +78,9 @@ def format_status_headline(outcome: Outcome) -> str:
     incident, reports, clauses = outcome.incident, outcome.server_reports, list(_describe_problems(outcome))
     headline = format_headline(outcome)
     if describe_data_harm(outcome):
-        clauses.insert(0, (outcome.status, headline))
+        clauses.append(
+            (Status.DATA_LOSS if outcome.status is Status.DATA_LOSS else Status.VIOLATION, headline)
+        )
     elif outcome.verdict == "violates":
         clauses.append((Status.VIOLATION, headline))
     elif incident and incident.needs_help:
@@ -92,19 +99,29 @@ def format_status_headline(outcome: Outcome) -> str:
         headline = describe_reported_state(reports)
     if outcome.replicas and outcome.replicas.unfinished:
         clauses.append((Status.INCONCLUSIVE, "the data trees were not compared"))
+    if not clauses and outcome.status is Status.INCONCLUSIVE and incident and incident.leader is not None:
+        clauses.append((Status.INCONCLUSIVE, f"{_summarize_doubt(outcome)}; {headline}"))
     if any(status is not Status.INCONCLUSIVE for status, _ in clauses):
         # Missing evidence does not qualify a definite result, and has its own labelled lines.
         clauses = [clause for clause in clauses if clause[0] is not Status.INCONCLUSIVE]
     return "; ".join(text for _, text in sorted(clauses, key=lambda clause: clause[0].rank)) or headline
 
 
+def _summarize_doubt(outcome: Outcome) -> str:
+    """Return the cause of an inconclusive verdict in a few words. A labelled line has the full reason."""
+    reason = outcome.inconclusive_reason
+    if reason and reason.cause is InconclusiveCause.INCONCLUSIVE_FINDING:
+        return f"{reason.property} may be violated"
+    return SUMMARY_BY_CAUSE.get(reason.cause, outcome.reason) if reason else outcome.reason
+
+
 def _describe_problems(outcome: Outcome) -> Iterator[tuple[Status, str]]:
-    """Yield one clause per kind of problem, except for outages that the incident's headline covers."""
+    """Yield one clause per kind of problem, except for the outages and losses that the incident's headline covers."""
     incident = outcome.incident
     for kind in ProblemKind:
         problems = [problem for problem in outcome.problems if problem.kind is kind]
         servers = sorted({sid for problem in problems for sid in problem.servers})
-        if not problems:
+        if not problems or (kind is ProblemKind.ONLY_COPY and outcome.has_lost):
             continue
         is_covered = incident and (incident.is_outage or (servers and {*servers} <= {*incident.out}))
         if not (problems[0].status is Status.OUTAGE and is_covered):
@@ -130,34 +147,44 @@ def list_status_fields(
     """Return the (label, text) pairs of the problems that have evidence, the incident and the replicas."""
     incident_fields = list_incident_fields(outcome, with_finding=with_finding)
     shown = [text for _, text in incident_fields]
-    fields = [
-        (_choose_label(problem, outcome.status), describe_problem(problem, outcome.incident))
+    problems = [
+        problem
         for problem in sorted(outcome.problems, key=lambda problem: problem.status.rank)
         if (problem.detail or problem.at)
         and not (problem.detail and any(problem.detail in text for text in shown))
     ]
-    if (omitted := len(fields) - MAX_PROBLEM_FIELDS) > 0:
-        fields[MAX_PROBLEM_FIELDS:] = [
-            ("Note", f"{omitted} more not shown; `--json FILE` lists all problems")
-        ]
     return [
-        *fields,
+        *_list_problem_fields(outcome, problems, len(problems) if verbose else MAX_PROBLEM_FIELDS),
         *incident_fields,
         *list_replica_fields(outcome.replicas, outcome.server_reports, verbose=verbose),
         *list_timeline_fields(outcome.timeline, outcome.incident, verbose=verbose),
     ]
 
 
-def list_other_remarks(outcome: Outcome) -> list[str]:
+def list_other_remarks(outcome: Outcome, *, verbose: bool = False) -> list[str]:
     """Return the remarks that no labelled line of `list_status_fields` repeats."""
-    shown = {text for _, text in list_status_fields(outcome)}
+    shown = {text for _, text in list_status_fields(outcome, verbose=verbose)}
     return [remark for remark in outcome.remarks if remark not in shown]
 
 
-def _choose_label(problem: Problem, status: Status) -> str:
-    if problem.kind is ProblemKind.UNUSABLE_FILE:
-        return "Unusable"
-    return "Cause" if problem.status is status else "Warning"
+def _list_problem_fields(
+    outcome: Outcome, problems: Sequence[Problem], limit: int
+) -> Iterator[tuple[str, str]]:
+    """Yield a line for each of the first ``limit`` problems. Further unusable files are still named."""
+    for problem in problems[:limit]:
+        text = describe_problem(problem, outcome.incident)
+        if problem.kind is ProblemKind.UNUSABLE_FILE:
+            yield "Unusable", text
+        elif text == f"{format_status_headline(outcome)} ({problem.at})":
+            yield "Evidence", problem.at
+        else:
+            yield "Cause" if problem.status is outcome.status else "Warning", text
+    files = [problem for problem in problems[limit:] if problem.kind is ProblemKind.UNUSABLE_FILE]
+    # A read error has no `at`; it is also a remark, and appears as one.
+    if names := dict.fromkeys(problem.at for problem in files if problem.at):
+        yield "Unusable", ", ".join(names)
+    if omitted := len(problems[limit:]) - len(files):
+        yield "Note", f"{omitted} more not shown; `--verbose` lists all problems"
 
 
 def describe_outcome(outcome: Outcome) -> tuple[str, ...]:

@@ -98,7 +98,7 @@ def test_following_stdin_exits_with_final_status(
     capsys.readouterr()
     monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(path.read_bytes())))
     assert main(["validate", "--follow", "-"]) == status
-    assert "Server 2 is the leader." in capsys.readouterr().out
+    assert capsys.readouterr().out.startswith("healthy: server 2 is the leader\n")
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -261,11 +261,14 @@ def test_unusable_file_is_named_and_rules_out_healthy(zabcheck, name, content):
     )
 
 
-def test_unusable_capture_is_named_during_an_outage(zabcheck):
-    (write_recording("no-quorum") / "peers.pcap").write_bytes(EMPTY_CAPTURE)
+def test_every_unusable_capture_is_named_during_an_outage(zabcheck):
+    captures = [f"r/peers{number}.pcap" for number in range(6)]
+    write_recording("no-quorum")
+    for capture in captures:
+        Path(capture).write_bytes(EMPTY_CAPTURE)
     result = zabcheck("validate", "r")
     assert result.status == 4
-    assert "r/peers.pcap" in result.out
+    assert [capture for capture in captures if capture in result.out] == captures
 
 
 def test_unrelated_file_is_named_and_leaves_the_status(zabcheck):
