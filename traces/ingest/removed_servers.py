@@ -30,8 +30,7 @@ def drop_configs_of_removed_servers(
     if not outdated or not removed <= files.logs.keys() - final.endpoints.keys():
         return configs
     for config in outdated:
-        has_quorum = config.quorums.is_quorum({server.sid: server.sid in removed for server in config.voters})
-        if has_quorum or not final.endpoints.keys() < config.endpoints.keys():
+        if config.quorums.contains_quorum(removed) or not final.endpoints.keys() < config.endpoints.keys():
             return configs
     spans = {sid: measure_time_span(chain.from_iterable(logs.values())) for sid, logs in files.logs.items()}
     starts = [start for sid in final.endpoints.keys() & spans.keys() for start in spans[sid].starts]

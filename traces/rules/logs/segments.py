@@ -55,7 +55,8 @@ PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
     Looking: (Started, Left, ElectionBegan),
     ElectionBegan: (Looking,),
     VoteTimeout: (ElectionBegan,),
-    RoleTaken: (ElectionBegan, Left),  # a reconfiguration can assign a new role without an election
+    # A reconfiguration can assign a new role without an election. Two roles in a row contradict each other.
+    RoleTaken: (ElectionBegan, Left, RoleTaken),
     SyncReceived: (RoleTaken,),
     NewleaderReceived: (SyncReceived, NewleaderReceived),
     UptodateReceived: (SyncReceived, NewleaderReceived),
@@ -80,6 +81,7 @@ class LogSegment:
     # Servers that the process treated as voters. It only logs votes from voters, and tries to reach each of them.
     voters: set[int] = field(default_factory=set)
     has_observed: bool = False
+    has_led_alone: bool = False  # established an epoch without another supporter
     election_count: int = 0
     second_election_seq: int | None = None
     last_step: type[Base] | None = None  # the latest of the main thread's events
@@ -197,6 +199,7 @@ class LogSegmentRule(Rule):
     def _on_activated(self, event: Activated, segment: LogSegment) -> None:
         """Record the supporters as voters, and detect a leader's log without the lines of its learner threads."""
         segment.voters.update(set(event.supporters) - set(self.members.recorded_observers))
+        segment.has_led_alone |= event.supporters == (event.server,)
         if segment.synchronized_learners == set() and len(event.supporters) > 1:
             self._record_omission(event, ends_segment=False)  # the main thread's lines are complete
 

@@ -17,6 +17,7 @@ from zabcheck.model.zookeeper.state.log import Stored
 from zabcheck.model.zookeeper.state.messages import Diff, Snap, Trunc
 from zabcheck.traces.event import ElectionBegan, Notified, RoleTaken, SyncInputs, SyncReceived, SyncSent
 from zabcheck.traces.membership.members import UNSET, is_unset
+from zabcheck.traces.results.details.doubts import LogEndsEarlier
 from zabcheck.traces.results.details.logs import (
     SyncChoice,
     UnknownLearnerZxid,
@@ -174,14 +175,17 @@ class SynchronizationRule(Rule):
     def _explain_unlogged_decision(self, sync: SyncReceived, leaders: set[int]) -> Doubt | None:
         """Return a doubt if the log of a server that may have sent the synchronization does not cover it.
 
-        Any voter may be the sender if the learner's votes are unknown, or if an observer master serves the learner.
+        Any voter may be the sender if the learner's votes are unknown. Any voter may also be an observer's master, but
+        the log of an idle follower ends early without being incomplete.
         """
         voters = self.members.before_zxid().voters
-        if not leaders or sync.server in self.context.possible_log_gaps or sync.server not in voters:
+        if not leaders or sync.server in self.context.possible_log_gaps:
             leaders = leaders | set(voters)
-        return next(
-            filter(None, (self.context.explain_outside_log(sid, sync) for sid in sorted(leaders))), None
-        )
+        for sid in sorted(leaders if sync.server in voters else leaders | set(voters)):
+            doubt = self.context.explain_outside_log(sid, sync)
+            if doubt and (sid in leaders or not isinstance(doubt, LogEndsEarlier)):
+                return doubt
+        return None
 
     def _check_reported_zxid(self, learner: int, inputs: SyncInputs) -> None:
         """Check that the last zxid which a leader logged for a learner is one with which the learner voted."""
