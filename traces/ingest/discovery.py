@@ -170,6 +170,9 @@ def _assign_reports(
 ) -> None:
     """Assign each ``srvr`` or ``mntr`` output to a server, by the file's name or else by its folder."""
     owned = [(source, owners.find_report_owner(source.name)) for source in reports]
+    log_folders = {
+        sid: {log.location for logs in groups.values() for log in logs} for sid, groups in files.logs.items()
+    }
     identified = {*files.logs, *files.disks, *(sid for _, sid in owned)} - {None, files.anonymous_server}
     unowned = [source for source, sid in owned if sid is None]
     if len({get_dirname(source.name) for source in unowned}) == 1 and not identified:
@@ -182,6 +185,12 @@ def _assign_reports(
             _record_error(files, read_errors, _make_unknown_owner_error(source, "output"))
         else:
             files.server_reports.setdefault(owner, []).append(source)
+    for sid, sources in files.server_reports.items():
+        # Only a running server answers, so each of these folders is a running server's.
+        homes = sorted({get_dirname(source.name) for source in sources} & log_folders.get(sid, set()))
+        if len(homes) > 1 and sid not in files.duplicate_ids:
+            files.duplicate_ids[sid] = homes
+            read_errors.append(describe_duplicate_id(sid, homes))
 
 
 def _find_common_folder(sources: list[Source]) -> str:

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import combinations
+from itertools import chain, combinations, islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
-from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES, STARTING_PEER_MESSAGE
+from zabcheck.traces.readers.logs.patterns import STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.traces.readers.logs.files import ServerLog
+
+MAX_COMPARED_LINES = 100_000
 
 
 class LogTimeSpan(NamedTuple):
@@ -23,22 +25,41 @@ class LogTimeSpan(NamedTuple):
     last: float
     starts: frozenset[float]
 
-    def is_concurrent_process(self, other: LogTimeSpan) -> bool:
-        """Return whether the logs come from two concurrent processes: they overlap but share no start time."""
-        overlap = self.first < other.last and other.first < self.last
-        return overlap and bool(self.starts and other.starts) and not self.starts & other.starts
+    def overlaps(self, other: LogTimeSpan) -> bool:
+        return self.first < other.last and other.first < self.last
 
 
 def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
     """Return the combined time span of the logs."""
     first, last, starts = float("inf"), float("-inf"), set()
     for log in logs:
-        for line in log.read_lines(LOGGER_CLASSES):
+        for line in log.read_lines():
             if line.wall is not None:
                 first, last = min(first, line.wall), max(last, line.wall)
                 if line.text.startswith(STARTING_PEER_MESSAGE):
                     starts.add(line.wall)
     return LogTimeSpan(first, last, frozenset(starts))
+
+
+def _are_concurrent_processes(logs: Sequence[list[ServerLog]], spans: Sequence[LogTimeSpan]) -> bool:
+    """Return whether two logs overlap in time but come from different processes.
+
+    Two logs of one process share its start time or, if one lacks that, the lines of the less verbose one.
+    """
+    one, other = spans
+    if not one.overlaps(other):
+        return False
+    if one.starts and other.starts:
+        return not one.starts & other.starts
+    first, last = max(one.first, other.first), min(one.last, other.last)
+
+    def read_overlap(files: list[ServerLog]) -> Iterator[str]:
+        lines = chain.from_iterable(log.read_lines() for log in files)
+        return (f"{int(line.wall)} {line.text}" for line in lines if line.wall and first <= line.wall <= last)
+
+    # Sample the log that starts later, since it has at least one line in the overlap.
+    later, earlier = logs if one.first > other.first else reversed(logs)
+    return set(islice(read_overlap(later), MAX_COMPARED_LINES)).isdisjoint(read_overlap(earlier))
 
 
 def find_duplicate_ids(
@@ -64,7 +85,7 @@ def find_duplicate_ids(
                 location: measure_time_span(location_logs) for location, location_logs in locations.items()
             }
             for one, other in combinations(spans, 2):
-                if spans[one].is_concurrent_process(spans[other]):
+                if _are_concurrent_processes((locations[one], locations[other]), (spans[one], spans[other])):
                     duplicates[sid] |= {one, other}
     return {sid: sorted(locations) for sid, locations in sorted(duplicates.items())}
 

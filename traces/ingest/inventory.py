@@ -42,7 +42,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         with_log=frozenset(files.logs),
         anonymous=files.anonymous_server,
         is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
-        modes={report.server: report.mode for report in reports.reports} if reports else {},
+        reports={report.server: report for report in reports.reports} if reports else {},
         read_last_line_time=read_last_line_time,
     )
 

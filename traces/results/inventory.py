@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from zabcheck.traces.results.server_reports import ServerMode
+    from zabcheck.traces.results.server_reports import ServerReport
 
 
 @dataclass(frozen=True)
@@ -22,7 +22,7 @@ class ServerInventory:
     """The placeholder id of a server whose files do not name one."""
     is_anonymous_standalone: bool = False
     """Whether the thread names in that server's log are those of a standalone server."""
-    modes: Mapping[int, ServerMode] = field(default_factory=dict)
-    """The mode in each server's ``srvr`` or ``mntr`` output."""
+    reports: Mapping[int, ServerReport] = field(default_factory=dict)
+    """Each server's ``srvr`` or ``mntr`` output."""
     read_last_line_time: Callable[[int], float | None] = field(default=lambda _sid: None, compare=False)
     """Returns the time of a server's last log line, which need not be an event. May read a whole file."""

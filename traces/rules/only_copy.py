@@ -15,6 +15,8 @@ from zabcheck.traces.results.incident import DataLoss, format_log_time
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.rules.disk_consistency import DiskHistory
     from zabcheck.traces.rules.leadership import LeaderGroup
     from zabcheck.traces.rules.server_state import ServerStatus
 
@@ -46,6 +48,26 @@ def find_only_copy(
     )
 
 
+def find_only_copy_on_disk(
+    histories: Mapping[int, DiskHistory], members: RecordedEnsemble
+) -> tuple[int, ...]:
+    """Return the servers with transactions of an epoch that a quorum of empty data directories never accepted.
+
+    Directories that merely lag do not count, because they may have been copied earlier.
+    """
+    empty = {
+        sid: history.epoch_files.accepted
+        for sid, history in histories.items()
+        if history.snapshot and not history.last_zxid and history.epoch_files and history.epoch_files.accepted
+    }
+    if not members.is_quorum(frozenset(empty) & frozenset(members.voters)):
+        return ()
+    epoch = max(empty.values(), default=0)
+    return tuple(
+        sorted(sid for sid, history in histories.items() if empty and history.last_zxid >> 32 > epoch)
+    )
+
+
 def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:
     """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
     for activity, reason, *_ in reversed(status.errors if status else {}):
@@ -53,7 +75,7 @@ def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -
             return int(match[1]) if match[1].isdigit() else None
     if group is None or not group.leader.epoch:
         return None
-    if status is None or status.log_end_time is None:
+    if status is None or status.log_end_time is None or group.leader.is_reported:
         return group.leader.epoch
     # The leader's log may simply end earlier than this server's. Only the clocks can exclude that.
     start = group.leader.convert_time(group.leader.last_serving_start, status.server)

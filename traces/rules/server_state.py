@@ -13,6 +13,7 @@ from zabcheck.traces.rules.role_tracker import RoleState
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Alarm, Base, SyncReceived, Warned
+    from zabcheck.traces.results.server_reports import ServerReport
 
 ROLE_BY_MODE = {
     ServerMode.LEADER: "leading",
@@ -149,17 +150,20 @@ class ServerStatus:
         if self.disk_error and not (self.is_serving or explained):
             self.record_error(self.disk_error, "write", self.disk_error.text)
 
-    def apply_reported_mode(self, mode: ServerMode) -> None:
+    def apply_report(self, report: ServerReport) -> None:
         """Replace the state in the log by the mode in ``srvr`` output, unless the log ends with a fatal error."""
         if self.is_stopped and self.logs_info and not self.steps.is_sampled:
             return
+        mode = report.mode
         self.is_reported = self.status_known = True
         self.is_reported_down = mode in (ServerMode.NOT_SERVING, ServerMode.READ_ONLY)
         self.is_standalone = mode is ServerMode.STANDALONE
         role = ROLE_BY_MODE.get(mode)
         if not self.is_reported_down and not (self.is_serving and role in (self.role, None)):
-            self.last_serving_start = self.last_serving_leader = None
+            self.last_serving_start, self.last_serving_leader, self.epoch = None, None, 0
             self.errors.clear()
+        if report.zxid is not None:
+            self.epoch = max(self.epoch, report.zxid >> 32)
         if mode is ServerMode.LEADER:
             self.last_serving_leader = self.server
         self.inferred_role, self.is_stopped = role, False

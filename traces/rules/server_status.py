@@ -67,6 +67,7 @@ from zabcheck.traces.rules.availability import ELECTION_GRACE_SECONDS
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.incident_builder import build_incident
 from zabcheck.traces.rules.log_completeness import STEP_EVENTS
+from zabcheck.traces.rules.only_copy import find_only_copy_on_disk
 from zabcheck.traces.rules.server_state import ServerStatus
 
 if TYPE_CHECKING:
@@ -478,8 +479,8 @@ class ServerStatusRule(Rule):
             status.clock_offsets = {
                 b: offset for (a, b), offset in self.context.clock_offsets.items() if a == sid
             }
-        for sid, mode in self._inventory.modes.items():
-            self._get_status_by_id(sid).apply_reported_mode(mode)
+        for sid, report in self._inventory.reports.items():
+            self._get_status_by_id(sid).apply_report(report)
         histories = self._disk_rule.get_final_histories()
         disk_zxids = {sid: history.last_zxid for sid, history in histories.items()}
         self._incident = incident = build_incident(self._statuses, self.members, self._inventory, disk_zxids)
@@ -505,8 +506,12 @@ class ServerStatusRule(Rule):
         )
 
     def list_problems(self) -> Iterator[Problem]:
-        """Yield the problems of the incident, other than an outage or a data loss. Call after `summarize_incident`."""
+        """Yield the problems of the incident, other than an outage. Call after `summarize_incident`."""
         incident = self._incident
+        if not (incident and incident.loss) and (
+            holders := find_only_copy_on_disk(self._disk_rule.get_final_histories(), self.members)
+        ):
+            yield Problem(ProblemKind.ONLY_COPY, holders)
         if incident is None:
             return
         if (split := incident.split_brain) and split.groups:

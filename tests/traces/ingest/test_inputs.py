@@ -209,7 +209,9 @@ def test_reads_log_or_archive_from_stdin(packed: bool, monkeypatch: pytest.Monke
 
 
 def test_rejects_input_with_only_unowned_files(tmp_path: Path, golden) -> None:
-    (tmp_path / "log.100000001").write_bytes(b"ZKLG" + bytes(12))
+    for name in ("a", "b"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "log.100000001").write_bytes(b"ZKLG" + bytes(12))
     with pytest.raises(UsageError) as error:
         validate(tmp_path)
     golden(error.value)
