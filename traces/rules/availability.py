@@ -24,6 +24,8 @@ MAX_JOIN_ATTEMPTS = 3
 # A server may be leaderless for this long before it counts as unavailable. An ensemble that is shut down also loses
 # its leader, and its last server keeps looking briefly. It logs a notification timeout after 3 seconds and after 6.
 ELECTION_GRACE_SECONDS = 5.0
+# The grace period of an election that cannot succeed, because too many voters are known to be stopped.
+NO_QUORUM_GRACE_SECONDS = 1.0
 # For logs without timestamps: this many connection attempts outlast the grace period, since the delay doubles.
 MAX_CONNECT_ATTEMPTS = 6
 # Errors that also end a role in which the server was serving, so a repetition does not prove a failure to join.
@@ -57,7 +59,16 @@ def is_unavailable(
         return status.count_most_repeated_error("reach") >= MAX_CONNECT_ATTEMPTS
     if status.looking_since is None:
         return False
-    return status.log_end_time - status.looking_since >= ELECTION_GRACE_SECONDS
+    if status.log_end_time - status.looking_since >= ELECTION_GRACE_SECONDS:
+        return True
+    stopped = {
+        *find_stopped_peers(status, statuses),
+        *(sid for sid, _ in _list_refusals(status) if sid not in statuses),
+    }
+    if not status.has_vote_timeout or members.is_quorum(frozenset(members.voters) - stopped):
+        return False
+    end = inventory.read_last_line_time(status.server) or status.log_end_time
+    return end - status.looking_since >= NO_QUORUM_GRACE_SECONDS
 
 
 def _ends_with_failure(status: ServerStatus, inventory: ServerInventory) -> bool:

@@ -57,6 +57,7 @@ class ServerStatus:
     logs_info: bool = False  # the log has INFO lines about starts or elections
     steps: StepSequence = field(default_factory=StepSequence)
     is_election_logged: bool = False  # since the server last served or started
+    has_vote_timeout: bool = False  # in the current election
     has_unlogged_role: bool = False  # the server acted in a role after the last line about its election
     start_time: float | None = None
     leader: int | None = None

@@ -200,6 +200,7 @@ class ServerStatusRule(Rule):
         status.logs_info = True
         if not status.role_state.is_in_role:
             status.mark_electing(event)
+            status.has_vote_timeout = True
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         """Record a data loss if a learner arrives with transactions of this epoch that this leader never sent.
@@ -269,6 +270,7 @@ class ServerStatusRule(Rule):
         status = self._get_status(event)
         self._flag_unestablished_role(status, event)
         status.mark_electing(event)
+        status.has_vote_timeout = False
 
     def _flag_unestablished_role(self, status: ServerStatus, event: Base) -> None:
         """Add an anomaly if the role that this event ends never reached activation or UPTODATE."""
