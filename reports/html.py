@@ -6,11 +6,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.commands.check_summary import (
+    describe_known_bugs,
     describe_trace_ending,
     describe_verdict,
-    list_known_bug_remarks,
+    label_remarks,
 )
-from zabcheck.reports.commands.guarantees import list_context
+from zabcheck.reports.commands.guarantees import describe_bounds, describe_guarantees
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -20,6 +21,7 @@ from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.tty.summary import Field
 from zabcheck.traces.results.finding import merge_duplicate_findings
 
 if TYPE_CHECKING:
@@ -76,14 +78,20 @@ def build_check_page(result: CheckResult) -> ReportPage:
             trace, result.properties[trace.property].sentence, describe_trace_ending(trace, result)
         )
     if trace and diagram and result.counterexample:
+        clause = sanitize_line(trace.clause) if trace.clause and trace.since is None else diagram.clause
+        is_root_cause = diagram.lifecycle is not None and sanitize_line(diagram.lifecycle.reason) == clause
+        notes = (
+            *(() if is_root_cause else (Field("Actual", clause),)),
+            *describe_known_bugs(result.known_bugs),
+        )
         diagram = replace(
             diagram,
             headline=sanitize_line(describe_verdict(result)),
-            notes=tuple(map(sanitize_line, list_known_bug_remarks(result))),
-            clause=diagram.clause
-            if trace.since is not None
-            else sanitize_line(trace.clause) or diagram.clause,
+            notes=tuple(sanitize_line(str(note)) for note in notes),
+            clause=clause,
         )
+    remarks = (*describe_guarantees(result), *describe_bounds(result), *label_remarks(result))
+    commands = (f"{suggestion.purpose}: `{suggestion.command}`" for suggestion in result.suggestions)
     return ReportPage(
         verdict=result.verdict,
         query=result.title,
@@ -93,9 +101,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
         summary=()
         if result.verdict == "incomplete"
         else (result.reason or "All reachable states within the bounds were checked.",),
-        remarks=tuple(
-            remark for remark in list_context(result) if remark not in list_known_bug_remarks(result)
-        ),
+        remarks=(*map(str, remarks), *commands),
         tables=(properties, transitions, search),
         charts=build_search_charts(result),
     )
@@ -170,14 +176,15 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     incident = tuple(map(sanitize_line, describe_incident(outcome)))
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
     if diagram and incident:
-        diagram = replace(
-            diagram, headline=incident[0], notes=(*incident[1:], *describe_matching_bug(outcome))
-        )
+        details = (*incident[1:], *describe_matching_bug(outcome))
+        shown = "\n".join((*details, diagram.lifecycle.expected if diagram.lifecycle else ""))
+        facts = tuple((label, text) for label, text in diagram.facts if text not in shown)
+        diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=details, facts=facts)
     return ReportPage(
         verdict=outcome.verdict,
         query=" ".join(names),
         diagram=diagram,
-        title=incident[0] if incident else _RECORDING_TITLES[outcome.verdict],
+        title=incident[0].removesuffix(".") if incident else _RECORDING_TITLES[outcome.verdict],
         summary=(*incident[1:], outcome.reason, *outcome.remarks),
         tables=tuple(table for table in (findings, anomalies, properties, notes) if table.rows),
         needs_attention=needs_attention(outcome),

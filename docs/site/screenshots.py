@@ -18,6 +18,7 @@ from zabcheck.cli.main import main
 from zabcheck.explorer.server import PageServer
 
 IMAGES = Path(__file__).parents[1] / "images"
+WIDTH, HEIGHT = 1280, 900
 # Grayscale antialiasing keeps the PNG files small.
 CHROMIUM_ARGUMENTS = (
     "--no-sandbox",
@@ -27,11 +28,17 @@ CHROMIUM_ARGUMENTS = (
 )
 
 
+def save_screenshot(tab: Page, name: str, last_element: str) -> None:
+    """Save the window's content down to the element that the selector ``last_element`` matches."""
+    bottom = tab.eval_on_selector(last_element, "element => element.getBoundingClientRect().bottom")
+    tab.screenshot(path=IMAGES / name, clip={"x": 0, "y": 0, "width": WIDTH, "height": bottom + 8})
+
+
 def capture_report(tab: Page, report: Path) -> None:
     """Capture the sequence diagram of an HTML report, with the root cause selected."""
     tab.goto(report.as_uri())
-    tab.evaluate("scrollTo(0, document.querySelector('.run').offsetTop - 12)")
-    tab.screenshot(path=IMAGES / "report.png")
+    tab.evaluate("scrollTo(0, document.querySelector('.baseline').offsetTop - 8)")
+    save_screenshot(tab, "report.png", ".panes")
 
 
 def capture_explorer(tab: Page, result: Path) -> None:
@@ -43,18 +50,18 @@ def capture_explorer(tab: Page, result: Path) -> None:
         tab.click("#story .mistake a")
         tab.wait_for_selector("#run .row.chosen")
         tab.check("#changed")
-        tab.screenshot(path=IMAGES / "explorer.png")
+        save_screenshot(tab, "explorer.png", "#run")
         server.shutdown()
 
 
 def capture_all() -> None:
-    """Check the default ZooKeeper model, and capture both pages of its counterexample at 1280 × 900."""
+    """Check the default ZooKeeper model, and capture both pages of its counterexample."""
     chromium = shutil.which("chromium") or sys.exit("chromium is not installed")
     with tempfile.TemporaryDirectory() as directory, sync_playwright() as playwright:
         report, result = Path(directory, "report.html"), Path(directory, "result.json")
         main(["check", "zookeeper", "--quiet", "--html", str(report), "--json", str(result)])
         browser = playwright.chromium.launch(executable_path=chromium, args=CHROMIUM_ARGUMENTS)
-        tab = browser.new_page(viewport={"width": 1280, "height": 900}, color_scheme="light")
+        tab = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT}, color_scheme="light")
         capture_report(tab, report)
         capture_explorer(tab, result)
 

@@ -101,6 +101,13 @@ class Diagram:
         return bool(self.initial)
 
     @property
+    def subtitles(self) -> tuple[str, ...]:
+        """The lines below the headline: the notes, and the clause unless a note or the lifecycle already gives it."""
+        root_cause = self.lifecycle.reason if self.lifecycle else ""
+        is_repeated = self.clause == root_cause or any(self.clause in note for note in self.notes)
+        return self.notes if is_repeated else (*self.notes, self.clause)
+
+    @property
     def has_step_descriptions(self) -> bool:
         return any(row.description for row in self.rows)
 

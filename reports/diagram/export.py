@@ -147,7 +147,7 @@ def render_overview_svg(diagram: Diagram) -> str:
     """Render the lifecycle of the transaction or lock concerned or, without one, the full sequence diagram."""
     if diagram.lifecycle is None:
         return render_sequence_svg(diagram)
-    return render_lifecycle_svg(diagram.lifecycle, (diagram.headline, *diagram.notes, diagram.clause))
+    return render_lifecycle_svg(diagram.lifecycle, (diagram.headline, *diagram.subtitles))
 
 
 # Keyed by file name suffix. A suffix must precede the shorter suffixes that it ends with.

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from zabcheck.reports.diagram.data import Diagram, RowChange
 
 _RESOURCES = resources.files("zabcheck.reports.diagram")
+_LABEL = re.compile(r"[A-Z][a-z]+(?: [a-z]+)?:(?= )")
 _RECORDING_LEGEND = (
     "✕ violation · ● evidence for a finding · ○ related event · cylinder: disk write · dotted lane: down"
 )
@@ -97,8 +98,10 @@ def render_page(page: ReportPage) -> bytes:
             query=sanitize_line(page.query),
             title=diagram.headline if diagram else sanitize_line(page.title),
             needs_attention=page.needs_attention,
-            sentences=_list_summary_sentences(diagram) if diagram else map(sanitize_line, page.summary),
-            remarks=tuple(map(sanitize_line, page.remarks)),
+            sentences=map(
+                _render_paragraph, diagram.subtitles if diagram else map(sanitize_line, page.summary)
+            ),
+            remarks=map(_render_paragraph, map(sanitize_line, page.remarks)),
             notation=explain_trace_notation(diagram) if diagram else (),
             baseline=_describe_baseline(diagram),
             baseline_differences=_find_baseline_differences(diagram),
@@ -121,10 +124,13 @@ def render_page(page: ReportPage) -> bytes:
     )
 
 
-def _list_summary_sentences(diagram: Diagram) -> tuple[str, ...]:
-    """Return the sentences below the headline, omitting the clause if the lifecycle diagram already shows it."""
-    is_repeated = diagram.lifecycle is not None and sanitize_line(diagram.lifecycle.reason) == diagram.clause
-    return diagram.notes if is_repeated else (*diagram.notes, diagram.clause)
+def _render_paragraph(text: str) -> Markup:
+    """Escape ``text``, with a leading ``Label:`` in bold and commands in backticks as code."""
+    label = match[0] if (match := _LABEL.match(text)) else ""
+    parts = re.split(r"`([^`]+)`", text.removeprefix(label))
+    return Markup("<b>{}</b>").format(label) * bool(label) + Markup().join(
+        Markup("<code>{}</code>").format(part) if index % 2 else part for index, part in enumerate(parts)
+    )
 
 
 def _find_baseline_differences(diagram: Diagram | None) -> dict[int, str]:

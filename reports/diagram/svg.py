@@ -22,12 +22,12 @@ ROW_HEIGHT = 34  # two lines of text; must match folding.js and frame.css
 TITLE_HEIGHT = 44  # of a standalone diagram
 HEADER_HEIGHT = 40
 FOOTER_HEIGHT = 38  # holds the messages that are still in transit
-CYCLE_NOTE_HEIGHT = 18
+CYCLE_NOTE_WIDTH, CYCLE_NOTE_HEIGHT = 200, 18
 MARGIN = 26
 NAME_COLUMN_WIDTH = 270  # row labels that are step names
-DESCRIPTION_COLUMN_WIDTH = 620  # row labels that are step descriptions
+DESCRIPTION_COLUMN_WIDTH = 620  # maximum for row labels that are step descriptions
 # Preferred and maximum width of the lanes. In a page, they share a 1280 px window with the steps and the state.
-EMBEDDED_WIDTHS = (500, 600)
+EMBEDDED_WIDTHS = (500, 590)
 STANDALONE_WIDTHS = (1_000, 2_000)
 
 STYLE = resources.files("zabcheck.reports.diagram").joinpath("diagram.css").read_text(encoding="utf-8")
@@ -53,13 +53,15 @@ class _SequenceRenderer:
     def __init__(self, diagram: Diagram, *, standalone: bool) -> None:
         self._diagram = diagram
         self._standalone = standalone
-        self._label_width = DESCRIPTION_COLUMN_WIDTH if diagram.has_step_descriptions else NAME_COLUMN_WIDTH
+        longest = max((len(row.label) for row in diagram.rows), default=0)
+        max_width = DESCRIPTION_COLUMN_WIDTH if diagram.has_step_descriptions else NAME_COLUMN_WIDTH
+        self._label_width = min(max(round(longest * CHAR_WIDTH) + 30, NAME_COLUMN_WIDTH), max_width)
         cycle_marker_width = 14 if diagram.cycle_from is not None else 0
         self._left = (MARGIN + self._label_width if standalone else 4) + cycle_marker_width
         self._lane_count = max(len(diagram.lanes), 1)
         self._layout = LaneLayout(diagram, *(STANDALONE_WIDTHS if standalone else EMBEDDED_WIDTHS))
         self._rows_bottom = HEADER_HEIGHT + ROW_HEIGHT * len(diagram.rows)
-        self.width = self._left + self._layout.width
+        self.width = self._left + max(self._layout.width, CYCLE_NOTE_WIDTH * (diagram.cycle_from is not None))
         self.height = self._rows_bottom + FOOTER_HEIGHT + CYCLE_NOTE_HEIGHT * (diagram.cycle_from is not None)
 
     def render(self, style: str) -> str:
@@ -145,14 +147,14 @@ class _SequenceRenderer:
             return []
         x, bottom, note_y = self._left - 8, self._rows_bottom, self.height - 8
         if self._diagram.ends_in_stuttering:
-            return [render_text(x, note_y, "stuttering (no further step is required)", "fault")]
+            return [render_text(x, note_y, "can stay in this state forever", "fault")]
         top = self._row_y(self._diagram.cycle_from + 1)
         path = f"M{x + 10},{bottom - ROW_HEIGHT // 2} H{x} V{top} H{x + 7}"
         head = render_element("path", "fault", d=f"M{x + 3},{top - 4} L{x + 9},{top} L{x + 3},{top + 4}")
         return [
             render_element("path", "loop", d=path),
             head,
-            render_text(x, note_y, "cycle (repeats forever)", "fault"),
+            render_text(x, note_y, "these steps repeat forever", "fault"),
         ]
 
     # Messages

@@ -54,7 +54,7 @@ class _TextRenderer:
         for number, row in enumerate(diagram.rows, 1):
             if diagram.cycle_from == number - 1:
                 lines.append(
-                    Text(f"{'':>{self._number_width + 2}}cycle (repeats forever):", style="bold red")
+                    Text(f"{'':>{self._number_width + 2}}these steps repeat forever:", style="bold red")
                 )
             indent = " " * (self._number_width + 2)
             remark_lines = wrap(row.remark, self._width, initial_indent=indent, subsequent_indent=indent)
@@ -64,7 +64,7 @@ class _TextRenderer:
         if diagram.ends_in_stuttering:
             lines.append(
                 Text(
-                    f"{'':>{self._number_width + 2}}stuttering (no further step is required)",
+                    f"{'':>{self._number_width + 2}}then the system can stay in this state forever",
                     style="bold red",
                 )
             )

@@ -70,7 +70,7 @@ function summarizeChanges(changes) {
     .slice(0, 3)
     .map((change) => `${change.field} → ${truncate(change.after)}`)
     .join(" · ");
-  return changes.length > 3 ? `${preview} · ${changes.length - 3} more` : preview;
+  return changes.length > 3 ? `${preview} · ${changes.length - 3}\u00a0more` : preview;
 }
 
 const truncate = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
@@ -81,9 +81,10 @@ function renderEnabledSteps() {
   const items = matching.map((step) => {
     const button = createElement("button", "", step.name === cursor.path[cursor.position] ? "next" : "");
     button.title = about.transitions[step.transition] || "";
-    const effect = createElement("span", "", "effect");
-    effect.append(...allowLineBreaks(summarizeChanges(step.changes)));
-    button.append(createElement("span", step.name, "name"), effect);
+    button.append(
+      createElement("span", step.name, "name"),
+      createElement("span", summarizeChanges(step.changes), "effect"),
+    );
     button.addEventListener("click", () => takeStep(step.name));
     return createListItem(button);
   });
@@ -97,9 +98,9 @@ function renderEnabledSteps() {
   byId("steps-title").textContent = `Enabled steps (${state.enabled.length})`;
 }
 
-// Returns the map entry that a field belongs to: "servers[s1]" for "servers[s1].peers[s2].ack", "" at the top level.
+// Returns the map entry that a field belongs to: "servers[s1]" for "servers[s1].peers[s2].ack", "" for other fields.
 function getFieldGroup(field) {
-  const match = /^([^.[]*\[[^\]]*\])[.[]/.exec(field);
+  const match = /^([^.[]*\[[^\]]*\])\./.exec(field);
   return match ? match[1] : "";
 }
 
@@ -118,8 +119,8 @@ function renderState() {
   byId("state").replaceChildren(
     ...[...groups].map(([group, rows]) => {
       const body = createElement("tbody");
-      if (group) {
-        const head = createElement("th", group);
+      if (groups.size > 1 || group) {
+        const head = createElement("th", group || "other fields");
         head.scope = "rowgroup";
         head.colSpan = 2;
         const row = createElement("tr");

@@ -15,7 +15,7 @@ from zabcheck.checker.result import CheckResult, Lifecycle, LifecycleEvent, Mess
 from zabcheck.model import models
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper import scenarios
-from zabcheck.reports.diagram.page import render_page
+from zabcheck.reports.diagram.page import ReportPage, render_page
 from zabcheck.reports.html import build_check_page, build_scenario_page
 from zabcheck.reports.json import serialize_check_result
 from zabcheck.reports.text.lifecycle import ROOT_CAUSE_LABEL
@@ -242,6 +242,14 @@ def test_long_trace_keeps_selection_and_header_visible(
     assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert tab.locator("[aria-current=step]").is_visible()
     assert tab.locator(".heads").bounding_box()["y"] < tab.locator("[aria-current=step]").bounding_box()["y"]
+
+
+def test_paragraphs_mark_up_labels_and_commands_only(page: Page, file: Path) -> None:
+    summary = ("Action: run `zabcheck <b>demo</b>` or <i>wait</i>", "server 1: one ` backtick")
+    tab = open_report(page, file, render_page(ReportPage("conforms", "logs", None, "title", summary)))
+    assert tab.locator(".clause b").all_inner_texts() == ["Action:"]
+    assert tab.locator(".clause code").all_inner_texts() == ["zabcheck <b>demo</b>"]
+    assert tab.locator(".clause").all_inner_texts() == [summary[0].replace("`", ""), summary[1]]
 
 
 def test_passing_check_shows_summary_and_charts(page: Page, file: Path, samples: Samples, golden) -> None:
