@@ -140,7 +140,7 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         (
             ReportColumn("events", "rows"),
             "property",
-            *(ReportColumn(title, "prose told") for title in ("observed", "allowed", "required")),
+            *(ReportColumn(title, "prose titled") for title in ("observed", "allowed", "required")),
         ),
         tuple(
             (

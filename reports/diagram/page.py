@@ -50,7 +50,7 @@ class ReportColumn(NamedTuple):
 
     title: str
     # One of: "value" (code font), "number", "verdict" (coloured), "rows" (links to diagram rows), "prose",
-    # and "prose told" (prose that is labelled with the column's title on narrow screens).
+    # and "prose titled" (prose that is labelled with the column's title on narrow screens).
     css_class: str = "value"
 
 

@@ -91,9 +91,7 @@ def test_no_line_is_wider_than_the_terminal(orphan: Diagram, width: int) -> None
 
 
 def test_root_cause_remark_is_wrapped_not_truncated(orphan: Diagram) -> None:
-    remark = (
-        "here it goes wrong: server 3 enters epoch 3 before the epoch's whole initial history is on its disk"
-    )
+    remark = "Cause: server 3 enters epoch 3 before the epoch's whole initial history is on its disk"
     first, *others = orphan.rows
     rows = (dataclasses.replace(first, remark=remark), *others)
     assert remark in " ".join(" ".join(render_lines(dataclasses.replace(orphan, rows=rows))).split())

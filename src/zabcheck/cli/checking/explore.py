@@ -123,7 +123,7 @@ def _load_model_endpoints(
     )
     if root is None:
         raise UsageError(
-            f"{word}: the trace's initial state is not an initial state of the model",
+            f"the trace in '{word}' does not start in an initial state of the model",
             hint="the model has changed since this file was written; run the check again",
         )
     summary = (
