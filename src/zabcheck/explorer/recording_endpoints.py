@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 MAX_EVENTS = 1_000_000  # later events of a recording are not loaded
 NO_BREAK_SPACE = "\N{NO-BREAK SPACE}"
-_MAX_LINK_LENGTH = 48  # characters of event details in a link
+_MAX_LINK_LENGTH = 72  # characters of event details in a link
 _WINDOW_SIZE = 500  # events per response
 
 
