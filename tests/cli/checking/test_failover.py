@@ -52,8 +52,8 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
         True,
         True,
     ]
-    for report in ("result.md", "result.html"):
-        assert "Bounds: --servers 3" in Path(report).read_text(encoding="utf-8")
+    assert "Bounds: --servers 3" in Path("result.md").read_text(encoding="utf-8")
+    assert "<b>Bounds:</b> --servers 3" in Path("result.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("guarantee", ["P1s", "P2"])
