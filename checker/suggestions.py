@@ -16,12 +16,6 @@ ISSUE_NUMBER = re.compile(r"\d{2,}")
 MAX_LISTED_NAMES = 12
 
 
-def suggest_name(name: str, known: Iterable[str]) -> str:
-    """Return `format_suggestion` as a clause to append to a message."""
-    suggestion = format_suggestion(name, known)
-    return f", {suggestion}" if suggestion else ""
-
-
 def format_suggestion(name: str, known: Iterable[str]) -> str:
     """Return the hint ``did you mean 'X'?`` for the most similar known name, or ``""`` if none is similar."""
     folded = {word.casefold(): word for word in known}

@@ -37,12 +37,10 @@ class Summary:
 
     verdict: str  # the first word of the output, which scripts parse
     headline: str  # the subject, and the harm found or the properties that hold
-    details: tuple[Field | str, ...] = ()  # such as the matching known bug and its fix
+    details: tuple[Field, ...] = ()  # such as the matching known bug and its fix
     print_body: Callable[[Console], None] | None = None  # such as the counterexample
-    caveats: tuple[
-        Field | str, ...
-    ] = ()  # unchecked or undecided items, with the options that would check them
-    statistics: Field | str | None = None
+    caveats: tuple[Field, ...] = ()  # unchecked or undecided items, with the options that check them
+    statistics: Field | None = None
     next_commands: tuple[tuple[str, str], ...] = ()  # label and command line
 
     @property
@@ -70,14 +68,11 @@ def print_summary(console: Console, summary: Summary) -> None:
     print_next_commands(console, summary.next_commands, width)
 
 
-def print_fields(console: Console, fields: Sequence[Field | str], label_width: int = 0) -> None:
+def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0) -> None:
     """Print labelled lines, padding the labels to the longest one or to ``label_width``."""
     label_width = max(label_width, _measure_labels(fields))
     for field in fields:
-        if isinstance(field, str):
-            print_wrapped(console, Text(field), hanging=2)
-        else:
-            print_labelled(console, field.label, Text(field.text), label_width)
+        print_labelled(console, field.label, Text(field.text), label_width)
 
 
 def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
@@ -89,8 +84,8 @@ def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], l
         console.print(line, soft_wrap=True)
 
 
-def _measure_labels(lines: Sequence[tuple[str, str] | str]) -> int:
-    return max((len(line[0]) for line in lines if not isinstance(line, str)), default=0)
+def _measure_labels(lines: Sequence[tuple[str, str]]) -> int:
+    return max((len(line[0]) for line in lines), default=0)
 
 
 def print_verdict(console: Console, summary: Summary) -> None:

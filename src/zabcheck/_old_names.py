@@ -69,7 +69,7 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.checker.guess": (
         "zabcheck.checker.suggestions",
-        "FEW=MAX_LISTED_NAMES NUMBER=ISSUE_NUMBER closest=suggest_name",
+        "FEW=MAX_LISTED_NAMES NUMBER=ISSUE_NUMBER closest=format_suggestion",
     ),
     "zabcheck.checker.ignoring": (
         "zabcheck.checker.evaluation.ignored_fields",
