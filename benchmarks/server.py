@@ -249,7 +249,10 @@ def measure_round(ensemble: LocalEnsemble, clients: int, seconds: float) -> Iter
         pipelined = load.load(kind, PIPELINE_DEPTH, seconds=seconds)
         cpu_seconds = sum(map(read_cpu_time, pids)) - before
         yield f"{label}/s, pipelined", pipelined.rate
-        yield f"  CPU microseconds of all servers per op, {label}", cpu_seconds / len(pipelined.latencies) * 1e6
+        yield (
+            f"  CPU microseconds of all servers per op, {label}",
+            cpu_seconds / len(pipelined.latencies) * 1e6,
+        )
         one = load.load(kind, 1, seconds=seconds)
         yield f"{label}/s, one at a time", one.rate
         yield f"  milliseconds, median of {label}", one.percentile(50)
@@ -361,7 +364,13 @@ def main() -> None:
     )
     parser.add_argument("--seconds", type=float, default=3.0, help="duration of each measurement")
     parser.add_argument("--rounds", type=int, default=3, help="number of measurements and of leader kills")
-    parser.add_argument("--long", type=int, default=0, metavar="TRANSACTIONS", help="measure only the reference server, over this many writes")
+    parser.add_argument(
+        "--long",
+        type=int,
+        default=0,
+        metavar="TRANSACTIONS",
+        help="measure only the reference server, over this many writes",
+    )
     arguments = parser.parse_args()
     for servers in arguments.servers:
         if arguments.long:

@@ -18,7 +18,7 @@ def test_a_name_is_in_its_file(name: str, file: str) -> None:
 
 def test_every_folder_is_in_the_table() -> None:
     text = PAGE.read_text(encoding="utf-8")
-    packages = [init.parent.name for init in PAGE.parents[1].glob("*/__init__.py")]
+    packages = [init.parent.name for init in PAGE.parents[2].glob("*/__init__.py")]
     assert packages
     assert [name for name in packages if f"| `{name}/` |" not in text] == []
 
@@ -28,4 +28,4 @@ def test_every_path_exists() -> None:
         r"`((?:model|checker|traces|reports|implementation|src|tests)/[\w/.]*)`", PAGE.read_text("utf-8")
     )
     assert len(paths) > 20
-    assert [path for path in paths if not (PAGE.parents[1] / path).exists()] == []
+    assert [path for path in paths if not (PAGE.parents[2] / path).exists()] == []

@@ -32,7 +32,6 @@ NOT_RUN = {  # with the reason
     "zabcheck gate zabcheck.toml": "needs the repository's gate file; .ci/checks runs it",
     "python docs/found/*": "needs real servers; tests/real covers the scenarios",
     "mpirun *": "needs Open MPI; see tests/checker/native_engine/test_mpi.py",
-    "zabcheck check * --max-memory 18G*": "explores a billion states",
     "zabcheck run *": "runs until interrupted; see tests/cli/ensemble/test_run.py",
     "zabcheck explore *": "runs until interrupted; see tests/cli/checking/test_explore.py",
     "zabcheck completion *": "writes to the home directory; see tests/cli/test_completion.py",
