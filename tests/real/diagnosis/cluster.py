@@ -32,6 +32,8 @@ SETTINGS = (
     "maxClientCnxns=0",
     *EXTRA_SETTINGS,
 )
+# The servers are short-lived, so compiling at the default thresholds takes a quarter of their CPU time.
+JAVA_OPTIONS = ("-XX:+IgnoreUnrecognizedVMOptions", "-XX:CompileThresholdScaling=30", "-Xms32m")
 SERVER_JAR = re.compile(
     r"zookeeper-|metrics-core|snappy-java|commons-(io|cli)|netty-(buffer|common|handler|transport|codec)"
 )
@@ -98,7 +100,7 @@ class Server:
     def start(self) -> None:
         self.start_offsets.append((self.home / LOG_NAME).stat().st_size)
         java, *arguments = build_java_command("./conf", str(self.home / "zoo.cfg"), self.release.jars)
-        options = ["-XX:+IgnoreUnrecognizedVMOptions", "-Xms32m"]
+        options = list(JAVA_OPTIONS)
         if self.release.class_archive.exists():
             options.append(f"-XX:SharedArchiveFile={self.release.class_archive}")
         with (self.home / "conf" / "console").open("ab") as console:
