@@ -36,7 +36,11 @@ def write_recording(story: Story, path: Path) -> Path:
 
 @pytest.fixture
 def conforming(tmp_path: Path) -> Path:
-    return write_recording(legal(), tmp_path / "legal.jsonl")
+    # The log of server 2 ends during an election, which would leave its state unknown.
+    path = tmp_path / "legal.jsonl"
+    with path.open("wb") as file:
+        jsonl.write([HEADER, *(e for e in legal().events() if e.track != "s2/log")], file)
+    return path
 
 
 @pytest.fixture
@@ -166,9 +170,10 @@ def test_rejects_several_recordings_in_one_directory(zabcheck, tmp_path: Path, g
     golden_error(zabcheck("validate", tmp_path))
 
 
-def test_rejects_transaction_log_without_server_id(zabcheck, tmp_path: Path, golden_error) -> None:
+def test_empty_transaction_log_without_server_id_is_inconclusive(zabcheck, tmp_path: Path) -> None:
     (tmp_path / "log.100000001").write_bytes(b"ZKLG" + bytes(12))
-    golden_error(zabcheck("validate", tmp_path))
+    outcome = zabcheck("validate", tmp_path)
+    assert (outcome.status, outcome.err) == (3, "")
 
 
 def test_conflicting_configurations_make_quorum_findings_inconclusive(

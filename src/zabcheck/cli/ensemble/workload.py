@@ -143,6 +143,9 @@ class WorkloadRunner:
     def _compute_status(self, outcome: Outcome) -> ExitStatus:
         """Combine the validator's verdict with fencing failures and stuck clients into an exit status."""
         result, status = self._result, compute_exit_status(outcome)
+        if status is ExitStatus.UNDECIDED and outcome.verdict == "conforms":
+            # The logs may end during an election; the clients' last writes show availability instead.
+            status = ExitStatus.HOLDS
         if result.unfenced or (result.stuck and not self._is_interrupted):
             return ExitStatus.VIOLATED
         is_decided = result.rounds and not (result.is_unavailable or self._is_interrupted)
