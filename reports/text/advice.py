@@ -91,10 +91,7 @@ def list_action_fields(advice: Advice | None, *, has_lost: bool = False) -> list
         return []
     fields = [("Action", format_advice(advice))]
     if advice.kind is AdviceKind.RESYNC_FROM_LEADER:
-        condition = (
-            f"{format_servers(advice.peers)} must still be serving; "
-            f"their logs show that they have all committed data of server {advice.server}"
-        )
+        condition = f"{format_servers(advice.peers)}, which have its committed data, must be serving"
         fields.append(("Requires", condition))
     return fields
 

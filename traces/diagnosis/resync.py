@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.replicas import ReplicaComparison
@@ -142,7 +143,7 @@ def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
 
 def _find_target(outcome: Outcome, incident: Incident) -> int | None:
     """Return the only server that is broken, if a reset would repair it and nothing else is wrong."""
-    if incident.changed or incident.loss or outcome.status not in (Status.DIVERGED, Status.OUTAGE):
+    if incident.changed or incident.loss or outcome.status is Status.DATA_LOSS:
         return None
     if any(problem.kind not in TARGET_PROBLEM_KINDS for problem in outcome.problems):
         return None
@@ -164,7 +165,8 @@ def _find_target(outcome: Outcome, incident: Incident) -> int | None:
     if len(suspects) != 1:
         return None
     (target,) = suspects
-    if any(finding.server != target for finding in outcome.findings if not finding.doubt_reason):
+    violations = (finding for finding in outcome.findings if not finding.doubt_reason)
+    if not all(_concerns_only_disk_of(target, finding) for finding in violations):
         return None
     is_repairable = (
         outcome.status is Status.DIVERGED
@@ -172,6 +174,11 @@ def _find_target(outcome: Outcome, incident: Incident) -> int | None:
         or any(re.search(DAMAGED_DATA_PATTERN, f"{e.about} {e.server_message}") for e in incident.complaints)
     )
     return target if is_repairable else None
+
+
+def _concerns_only_disk_of(target: int, finding: Finding) -> bool:
+    """Return whether a finding blames the target's files, such as an epoch file that is older than the log."""
+    return finding.server == target and all(event.track.endswith("/disk") for event in finding.events)
 
 
 def _read_log_evidence(recording: OpenRecording) -> dict[int, LogEvidence]:
