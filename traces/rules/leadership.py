@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 # The bug by which the members of a superseded configuration elect their own leader.
 FORGOTTEN_RECONFIG_BUG = "reconfig-forgotten"
+# The tolerated error of the estimated offset between two servers' clocks.
+CLOCK_ERROR_SECONDS = 1.0
 
 
 class LeaderGroup(NamedTuple):
@@ -143,13 +145,27 @@ def select_leader(
         and not (status.last_serving_leader in statuses and statuses[status.last_serving_leader].shows_leader)
     ]
     witness = max(witnesses, key=lambda status: (status.is_serving, status.epoch), default=None)
-    if groups and not (witness and witness.is_serving and witness.epoch > groups[0].leader.epoch):
+    if groups and not (witness and _follows_later_leader(witness, groups[0].leader)):
         return groups[0].leader.server
     leading = max(
         (status for status in served if status.role == "leading"),
         key=lambda status: status.epoch,
         default=None,
     )
-    if witness and (leading is None or (witness.is_serving and witness.epoch >= leading.epoch)):
+    if witness and (leading is None or _follows_later_leader(witness, leading)):
         return witness.last_serving_leader
     return leading.server if leading else None
+
+
+def _follows_later_leader(follower: ServerStatus, leader: ServerStatus) -> bool:
+    """Return whether a server, which follows another leader, joined that one after ``leader`` was established.
+
+    Some releases log a follower's epoch only with the first write, so the clocks decide otherwise.
+    """
+    if not follower.is_serving or follower.epoch > leader.epoch:
+        return follower.is_serving
+    contact, role = leader.last_learner_events.get(follower.server), follower.role_state.role_event
+    time = contact.wall if contact else leader.last_serving_start
+    if role is None or role.wall is None or time is None:
+        return False
+    return role.wall > leader.convert_time(time, follower.server) + CLOCK_ERROR_SECONDS
