@@ -262,15 +262,20 @@ def _describe_error_group(group: list[ReportedError], incident: Incident) -> str
     """Describe a group of equal errors, with their count and times. The date of the incident is omitted."""
     day = incident.since.rpartition(" ")[0]
     example, times = group[0], sum(error.times for error in group)
+    # Periods that do not overlap may be on different clocks, so they are not joined.
+    own = [error for error in group if error.server == example.server]
+    is_joined = own == group or max(error.first for error in group) <= min(error.last for error in group)
+    timed = group if is_joined else own
     first, last = (
         time.removeprefix(day).lstrip()
-        for time in (min(error.first for error in group), max(error.last for error in group))
+        for time in (min(error.first for error in timed), max(error.last for error in timed))
     )
     when = [f"{times} times"] if times > 1 else []
     if first:
         when.append(
             f"at {first}" if times == 1 else first + _format_time_clause("to", last if first != last else "")
         )
+        when[-1] += "" if is_joined else f" for {name_server(example.server, incident)}"
     failure = (
         _describe_unreachable_peers(group, incident)
         if example.about == "reach"

@@ -14,7 +14,7 @@ from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.tty.summary import Field, describe_incomplete
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.incident import ErrorCause
-from zabcheck.traces.rules.server_status import REASON_BY_CAUSE
+from zabcheck.traces.rules.server_state import REASON_BY_CAUSE
 
 
 def build_sync_timeouts():

@@ -150,7 +150,11 @@ def _build_ensemble_incident(
         else {}
     )
     since = min(
-        (status.last_serving_start for status in following if status.last_serving_start is not None),
+        (
+            time
+            for status in following
+            if (time := status.to_reference_time(status.last_serving_start)) is not None
+        ),
         default=None,
     )
     running = {status.server for status in unavailable.values() if not status.is_stopped}
@@ -173,7 +177,10 @@ def _build_ensemble_incident(
         is_outage=is_outage,
         since=format_log_time(_find_quorum_loss_time(unavailable, down, members) if is_outage else since),
         followers=tuple(sorted(followers - departed.keys())),
-        parted=tuple((sid, format_log_time(departed[sid])) for sid in sorted(followers & departed.keys())),
+        parted=tuple(
+            (sid, format_log_time(statuses[leader or 0].to_reference_time(departed[sid])))
+            for sid in sorted(followers & departed.keys())
+        ),
         voters=members.voters,
         needed=len(members.voters) // 2 + 1 if isinstance(members.quorums, Majority) else 0,
         left=tuple(sorted(remaining | (running & set(members.voters)))),
@@ -233,16 +240,10 @@ def _find_quorum_loss_time(
 ) -> float | None:
     """Return the time at which the remaining servers ceased to be a quorum, if known."""
     remaining = frozenset(members.voters) - (down - unavailable.keys())
+    since = {sid: status.to_reference_time(status.leaderless_since) for sid, status in unavailable.items()}
     time = None
-    for status in sorted(unavailable.values(), key=lambda status: status.leaderless_since or 0):
+    for sid in sorted(since, key=lambda sid: since[sid] or 0):
         if not members.is_quorum(remaining):
             break
-        remaining, time = remaining - {status.server}, status.leaderless_since
-    return (
-        time
-        if time is not None
-        else min(
-            (status.leaderless_since for status in unavailable.values() if status.leaderless_since),
-            default=None,
-        )
-    )
+        remaining, time = remaining - {sid}, since[sid]
+    return time if time is not None else min(filter(None, since.values()), default=None)

@@ -42,7 +42,9 @@ def find_only_copy(
     return DataLoss(
         after=Hex(group.leader.election_zxid if group else 0),
         until=Hex(max(ahead.values())),
-        when=format_log_time(group.leader.last_serving_start if group else None),
+        when=format_log_time(
+            group.leader.to_reference_time(group.leader.last_serving_start) if group else None
+        ),
         still_on=tuple(sorted(ahead)),
         is_probable=True,
     )

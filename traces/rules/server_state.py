@@ -107,6 +107,11 @@ class ServerStatus:
         """Convert a time on this server's clock to that of server ``sid``. An unknown time becomes 0."""
         return 0.0 if time is None else time + self.clock_offsets.get(sid, 0.0)
 
+    def to_reference_time(self, time: float | None) -> float | None:
+        """Convert a time on this server's clock to the clock of the aligned server with the lowest id."""
+        reference = min((sid for sid in self.clock_offsets if sid is not None), default=self.server)
+        return None if time is None else self.convert_time(time, reference)
+
     def mark_serving(self, event: Base, *, clear_errors: bool = True) -> None:
         """Record that the server serves clients from this event on, and clear its errors."""
         if self.has_exited and (event.wall or 0) - (self.stop_time or 0) < self.EXIT_SECONDS:
@@ -212,8 +217,8 @@ class ServerStatus:
                 activity,
                 reason,
                 occurrences.count,
-                format_log_time(occurrences.first.wall),
-                format_log_time(occurrences.last.wall),
+                format_log_time(self.to_reference_time(occurrences.first.wall)),
+                format_log_time(self.to_reference_time(occurrences.last.wall)),
                 occurrences.first.at,
                 to=peer[0] if peer else None,
                 address=peer[1] if peer else None,

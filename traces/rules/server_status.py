@@ -102,6 +102,7 @@ class ServerStatusRule(Rule):
         self._replaced_disks: dict[int, tuple[ReplacedDisk, Started]] = {}
         self._quorum_zxid_before_replacement = 0
         self._loss: DataLoss | None = None
+        self._loss_activation: Activated | None = None
 
     def get_handlers(self) -> EventHandlers:
         self._handlers: dict[type[Base], Callable[[Any], None]] = {
@@ -223,7 +224,7 @@ class ServerStatusRule(Rule):
             and event.peer_last > event.last_processed
             and self._loss is None
         ):
-            time = format_log_time(activation.wall)
+            time, self._loss_activation = format_log_time(activation.wall), activation
             self._loss = DataLoss(Hex(status.election_zxid), event.peer_last, time, is_probable=True)
 
     def _on_damaged(self, event: Damaged) -> None:
@@ -447,6 +448,7 @@ class ServerStatusRule(Rule):
                 Hex(self._quorum_zxid_before_replacement),
                 format_log_time(event.wall),
             )
+            self._loss_activation = event
         status.leader, status.role_established = event.server, True
         status.epoch = status.persisted_epoch = max(status.epoch, int(event.epoch))
         status.mark_serving(event)
@@ -489,6 +491,9 @@ class ServerStatusRule(Rule):
         if incident is None:
             return None
         loss = self._loss
+        if loss is not None and (activation := self._loss_activation):
+            time = self._get_status(activation).to_reference_time(activation.wall)
+            loss = replace(loss, when=format_log_time(time))
         if loss is not None and not loss.is_probable:
             holders = tuple(
                 sid
@@ -500,7 +505,10 @@ class ServerStatusRule(Rule):
         zxid, server = max(undamaged, default=(0, 0))
         return replace(
             incident,
-            replaced=tuple(disk for disk, _ in self._replaced_disks.values()),
+            replaced=tuple(
+                replace(disk, when=format_log_time(self._statuses[disk.server].to_reference_time(start.wall)))
+                for disk, start in self._replaced_disks.values()
+            ),
             loss=loss or incident.loss,
             changed=unknown_membership_reason,
             damages=tuple(self._damages.values()),
