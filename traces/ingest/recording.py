@@ -450,7 +450,7 @@ def _infer_members(
     assumed = f"the voters {', '.join(map(str, sorted(voters)))}"
     if observers:
         assumed += f" and the observer{'s' * (len(observers) > 1)} {', '.join(map(str, sorted(observers)))}"
-    if files.anonymous_server is None:
+    if files.anonymous_server is None and len(voters) > 1:
         notes.append(f"{problem}; assuming {assumed}")
     members = build_recorded_ensemble(voters, observers, None, release_name)
     return replace(members, may_use_oracle=len(voters) == 2)

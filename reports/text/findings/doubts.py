@@ -100,6 +100,11 @@ def _describe_stale_disk_copies(doubt: doubts.StaleDiskCopies) -> str:
 
 
 @describe_doubt.register
+def _describe_missing_transaction_log(doubt: doubts.MissingTransactionLog) -> str:
+    return f"log.{doubt.zxid:x} is missing from the data directory of server {doubt.server}, or from its copy"
+
+
+@describe_doubt.register
 def _describe_no_lock_nodes(doubt: doubts.NoLockNodes) -> str:
     return f"no logged transaction creates a sequential znode under {doubt.path}"
 

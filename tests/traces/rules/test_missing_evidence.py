@@ -17,11 +17,13 @@ import pytest
 from tests.traces import degradations
 from tests.traces.evidence_mutations import keep_sources
 from tests.traces.mutations import MUTATIONS, unpacked
+from tests.traces.story import ONE, Story, add_disk
 from zabcheck.checker import UsageError
+from zabcheck.traces.event import LogFile, LogFileOpened, Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.anomalies import CheckSkipped
-from zabcheck.traces.results.details.doubts import DifferentServerList, OracleQuorum
+from zabcheck.traces.results.details.doubts import DifferentServerList, MissingTransactionLog, OracleQuorum
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.validate import validate_recording
@@ -157,6 +159,21 @@ def test_time_zones_do_not_hide_an_unmatched_synchronization(cases: Path) -> Non
     log = cases / "observer-no-config" / "zk2" / "zookeeper.log"
     log.write_text(log.read_text().replace("Getting a diff from the", "Getting a snapshot from", 1))
     assert validate(cases / "observer-no-config").violates("SyncAgreement")
+
+
+@pytest.mark.parametrize(
+    ("created", "doubt"), [(ONE + 2, MissingTransactionLog(1, ONE + 2)), (ONE + 3, None)]
+)
+def test_gap_is_inconclusive_if_the_copy_lacks_a_file(
+    created: int, doubt: MissingTransactionLog | None
+) -> None:
+    story = Story()
+    story.add("s1/log", LogFileOpened, zxid=created)
+    add_disk(story, 1, [], 1)
+    for zxid in (ONE + 1, ONE + 3):
+        story.add("s1/disk", LogFile, zxid=zxid)
+        story.add("s1/disk", Record, zxid=zxid, body=zxid)
+    assert [(f.property, f.doubt_reason) for f in story.outcome().findings] == [("LogContiguity", doubt)]
 
 
 def assert_degraded_copy_has_no_violation(recording: Path, seed: int, scratch: Path) -> None:

@@ -106,6 +106,13 @@ class StaleDiskCopies(Doubt, frozen=True):
     servers: frozenset[int]
 
 
+class MissingTransactionLog(Doubt, frozen=True):
+    """A file ``log.<zxid>`` that a server created, but that the copy of its data directory lacks."""
+
+    server: int
+    zxid: int
+
+
 class NoLockNodes(Doubt, frozen=True):
     """A lock path without any sequential node in the transaction logs, which may be the wrong path."""
 

@@ -24,6 +24,7 @@ from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import ActivationWithoutQuorum
 from zabcheck.traces.results.details.packets import PacketWithoutQuorum
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.logs.missing_files import MissingFileDetector
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
@@ -85,9 +86,10 @@ class MissingEvidenceRule(Rule):
     def __init__(self, context: ValidationContext, logs: LogSegmentRule) -> None:
         super().__init__(context)
         self._logs = logs
+        self._missing_files = MissingFileDetector(context)
 
     def get_handlers(self) -> EventHandlers:
-        return {}
+        return self._missing_files.get_handlers()
 
     def finish(self) -> None:
         skipped: dict[tuple[str, type[Doubt]], CheckSkipped] = {}

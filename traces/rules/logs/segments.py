@@ -42,7 +42,6 @@ from zabcheck.traces.event import (
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.doubts import LinesOmitted, LogStartMissing, PossibleRotationGap
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.logs.clock_offsets import ClockOffsetEstimator
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -101,7 +100,6 @@ class LogSegmentRule(Rule):
         self.first_mentions: dict[int, dict[str, Base]] = defaultdict(dict)
         self._omission_count = 0
         self._file_prefixes: dict[str, str] = {}  # by track: the current file's name and a colon
-        self._clocks = ClockOffsetEstimator()
         self._handlers: dict[type[Base], Callable[[Any, LogSegment], None]] = {
             ElectionBegan: self._on_election_began,
             ElectionRestarted: self._on_election_restarted,
@@ -114,7 +112,6 @@ class LogSegmentRule(Rule):
             PhaseEntered: self._on_phase_entered,
             SyncInputs: self._on_sync_inputs,
             SyncSent: self._on_sync_sent,
-            SyncReceived: lambda event, _: self._clocks.add_received(event),
         }
 
     def get_handlers(self) -> EventHandlers:
@@ -218,14 +215,12 @@ class LogSegmentRule(Rule):
             segment.role_epoch = event.zxid >> 32
 
     def _on_sync_sent(self, event: SyncSent, segment: LogSegment) -> None:
-        """Record a clock sample, and detect a synchronization whose inputs are not logged."""
-        self._clocks.add_sent(event)
+        """Detect a synchronization whose inputs are not logged."""
         if segment.synchronized_learners is not None and event.learner not in segment.synchronized_learners:
             self._record_omission(event)
 
     def finish(self) -> None:
-        """Estimate the clock offsets, and extend frequent omissions to all logs."""
-        self.context.clock_offsets = self._clocks.estimate_offsets()
+        """Extend frequent omissions to all logs."""
         if self._omission_count >= MIN_OMISSIONS_FOR_FILTERING:
             first = next(iter(self.omissions.values()))
             for sid in self.segments:
