@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.replicas import DigestMismatch, PathDifference, ReplicaComparison
     from zabcheck.traces.results.server_reports import ServerReport, ServerReports
 
-MAX_SUMMARY_PATHS = 5
+MAX_SUMMARY_PATHS = 3
 MAX_VERBOSE_PATHS = 50
 
 _SKIP_REASONS = {
@@ -109,8 +109,9 @@ def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
     for replica in replicas:
         if replica.has_discarded_tail:
             yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
-        elif zxid is not None and replica.last_zxid < zxid:
-            yield f"server {replica.server} ends at {replica.last_zxid} and was advanced with the others' logs"
+    if lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
+        verbs = "lags and was" if len(lagging) == 1 else "lag and were"
+        yield f"{_name_servers(lagging)} {verbs} advanced with the others' logs"
     for reason, text in _SKIP_REASONS.items():
         if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
             yield f"{_name_servers(skipped)} not compared: {text}"

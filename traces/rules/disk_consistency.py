@@ -76,12 +76,20 @@ class DiskHistory:
 
     def contains(self, zxid: int) -> bool | None:
         """Return whether a transaction is in the history, or ``None`` if a snapshot or a missing log hides that."""
-        if not (self.log_file_count or self.record_count):
+        if not (self.log_file_count or self.record_count) or self.may_have_purged(zxid):
             return None
         if zxid <= self.snapshot_zxid:
             return None if self.find_unexplained_gap(zxid) is None else False
         last = self.last_by_epoch.get(zxid >> 32)
         return last is not None and zxid <= last.zxid
+
+    def may_have_purged(self, zxid: int) -> bool:
+        """Return whether ``zxid`` precedes the log of a disk that has no valid snapshot, and so no known start."""
+        return (
+            self.snapshot is None
+            and bool(self.contiguous_ranges)
+            and zxid < self.contiguous_ranges[0][0].zxid
+        )
 
     def find_unexplained_gap(self, zxid: int) -> tuple[Record, Record] | None:
         """Return the records on both sides of the gap that contains ``zxid``, unless a snapshot may explain it."""
@@ -113,6 +121,8 @@ class DiskHistory:
             return None
         if last := self.last_by_epoch.get(epoch):
             return int(last.zxid)
+        if self.may_have_purged(epoch << 32):
+            return None
         return self.snapshot_zxid if self.snapshot_zxid >> 32 == epoch else epoch << 32
 
     def find_last_record_through(self, epoch: int) -> Record | None:
@@ -371,7 +381,7 @@ class DiskConsistencyRule(Rule):
         A server that has a proposal was sent all earlier proposals of that epoch, even those never committed.
         """
         first = history.first_by_epoch.get(epoch)
-        if first is None or history.snapshot_zxid > epoch << 32:
+        if first is None or history.snapshot_zxid > epoch << 32 or history.may_have_purged(first.zxid - 1):
             return
         lowest = self._lowest_record_by_epoch[epoch]
         self.check(

@@ -51,16 +51,18 @@ def find_links(
         highest = max(highest, run.last)
 
 
-def select_epoch_links(links: Iterable[Link]) -> dict[int, Link]:
+def select_epoch_links(links: Iterable[Link], runs: Sequence[LogRun]) -> dict[int, Link]:
     """Return, by epoch, the link that most likely shows the predecessor of the epoch's first transaction.
 
-    Certain links decide by majority. Among others the highest predecessor wins, since a missing file lowers it.
-    The start of an epoch ranks last, because the transaction before it is unknown.
+    Certain links decide by majority. Next come predecessors that are in ``runs``, because one that only a snapshot
+    shows may have been truncated (ZOOKEEPER-1549). Among equals the highest wins, since a missing file lowers it.
     """
     votes = Counter(link for link in links if link.after & COUNTER_MASK == 1)
-    ranked = sorted(
-        votes, key=lambda link: (link.is_certain * votes[link], link.before & COUNTER_MASK > 0, link.before)
-    )
+
+    def rank(link: Link) -> tuple[int, bool, int]:
+        return link.is_certain * votes[link], bool(find_segments(link.before, link.before, runs)), link.before
+
+    ranked = sorted(votes, key=rank)
     return {link.after >> 32: link for link in ranked if link.before >> 32 < link.after >> 32}
 
 

@@ -156,7 +156,9 @@ class _Comparator:
                 self._skipped.pop(server, None)
             else:
                 self._skipped.setdefault(server, SkipReason.EMPTY)
-        self._epoch_links = select_epoch_links(link for disk in self._disks.values() for link in disk.links)
+        self._epoch_links = select_epoch_links(
+            self._list_links(), [run for disk in self._disks.values() for run in disk.runs]
+        )
 
     def _load_newest_snapshot(self, server: int) -> LoadedSnapshot | None:
         """Return the newest valid snapshot that reflects no transaction which is missing from all logs."""
@@ -175,6 +177,9 @@ class _Comparator:
             self._skipped[server] = SkipReason.INCOMPLETE_LOG
             del snapshot  # frees the tree before the next one is loaded
         return None
+
+    def _list_links(self) -> list[Link]:
+        return [link for disk in self._disks.values() for link in disk.links]
 
     def _list_runs(self, server: int) -> list[LogRun]:
         """Return the runs of all servers, starting with those of ``server``."""
@@ -230,7 +235,14 @@ class _Comparator:
         if tree.mismatch is None or tree.mismatch.zxid & COUNTER_MASK != 1:
             return False
         link = self._epoch_links.get(tree.mismatch.zxid >> 32)
-        return link is not None and not link.is_certain and link.after not in verified_epoch_starts
+        if link is None or link.is_certain:
+            return False
+        own_links = self._disks[tree.server].links
+        replayed = max(other.before for other in (link, *own_links) if other.after == link.after)
+        return link.after not in verified_epoch_starts or any(
+            other.after == link.after and other.before > replayed and other.before & COUNTER_MASK
+            for other in self._list_links()
+        )
 
     def _compare_group(self, zxid: int, trees: Sequence[RebuiltTree]) -> ReplicaComparison:
         self._mismatches += [tree.mismatch for tree in trees if tree.mismatch]

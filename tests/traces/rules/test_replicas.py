@@ -207,6 +207,56 @@ def test_skips_an_uncommitted_tail_and_says_so(tmp_path: Path) -> None:
     )
 
 
+def test_advances_a_lagging_server_and_says_so(tmp_path: Path) -> None:
+    leader = Leader()
+    zxids = create_nodes(leader, "/a", "/b")
+    write_complete_disks(leader, tmp_path, zxids, (1,))
+    write_complete_disks(leader, tmp_path, zxids[:1], (2,))
+    result = compare(tmp_path)
+    assert [replica.last_zxid for replica in result.replicas] == zxids[::-1]
+    assert list_replica_fields(result, None)[0][1].endswith(
+        "server 2 lags and was advanced with the others' logs"
+    )
+
+
+def test_finds_a_truncated_transaction_that_only_a_snapshot_has(tmp_path: Path) -> None:
+    """ZOOKEEPER-1549, with a restart of all servers, so that each epoch has its own log file."""
+    leader = Leader()
+    first, discarded = create_nodes(leader, "/a", "/discarded")
+    leader.start_epoch(first)
+    last = create_nodes(leader, "/b")
+    write_complete_disks(leader, tmp_path, [first])
+    for server in SERVERS:
+        leader.write_log(tmp_path / f"s{server}", last)
+    leader.write_snapshot(tmp_path / "s3", discarded)
+    result = compare(tmp_path)
+    assert (result.odd_servers, result.differences[0].path) == ((3,), "/discarded")
+
+
+def test_a_missing_file_whose_transactions_only_a_snapshot_has_is_no_divergence(tmp_path: Path) -> None:
+    leader = Leader()
+    first, missing = create_nodes(leader, "/a", "/b")
+    leader.start_epoch(missing)
+    last = create_nodes(leader, "/c")
+    write_complete_disks(leader, tmp_path, [first], (1,))
+    leader.write_snapshot(tmp_path / "s2", missing)
+    for server in (1, 2):
+        leader.write_log(tmp_path / f"s{server}", last)
+    result = compare(tmp_path)
+    assert (result.is_diverged, result.skipped) == (False, (SkippedReplica(1, SkipReason.INCOMPLETE_LOG),))
+
+
+@pytest.mark.parametrize("purged", [1, 2, 3])
+def test_a_purged_log_without_snapshots_violates_nothing(tmp_path: Path, purged: int) -> None:
+    leader = Leader()
+    zxids = create_nodes(leader, "/a", "/b")
+    leader.start_epoch(zxids[-1])
+    zxids += create_nodes(leader, "/c", "/d")
+    write_complete_disks(leader, tmp_path, zxids, (2, 3))
+    leader.write_log(tmp_path / "s1", zxids[purged:])
+    assert not zabcheck.validate(tmp_path).findings
+
+
 def test_a_gap_inside_a_file_is_replayed_but_a_missing_file_is_not(tmp_path: Path) -> None:
     leader = Leader()
     zxids = create_nodes(leader, "/a", "/b", "/c")
