@@ -228,6 +228,7 @@ class ServerLogParser:
             line.continuation
             and (line.level in WARNING_LEVELS or not line.level)
             and kind not in SELF_CLASSIFYING_MESSAGES
+            and fields.get("what") != "out of memory"
             and not self.incarnation.has_failed
             and (symptom := classify_line(line))
         ):

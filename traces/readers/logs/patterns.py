@@ -519,6 +519,7 @@ KNOWN_MESSAGE_PATTERN = re.compile(
     b"|".join(
         re.escape(r.prefix.encode()) for r in MESSAGE_PATTERNS if len(r.prefix) >= MIN_DISTINCTIVE_PREFIX
     )
+    + rb"|\[\d{1,9} times\] "
 )
 
 # Messages in which a server states its own id.

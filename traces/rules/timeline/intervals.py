@@ -76,9 +76,9 @@ class IntervalFinder:
             self._on_stopped(change)
 
     def end_open_interval(self, end: float) -> None:
-        """Record the interval that is still open at the end of the logs, if there is one."""
-        if self._open:
-            self.intervals.append(replace(self._open, end=end, precision="at least", is_ongoing=True))
+        """Record the last interval of logs that end in an outage."""
+        if interval := self._open or self._infer_interval():
+            self.intervals.append(replace(interval, end=end, precision="at least", is_ongoing=True))
 
     def _on_stopped(self, change: StateChange) -> None:
         """Open an interval if the server was the leader, or if the remaining servers are no quorum."""
@@ -135,7 +135,7 @@ class IntervalFinder:
         self._open, self._has_served = None, True
 
     def _infer_interval(self) -> LeaderlessInterval | None:
-        """Return an interval for a new epoch whose cause is in no log. It starts when the last server stopped."""
+        """Return an interval whose cause is in no log, starting when the last server stopped serving."""
         latest = max(self._not_serving.values(), key=lambda change: change.time, default=None)
         if latest is None or (self.intervals and latest.time < self.intervals[-1].end):
             return None

@@ -65,9 +65,24 @@ def test_records_location_and_continuation_lines() -> None:
     assert stats == ParseStats(lines=24, with_header=2, without_header=22)
 
 
+def test_class_filter_passes_warnings_of_zookeeper_classes() -> None:
+    names = ("LeaderBean", "org.apache.zookeeper.server.Util", "o.a.z.s.Request", "kafka.server.KafkaServer")
+    text = "".join(
+        f"2026-11-22 19:27:05,951 - {level} [main:{name}@1] - text\n"
+        for name in names
+        for level in ("INFO", "ERROR")
+    )
+    parsed = read_log_lines(io.BytesIO(text.encode()), classes={b"Leader"})
+    assert [(line.class_name, line.level) for line in parsed] == [
+        ("LeaderBean", "ERROR"),
+        ("Util", "ERROR"),
+        ("Request", "ERROR"),
+    ]
+
+
 def test_filters_by_class() -> None:
     text = "".join(
-        f"2026-11-22 19:27:05,951 - WARN  [main:{name}@1] - {name}\nmore of {name}\n"
+        f"2026-11-22 19:27:05,951 - INFO  [main:{name}@1] - {name}\nmore of {name}\n"
         for name in ("Leader", "o.a.z.s.q.Leader$LearnerCnxAcceptor", "LeaderBean", "Follower")
     )
     stats = ParseStats()

@@ -30,6 +30,7 @@ from zabcheck.traces.event import (
     SyncSent,
     UptodateReceived,
     VoteTimeout,
+    Warned,
 )
 from zabcheck.traces.readers.logs import parser
 from zabcheck.traces.readers.logs.patterns import (
@@ -42,6 +43,33 @@ from zabcheck.traces.readers.logs.patterns import (
 VOTE = {"sender": 3, "state": "leading", "leader": 3, "zxid": Hex(0x100000002), "epoch": Hex(2), "round": Hex(1),
         "my_state": "looking"}  # fmt: skip
 REQUEST = "sessionid:0x3000012aab60000 type:delete cxid:0x3 zxid:0x10000000a txntype:2 reqpath:n/a"
+MISMATCH = {"what": "digest mismatch", "zxid": Hex(0x1000000BA)}
+TOO_MANY = "Error accepting new connection: Too many connections from /10.0.0.9 - max is 60"
+
+# Class, message and symptom.
+SYMPTOM_LINES = [
+    ("ZooKeeperServer", ("Refusing session request for client /10.0.0.9:4000 as it has seen zxid 0x500000010 our last "
+     "zxid is 0x100000002 client must try another server"), "client zxid ahead"),
+    ("ZooKeeperServer", ("Refusing session(0x100) request for client /10.0.0.9:4000 as it has seen zxid 0x5 our last "
+     "zxid is 0x1 client must try another server"), "client zxid ahead"),
+    ("ZooKeeperServer", "Expiring session 0x1000043769d0001, timeout of 10000ms exceeded", "session expired"),
+    ("LearnerHandler", "Closing connection to peer due to transaction timeout.", "learner timeout"),
+    ("NIOServerCnxnFactory", "Too many connections from /10.0.0.9 - max is 60", "connection limit"),
+    ("NIOServerCnxnFactory", TOO_MANY, "connection limit"),
+    ("RateLogger", f"Message:{TOO_MANY} Value:null", "connection limit"),
+    ("RateLogger", f"Message: {TOO_MANY}", "connection limit"),
+    ("NettyServerCnxnFactory", "Unsuccessful handshake with session 0x0", "tls failure"),
+    ("ZKTrustManager", "Failed to verify hostname: zk-1.zk", "tls failure"),
+    ("X509AuthenticationProvider", "Failed to trust certificate for session 0x0", "tls failure"),
+    ("X509Util", "Error creating SSL context and options", "tls failure"),
+    ("SaslQuorumAuthServer", "Failed to authenticate using SASL", "sasl failure"),
+    ("ZooKeeperServer", "Client failed to SASL authenticate: javax.security.sasl.SaslException", "sasl failure"),
+    ("ZooKeeperServer", "Client /10.0.0.9:4000 failed to SASL authenticate: {}", "sasl failure"),
+    ("ZooKeeperServer", "Closing client connection due to server requires client SASL authenticaiton", "sasl failure"),
+    ("AuthenticationHelper", "Client authentication scheme(s) [ip] does not match with any", "sasl failure"),
+    ("QuorumPeerConfig", "Invalid configuration, only one server specified (ignoring)", "configuration error"),
+    ("QuorumCnxManager", "Invalid server id: 7", "configuration error"),
+]  # fmt: skip
 
 LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", MessageKind.READING_CONFIG, {}),
@@ -210,15 +238,45 @@ LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
      {"what": "log thread died"}),
     ("FileTxnSnapLog", ("Highest txn zxid 0x10000000f is not covering the snapshot digest zxid 0x100000011, which "
      "might lead to inconsistent state"), Alarm, {"what": "replay failed"}),
-    ("DataTree", "First digest mismatch on txn: 216173866868080640,50,4294967482,1795561288120,2", Alarm,
-     {"what": "digest mismatch"}),
-    ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", Alarm,
-     {"what": "digest mismatch"}),
+    ("DataTree", "First digest mismatch on txn: 216173866868080640,50,4294967482,1795561288120,2", Alarm, MISMATCH),
+    ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", Alarm, MISMATCH),
+    ("DataTree", "Message: Digests are not matching. Value is Zxid. Value:4294967482", Alarm, MISMATCH),
+    ("RateLogger", "[7 times] Message: Digests are not matching. Value is Zxid. Last value:4294967482", Alarm,
+     MISMATCH),
     ("CommitProcessor", f"Committing request:: {REQUEST}", Committed, {"zxid": Hex(0x10000000A)}),
     ("FinalRequestProcessor", f"Processing request:: {REQUEST}", MessageKind.APPLYING, {"zxid": Hex(0x10000000A)}),
     ("DataTree", "Digests are matching for Zxid: 10000000a, Digest in log and actual tree: 15546659409",
      MessageKind.DIGEST_MATCHED,
      {"zxid": Hex(0x10000000A), "digest": 15546659409}),
+    ("QuorumPeerMain", "Either no config or no quorum defined in config, running  in standalone mode",
+     MessageKind.STANDALONE, {}),
+    ("ZooKeeperServerMain", "Starting server", MessageKind.STANDALONE, {}),
+    ("ReadOnlyZooKeeperServer", "Read-only server started", MessageKind.READ_ONLY, {}),
+    ("ZooKeeperServer", "Established session 0x14ed93111f20005 with negotiated timeout 10000 for client /10.0.0.9:4000",
+     MessageKind.SESSION_ESTABLISHED, {}),
+    ("ServiceUtils", "Exiting JVM with code 14", MessageKind.JVM_EXIT, {"code": 14}),
+    ("ZooKeeperServer", "Severe unrecoverable error, exiting", MessageKind.FATAL_ERROR, {"code": 10}),
+    ("FollowerZooKeeperServer", "Committing zxid 0x10000007b but next pending txn 0x10000007a", MessageKind.FATAL_ERROR,
+     {"code": 12}),
+    ("Learner", "Not able to truncate the log 0x100000002", MessageKind.FATAL_ERROR, {"code": 13}),
+    ("Learner", "Got unexpected packet from leader: PING, exiting ... ", MessageKind.FATAL_ERROR, {"code": 13}),
+    ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : FollowerRequestProcessor:3",
+     MessageKind.CRITICAL_THREAD_DIED, {}),
+    ("FileTxnLog", "fsync-ing the write ahead log in SyncThread:2 took 7003ms which will adversely effect operation",
+     Warned, {"symptom": "slow fsync", "milliseconds": 7003}),
+    ("JvmPauseMonitor$JVMMonitor", ("Detected pause in JVM or host machine (eg GC): pause of approximately 11975 ms, "
+     "total pause: info level: 0, warn level: 1"), Warned, {"symptom": "jvm pause", "milliseconds": 11975}),
+    ("RateLogger", f"[12 times] Message: {TOO_MANY}", Warned, {"symptom": "connection limit", "count": 12}),
+    *((logger, text, Warned, {"symptom": symptom}) for logger, text, symptom in SYMPTOM_LINES),
+    ("NIOServerCnxn", "Close of session 0x1000043769d0001", MessageKind.EXCEPTION, {}),
+    ("NIOServerCnxn", "Exception causing close of session 0x0: Len error 1195725856", MessageKind.EXCEPTION, {}),
+    ("NettyServerCnxn", "Closing connection to /10.0.0.9:4000", MessageKind.EXCEPTION, {}),
+    ("NettyServerCnxnFactory$CnxnChannelHandler", "Exception caught", MessageKind.EXCEPTION, {}),
+    ("QuorumCnxManager", "Exception handling connection, addr: /10.0.0.2:4000, closing server connection",
+     MessageKind.EXCEPTION, {}),
+    ("QuorumCnxManager", "Exception while connecting, id: 2, addr: /10.0.0.2:3888, closing learner connection",
+     MessageKind.EXCEPTION, {}),
+    ("DatadirCleanupManager$PurgeTask", "Error occurred while purging.", MessageKind.EXCEPTION, {}),
 ]  # fmt: skip
 
 
@@ -257,7 +315,8 @@ def test_every_pattern_has_a_handler_or_valid_event_fields() -> None:
         ("Learner", "Set the current epoch to 123456789012345678901"),
         ("FinalRequestProcessor", ("Processing request:: sessionid:0x1 type:getData cxid:0x3 zxid:0xfffffffffffffffe "
          "txntype:unknown reqpath:/a")),
-        ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : FollowerRequestProcessor:3"),
+        ("ZooKeeperServer", "Refusing session request for not-read-only client /10.0.0.9:4000"),
+        ("RateLogger", "Message:Error accepting new connection: Too many open files Value:null"),
     ],
 )  # fmt: skip
 def test_rejects_similar_messages(outer: str, text: str) -> None:
