@@ -98,6 +98,9 @@ class LogTailer:
         """Whether the last read reached the end of the file rather than the line limit."""
         return self._remaining_lines > 0
 
+    def close(self) -> None:
+        self._stream.close()
+
     def is_reading(self, name: str) -> bool:
         """Return whether ``name`` refers to the open file, possibly after a rename."""
         return get_file_id(name) == self._file_id
