@@ -77,8 +77,10 @@ class _LiveLog:
         if time.monotonic() - self._last_line_time >= FLUSH_AFTER_SECONDS:
             yield from self._parser.flush()
 
-    def flush(self) -> list[Base]:
-        """Return the events that the parser was holding back."""
+    def close(self) -> list[Base]:
+        """Stop tailing, and return the events that the parser was holding back."""
+        if self._tailer is not None:
+            self._tailer.close()
         return [*self._parser.flush()]
 
     def switch_to_newest(self, files: Sequence[ServerLog]) -> None:
@@ -87,6 +89,8 @@ class _LiveLog:
         if not COMPRESSED_SUFFIX_PATTERN.search(last.name) and not (
             self._tailer and self._tailer.is_reading(last.name)
         ):
+            if self._tailer is not None:
+                self._tailer.close()
             self._tailer = LogTailer(last)
 
 
@@ -157,9 +161,9 @@ class LiveValidator:
         self.recording = recording
 
     def finish(self) -> Outcome:
-        """Flush the logs and return the final outcome."""
+        """Close the logs and return the final outcome."""
         for log in self._logs.values():
-            self._validator.feed(log.flush())
+            self._validator.feed(log.close())
         return add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
 
     def compute_outcome(self) -> Outcome:
