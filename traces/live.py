@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.diagnosis.advice import add_advice
+from zabcheck.traces.diagnosis.resync import add_resync_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Notified, Started
 from zabcheck.traces.ingest.inventory import build_inventory
@@ -164,7 +165,8 @@ class LiveValidator:
         """Close the logs and return the final outcome."""
         for log in self._logs.values():
             self._validator.feed(log.close())
-        return add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
+        outcome = add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
+        return add_resync_advice(outcome, self.recording)
 
     def compute_outcome(self) -> Outcome:
         """Return the outcome as if the logs ended now.
