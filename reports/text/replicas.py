@@ -133,7 +133,10 @@ def _describe_mismatch(mismatch: DigestMismatch) -> str:
 def _describe_report(report: ServerReport) -> str:
     zxid = "" if report.zxid is None else f" at {report.zxid}"
     count = "" if report.node_count is None else f", node count {report.node_count:,}"
-    return f"server {report.server} {report.mode}{zxid}{count}"
+    # A standalone server without a `myid` has the placeholder id 0.
+    is_anonymous = report.server == 0 and report.mode == "standalone"
+    name = "" if is_anonymous else f"server {report.server} "
+    return f"{name}{report.mode}{zxid}{count}"
 
 
 def _name_servers(servers: Sequence[int]) -> str:
