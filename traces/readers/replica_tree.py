@@ -94,6 +94,7 @@ class ReplicaTree(BaseDataTree):
         self.packed: dict[str, bytes] = {}
         self.non_ascii_path_count = 0
         self._acl_table = acl_table
+        self._root_acl_zxid = 0
         for path, node in self.nodes.items():
             node.data = _summarize_data(path, node.data)
         # The share of each unpacked znode in `digest`, which is stale for the paths in `_changed`.
@@ -105,6 +106,12 @@ class ReplicaTree(BaseDataTree):
     def znode_count(self) -> int:
         """The number of znodes, including ``/zookeeper/config``."""
         return len(self.packed) + len(self.nodes) + 1
+
+    @property
+    def root_write_zxid(self) -> int:
+        """The zxid of the last known change to the root's data or ACL, or 0."""
+        root = self.nodes.get("/") or (unpack_node(self.packed["/"]) if "/" in self.packed else None)
+        return max(self._root_acl_zxid, root.stat.mzxid if root else 0)
 
     def load(
         self, snapshot: SnapshotReader, similar: Mapping[str, bytes], report: Callable[[int], None]
@@ -185,6 +192,8 @@ class ReplicaTree(BaseDataTree):
                 self.delete(body.path, txn.zxid)
             elif isinstance(body, SetAclTxn):
                 self.set_acl(body.path, body.acl, body.version)
+                if body.path == "/":
+                    self._root_acl_zxid = txn.zxid
             elif isinstance(body, CloseSessionTxn):
                 self.kill_session(txn.session, body.paths or (), txn.zxid)
 

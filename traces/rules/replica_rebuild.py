@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 # In transactions.
 PROGRESS_INTERVAL = 4096
+# The number of transactions that a leader may have prepared but not applied (globalOutstandingLimit).
+MAX_OUTSTANDING = 1000
 
 
 @dataclass
@@ -88,6 +90,9 @@ class RebuiltTree:
     # Set if the tree matched the transaction's digest at the snapshot's zxid. The tree was then no longer fuzzy, so
     # the digest in the server's memory was wrong, and `snapshot_mismatch` is not cleared.
     is_snapshot_mismatch_final: bool = False
+    # Whether `txn_mismatch` began while a write to the root may have been outstanding. ``PrepRequestProcessor`` tracks
+    # the root as both "" and "/", so a healthy leader then computes wrong digests until its queue drains.
+    follows_root_write: bool = False
     # The zxids with counter 1 at which the digest matched.
     verified_epoch_starts: set[int] = field(default_factory=set)
 
@@ -108,6 +113,8 @@ class RebuiltTree:
                 self.snapshot_mismatch = None
         elif txn_digest is not None and self.txn_mismatch is None:
             self.txn_mismatch = self._build_mismatch(zxid, txn_digest, is_in_snapshot=False)
+            root_zxid = self.tree.root_write_zxid
+            self.follows_root_write = root_zxid > 0 and zxid - root_zxid < MAX_OUTSTANDING
         if zxid == snapshot.digest_zxid and snapshot.digest is not None:
             self.is_snapshot_mismatch_final = txn_digest == self.tree.digest
             if snapshot.digest == self.tree.digest:

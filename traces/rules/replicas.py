@@ -245,11 +245,16 @@ class _Comparator:
         )
 
     def _compare_group(self, zxid: int, trees: Sequence[RebuiltTree]) -> ReplicaComparison:
-        self._mismatches += [tree.mismatch for tree in trees if tree.mismatch]
         diff = diff_trees(
             {tree.server: tree.tree.packed for tree in trees},
             self._make_reporter("comparing the trees", "znodes"),
         )
+        self._mismatches += [
+            tree.mismatch
+            for tree in trees
+            if tree.mismatch
+            and (tree.snapshot_mismatch or tree.server in diff.odd_servers or not tree.follows_root_write)
+        ]
         history = History(zxid, self._epoch_links)
         return ReplicaComparison(
             Hex(zxid),

@@ -342,6 +342,18 @@ def test_verifies_the_digest_in_a_snapshot(tmp_path: Path, logged: int) -> None:
     assert mismatch.actual == compute_digest(leader.trees[zxids[0]])
 
 
+@pytest.mark.parametrize(("path", "expected"), [("", []), ("/a", [1, 2, 3])])
+def test_a_wrong_digest_counts_unless_it_follows_a_write_to_the_root(
+    tmp_path: Path, path: str, expected: list[int]
+) -> None:
+    """Healthy 3.8.0 and 3.9.5 leaders write such digests when writes to the root and its children are pipelined."""
+    leader = Leader()
+    zxids = [*create_nodes(leader, "/a"), leader.commit(leader.set_data(path, b"new"))]
+    leader.tree["/only-in-the-digest"] = Node()
+    write_complete_disks(leader, tmp_path, zxids + create_nodes(leader, "/b"))
+    assert [mismatch.server for mismatch in compare(tmp_path).digest_mismatches] == expected
+
+
 def test_accepts_a_snapshot_that_is_fuzzy_beyond_its_digest(tmp_path: Path) -> None:
     """A follower saves the leader's fuzzy tree after SNAP, and a deletion leaves no zxid in it."""
     leader, home = Leader(), tmp_path / "s1"
