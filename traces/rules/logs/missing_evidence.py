@@ -41,13 +41,14 @@ COVERAGE_DOUBTS = (
     NoServerLog,
     PossibleRotationGap,
 )
-# These depend on notifications that may have been logged before the election began.
+# These depend on lines of other threads, which may precede the election or role in the log.
 ELECTION_FINDINGS = frozenset(
     {
         FindingKind.UNEXPECTED_VOTE,
         FindingKind.UNSUPPORTED_DECISION,
         FindingKind.WRONG_FIRST_VOTE,
         FindingKind.ROLE_CONTRADICTS_LEADER,
+        FindingKind.UNCONNECTED_SUPPORTERS,
     }
 )
 # These compare events that may be in different segments. A gap can hide a replaced disk or newer inputs.
@@ -61,7 +62,6 @@ CONTIGUITY_FINDINGS = (
         FindingKind.VOTE_DIFFERS_FROM_DISK,
         FindingKind.VOTE_ZXID_DECREASED,
         FindingKind.SYNC_DIFFERS_FROM_VOTE,
-        FindingKind.UNCONNECTED_SUPPORTERS,
         FindingKind.PROPOSAL_OUT_OF_ORDER,
         FindingKind.COMMIT_OUT_OF_ORDER,
         FindingKind.APPLY_OUT_OF_ORDER,
