@@ -144,7 +144,9 @@ class _TimelineRenderer:
         for period in self._timeline.serving:
             if period.server == sid:
                 role = "leading" if period.is_leader else "following"
-                yield self._render_span(role, (period.start, period.end), top, BAR_HEIGHT, role)
+                yield self._render_span(
+                    role, (period.start, min(period.end, self._end)), top, BAR_HEIGHT, role
+                )
         y = top + BAR_HEIGHT + 3
         bursts = [burst for burst in self._timeline.bursts if burst.server == sid]
         # Client warnings come last, so that they stay visible on top of a long pause.

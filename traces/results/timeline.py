@@ -88,6 +88,7 @@ class ServingPeriod:
     is_leader: bool
     start: float
     end: float
+    """infinite if the server still serves when the logs end"""
 
 
 @dataclass(frozen=True)

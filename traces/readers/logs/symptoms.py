@@ -54,10 +54,11 @@ ROUTINE_MESSAGES = (
     "Exception while sending packets in LearnerHandler",
     "setLastSeenQuorumVerifier called with stale config",
 )
-# The exceptions of a closed connection. The server's role changes show any consequence.
+# The exceptions of a closed connection or a stopped election. The server's role changes show any consequence.
 ROUTINE_EXCEPTION_PATTERN = re.compile(
     r"java\.net\.SocketException: (?:Socket (?:is )?closed|Connection reset|Broken pipe)"
     r"|java\.net\.SocketTimeoutException|java\.io\.EOFException|java\.lang\.InterruptedException"
+    r"|java\.nio\.channels\.ClosedChannelException|java\.util\.concurrent\.RejectedExecutionException"
 )
 CONNECTION_CLASSES = frozenset({"Leader", "Learner", "LearnerHandler", "QuorumCnxManager"})
 

@@ -6,14 +6,16 @@ epoch began. A server whose log shows nothing may be serving.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.timeline import LeaderlessInterval, ServingPeriod
+from zabcheck.traces.rules.timeline.clocks import TOLERANCE_SECONDS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.timeline import Precision
@@ -50,7 +52,12 @@ class StateChange:
 class IntervalFinder:
     """Consumes the state changes of all servers in order of time, and collects `intervals`."""
 
-    def __init__(self, members: RecordedEnsemble) -> None:
+    def __init__(self, members: RecordedEnsemble, serving: Iterable[ServingPeriod]) -> None:
+        # By leader and time of activation: its last sign of life in that epoch.
+        self._term_ends = {
+            (period.server, period.start): period.end for period in serving if period.is_leader
+        }
+        self._term_end = math.inf
         self.intervals: list[LeaderlessInterval] = []
         self._members = members
         # The change with which each server stopped serving.
@@ -90,13 +97,23 @@ class IntervalFinder:
         remaining = frozenset(self._members.voters).difference(self._not_serving)
         if self._open is None and (is_leader or not self._members.is_quorum(remaining)):
             is_late = change.state is ServerState.RESTARTED and was_serving and self._has_served
-            self._open = self._create_interval(change, "at least" if is_late else "exact")
+            witness = self._find_crash_witness() if is_late else change
+            self._open = self._create_interval(witness or change, "exact" if witness else "at least")
+
+    def _find_crash_witness(self) -> StateChange | None:
+        """Return the first follower to leave after the leader's last event. A running leader would have logged that."""
+        witnesses = (
+            change
+            for change in self._not_serving.values()
+            if change.state is ServerState.NOT_SERVING and change.time > self._term_end + TOLERANCE_SECONDS
+        )
+        return min(witnesses, key=lambda change: change.time, default=None)
 
     def _on_gap(self, change: StateChange) -> None:
         """Forget the server's state. A leader may have come and gone during the gap."""
         self._not_serving.pop(change.server, None)
         if change.server == self._leader:
-            self._is_leader_active = False
+            self._is_leader_active, self._term_end = False, math.inf
         if self._open:
             self.intervals.append(replace(self._open, end=change.time, precision="at least"))
             self._open = None
@@ -114,6 +131,7 @@ class IntervalFinder:
             )
         self._not_serving.pop(change.server, None)
         self._leader, self._epoch, self._is_leader_active = change.server, change.epoch, True
+        self._term_end = self._term_ends.get((change.server, change.time), math.inf)
         self._open, self._unconfirmed, self._has_served = None, None, True
 
     def _on_following(self, change: StateChange) -> None:
@@ -126,7 +144,7 @@ class IntervalFinder:
             # Otherwise the leader never stopped: the quorum returned in time, or the voters were different then.
             if is_new_epoch or not self._is_leader_active:
                 self.intervals.append(self._unconfirmed)
-                self._leader, self._is_leader_active = change.leader, False
+                self._leader, self._is_leader_active, self._term_end = change.leader, False, math.inf
         if change.epoch is not None and (is_new_epoch or self._epoch is None):
             self._epoch = change.epoch
         if self._leader is None:

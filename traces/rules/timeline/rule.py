@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import math
 from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -39,11 +40,11 @@ from zabcheck.traces.rules.timeline.intervals import (
 from zabcheck.traces.rules.timeline.warnings import SEVERITY_RANK, WarningHistory, attach_warnings
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.incident import Incident
-    from zabcheck.traces.results.timeline import LeaderlessInterval
+    from zabcheck.traces.results.timeline import LeaderlessInterval, ServingPeriod
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 # Per server; an election takes two. The oldest are dropped.
@@ -232,7 +233,10 @@ class TimelineRule(Rule):
         horizon = max(
             (kept[0].time for kept in changes.values() if len(kept) == MAX_STATE_CHANGES), default=None
         )
-        intervals = self._find_intervals(changes, max(ends.values(), default=0), incident)
+        intervals = self._find_intervals(changes, ends, incident)
+        # A server that still serves may have logged nothing for a long time.
+        still_serving = {incident.leader, *incident.followers} if incident else set()
+        ends = {sid: math.inf if sid in still_serving else end for sid, end in ends.items()}
         if horizon is not None:
             intervals = [interval for interval in intervals if interval.start > horizon]
         bursts = sorted(
@@ -256,9 +260,7 @@ class TimelineRule(Rule):
             ),
             symptoms=tuple(sorted(symptoms, key=lambda total: (SEVERITY_RANK[total.symptom], -total.count))),
             bursts=tuple(bursts),
-            serving=tuple(
-                period for sid in changes for period in list_serving_periods(changes[sid], ends[sid])
-            ),
+            serving=tuple(_list_periods(changes, ends)),
             is_truncated=horizon is not None
             or any(history.warnings.is_truncated for _, history in histories),
         )
@@ -278,12 +280,19 @@ class TimelineRule(Rule):
         return max((last.wall if last else None) or 0, self._histories[sid].changes[-1].time)
 
     def _find_intervals(
-        self, changes: Mapping[int, list[StateChange]], end: float, incident: Incident | None
+        self, changes: Mapping[int, list[StateChange]], ends: Mapping[int, float], incident: Incident | None
     ) -> list[LeaderlessInterval]:
         """Return the leaderless intervals. A last one that is no outage is the shutdown of the ensemble."""
-        finder = IntervalFinder(self.members)
+        finder = IntervalFinder(self.members, _list_periods(changes, ends))
         for change in heapq.merge(*changes.values(), key=lambda change: change.time):
             finder.apply(change)
         if incident is not None and incident.is_outage:
-            finder.end_open_interval(end)
+            finder.end_open_interval(max(ends.values(), default=0))
         return finder.intervals
+
+
+def _list_periods(
+    changes: Mapping[int, list[StateChange]], ends: Mapping[int, float]
+) -> Iterator[ServingPeriod]:
+    for sid, server_changes in changes.items():
+        yield from list_serving_periods(server_changes, ends[sid])
