@@ -18,13 +18,14 @@ from zabcheck.traces.event import (
 
 # The steps that can directly precede each step at INFO level. A reconfiguration changes roles without an election.
 PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
+    Looking: (Started, Left, RoleTaken, SyncReceived, UptodateReceived, Activated),
     ElectionBegan: (Looking, ElectionBegan),
     RoleTaken: (ElectionBegan, Looking, Left, RoleTaken),
     SyncReceived: (RoleTaken,),
     UptodateReceived: (RoleTaken, SyncReceived),
     Activated: (RoleTaken,),
 }
-STEP_EVENTS = (Started, Looking, Left, *PREDECESSORS)
+STEP_EVENTS = (Started, Left, *PREDECESSORS)
 # A complete log may still lose a few lines, for example to an asynchronous appender.
 MAX_SKIPPED_FRACTION = 0.1
 
@@ -46,7 +47,7 @@ class StepSequence:
         step = type(event)
         if self.previous is None and step not in (Started, Looking):
             return  # the other steps also appear in a log without INFO lines
-        if step in PREDECESSORS:
+        if step in PREDECESSORS and self.previous is not None:
             self.checked += 1
             self.skipped += self.previous not in PREDECESSORS[step]
         self.previous = step

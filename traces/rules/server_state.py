@@ -20,6 +20,10 @@ ROLE_BY_MODE = {
     ServerMode.FOLLOWER: "following",
     ServerMode.OBSERVER: "observing",
 }
+# The notification timeout doubles up to this limit, so it never exceeds the election's duration by much.
+MAX_NOTIFICATION_INTERVAL_SECONDS = 60.0
+# Further silence that pauses and connection timeouts may cause during an election.
+SILENCE_MARGIN_SECONDS = 10.0
 MAX_DISTINCT_ERRORS = 100  # per server
 REASON_BY_CAUSE = {
     ErrorCause.UNKNOWN_HOST: "unknown host",
@@ -57,6 +61,7 @@ class ServerStatus:
     logs_info: bool = False  # the log has INFO lines about starts or elections
     steps: StepSequence = field(default_factory=StepSequence)
     is_election_logged: bool = False  # since the server last served or started
+    last_election_time: float | None = None  # of the latest line about an election
     has_vote_timeout: bool = False  # in the current election
     has_unlogged_role: bool = False  # the server acted in a role after the last line about its election
     start_time: float | None = None
@@ -126,8 +131,21 @@ class ServerStatus:
         self.is_election_logged = self.has_unlogged_role = False
         self.last_serving_leader = self.leader
 
+    def extend_election(self, event: Base) -> None:
+        """Record a line about an election. After a silence that no election has, the duration counts anew."""
+        last, self.last_election_time = self.last_election_time, event.wall
+        if self.looking_since is None or last is None or event.wall is None or self.role_state.is_in_role:
+            return
+        last = max(last, self.last_leaderless_time or last)
+        timeout = min(last - self.looking_since, MAX_NOTIFICATION_INTERVAL_SECONDS)
+        if event.wall - last > timeout + SILENCE_MARGIN_SECONDS:
+            self.looking_since = event.wall
+
     def mark_electing(self, event: Base) -> None:
         """Record that the server is in an election."""
+        self.extend_election(event)
+        if self.has_unlogged_role:
+            self.looking_since = None
         self.mark_leaderless(event)
         self.is_election_logged, self.has_unlogged_role, self.is_standalone = True, False, False
 

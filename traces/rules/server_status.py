@@ -1,7 +1,7 @@
 """Reconstructs each server's status at the end of its log: whether it serves, since when, and if not, why not.
 
-The rule also flags roles that were never established, and detects disks that were wiped or replaced by an older copy.
-No protocol tolerates that, so findings that span such a replacement are withdrawn.
+The rule also flags roles that were never established. No protocol tolerates a wiped or older disk, so findings that
+span such a replacement are withdrawn.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from zabcheck.traces.event import (
     Base,
     Damaged,
     ElectionBegan,
+    ElectionRestarted,
     EpochSet,
     Exited,
     FirstProposal,
@@ -55,16 +56,15 @@ from zabcheck.traces.results.details.anomalies import (
 )
 from zabcheck.traces.results.incident import (
     DamagedFile,
-    DataLoss,
     ErrorCause,
     Incident,
-    ReplacedDisk,
     format_log_time,
 )
 from zabcheck.traces.results.inventory import ServerInventory
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.availability import ELECTION_GRACE_SECONDS
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.disk_replacement import DiskReplacementTracker
 from zabcheck.traces.rules.incident_builder import build_incident
 from zabcheck.traces.rules.log_completeness import STEP_EVENTS
 from zabcheck.traces.rules.only_copy import find_only_copy_on_disk
@@ -74,7 +74,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from typing import Any
 
-    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
 
@@ -99,10 +98,7 @@ class ServerStatusRule(Rule):
         self._disk_rule = disk_rule
         self._damages: dict[int, DamagedFile] = {}
         self._statuses: dict[int, ServerStatus] = {}
-        self._replaced_disks: dict[int, tuple[ReplacedDisk, Started]] = {}
-        self._quorum_zxid_before_replacement = 0
-        self._loss: DataLoss | None = None
-        self._loss_activation: Activated | None = None
+        self._replacements = DiskReplacementTracker(context, self._statuses)
 
     def get_handlers(self) -> EventHandlers:
         self._handlers: dict[type[Base], Callable[[Any], None]] = {
@@ -110,10 +106,11 @@ class ServerStatusRule(Rule):
             Missing: self._on_missing,
             Standalone: self._on_standalone,
             Exited: self._on_exited,
+            ElectionRestarted: self._on_election_restarted,
             Warned: self._on_warned,
             SessionEstablished: self._on_session_established,
             VoteTimeout: self._on_vote_timeout,
-            SyncInputs: self._on_sync_inputs,
+            SyncInputs: lambda event: self._replacements.check_learner(self._get_status(event), event),
             Started: self._on_started,
             Refused: self._on_start_refused,
             Alarm: self._on_alarm,
@@ -157,6 +154,10 @@ class ServerStatusRule(Rule):
         """Forget the server's state at a gap in its log, which may hide any number of restarts and elections."""
         if event.track.endswith("/log"):
             self._get_status(event).forget_state()
+
+    def _on_election_restarted(self, event: ElectionRestarted) -> None:
+        """Accept any next step, because a reconfiguration abandons the election or role."""
+        self._get_status(event).steps.previous = None
 
     def _on_standalone(self, event: Standalone) -> None:
         """Mark the server as standalone. It logs no message when it begins to serve, only when it fails to."""
@@ -202,30 +203,6 @@ class ServerStatusRule(Rule):
         if not status.role_state.is_in_role:
             status.mark_electing(event)
             status.has_vote_timeout = True
-
-    def _on_sync_inputs(self, event: SyncInputs) -> None:
-        """Record a data loss if a learner arrives with transactions of this epoch that this leader never sent.
-
-        The epoch was then used before, by servers that have since lost their data. The leader overwrites the copy.
-        """
-        status = self._get_status(event)
-        activation, learner = status.role_state.activation, status.last_learner_events.get(event.learner)
-        is_first_sync = event.learner not in status.synchronized_learners
-        status.synchronized_learners.add(event.learner)
-        if (
-            activation is not None
-            and status.role_state.is_in_role
-            and not status.steps.is_sampled
-            and is_first_sync
-            and event.learner not in activation.supporters
-            and isinstance(learner, LearnerCame)
-            and not learner.observer  # an observer may have been served by a follower
-            and event.peer_last >> 32 == activation.epoch
-            and event.peer_last > event.last_processed
-            and self._loss is None
-        ):
-            time, self._loss_activation = format_log_time(activation.wall), activation
-            self._loss = DataLoss(Hex(status.election_zxid), event.peer_last, time, is_probable=True)
 
     def _on_damaged(self, event: Damaged) -> None:
         """Record the first damaged file of each server."""
@@ -293,6 +270,7 @@ class ServerStatusRule(Rule):
         """Infer the server's next leader from its own vote or a LEADING notification, and examine its vote's epoch."""
         status = self._get_status(event)
         status.logs_info = True
+        status.extend_election(event)
         if event.my_state == "looking":
             if not status.status_known:
                 status.mark_electing(event)
@@ -308,28 +286,7 @@ class ServerStatusRule(Rule):
         ):
             status.leader = event.leader
         if event.sender == event.server and event.state == "looking" and not is_unset(event.epoch):
-            self._detect_stale_disk(status, int(event.epoch))
-
-    def _detect_stale_disk(self, status: ServerStatus, epoch: int) -> None:
-        """Record a disk replacement if the first vote after a start has both an older epoch and an older zxid."""
-        is_older = epoch < status.persisted_epoch and status.election_zxid < status.last_known_zxid
-        if is_older and status.awaits_first_vote and status.election_zxid >> 32 <= epoch:
-            self._record_disk_replacement(status, status.election_zxid)
-        status.persisted_epoch, status.awaits_first_vote = max(status.persisted_epoch, epoch), False
-
-    def _record_disk_replacement(self, status: ServerStatus, zxid: int) -> None:
-        """Record that the server restarted with a wiped or older disk that ends at ``zxid``."""
-        start = status.role_state.start_event
-        if start is None:
-            return
-        self._quorum_zxid_before_replacement = max(
-            self._quorum_zxid_before_replacement, self._find_quorum_zxid()
-        )
-        disk = ReplacedDisk(
-            status.server, format_log_time(start.wall), Hex(status.last_known_zxid), Hex(zxid)
-        )
-        self._replaced_disks[status.server] = disk, start
-        status.last_known_zxid, status.epoch, status.persisted_epoch = zxid, zxid >> 32, 0
+            self._replacements.check_vote(status, int(event.epoch))
 
     def _on_election_began(self, event: ElectionBegan) -> None:
         """Record the zxid with which the server enters an election."""
@@ -377,7 +334,9 @@ class ServerStatusRule(Rule):
     def _on_connect_failed(self, event: Unreached) -> None:
         """Count a failure to connect to a peer, or to listen on the server's own election port."""
         activity = "listen" if event.to == event.server else "reach"
-        self._get_status(event).record_error(event, activity, event.reason, event.to, event.address)
+        status = self._get_status(event)
+        status.extend_election(event)
+        status.record_error(event, activity, event.reason, event.to, event.address)
 
     def _on_uptodate(self, event: UptodateReceived) -> None:
         """Mark a learner's role as established and the learner as serving."""
@@ -424,31 +383,13 @@ class ServerStatusRule(Rule):
         """Record an epoch write. Epoch 0 after a higher one means that the server started with a wiped disk."""
         status = self._get_status(event)
         if event.epoch == 0 < status.epoch and not status.served_since_start:
-            self._record_disk_replacement(status, 0)
+            self._replacements.record_replacement(status, 0)
         status.epoch = max(status.epoch, int(event.epoch))
-
-    def _find_quorum_zxid(self) -> int:
-        """Return the highest zxid that a quorum is known to have, according to the logs."""
-        zxid_by_sid = {sid: status.last_known_zxid for sid, status in self._statuses.items()}
-        for zxid in sorted(set(zxid_by_sid.values()), reverse=True):
-            if self.members.is_quorum(frozenset(sid for sid in zxid_by_sid if zxid_by_sid[sid] >= zxid)):
-                return zxid
-        return 0
 
     def _on_activated(self, event: Activated) -> None:
         """Mark the leader as serving, and record a data loss if it lacks a zxid that a quorum had before a wipe."""
         status = self._get_status(event)
-        if (
-            self._replaced_disks
-            and status.election_zxid < self._quorum_zxid_before_replacement
-            and self._loss is None
-        ):
-            self._loss = DataLoss(
-                Hex(status.election_zxid),
-                Hex(self._quorum_zxid_before_replacement),
-                format_log_time(event.wall),
-            )
-            self._loss_activation = event
+        self._replacements.check_activation(status, event)
         status.leader, status.role_established = event.server, True
         status.epoch = status.persisted_epoch = max(status.epoch, int(event.epoch))
         status.mark_serving(event)
@@ -461,18 +402,8 @@ class ServerStatusRule(Rule):
                     e.server == anonymous and e.track.endswith("/log") for e in finding.events
                 )
             )
-        if self._replaced_disks:
-            self.context.withdraw_findings(self._spans_disk_replacement)
-
-    def _spans_disk_replacement(self, finding: Finding) -> bool:
-        """Return whether a finding has both events of a server after its disk was replaced and other events."""
-        after = [self._is_after_disk_replacement(event) for event in finding.events]
-        return any(after) and not all(after)
-
-    def _is_after_disk_replacement(self, event: Base) -> bool:
-        """Return whether an event comes from a replaced disk, or from its server's log after the replacement."""
-        replaced = self._replaced_disks.get(event.server or 0)
-        return replaced is not None and (event.track != replaced[1].track or event.seq >= replaced[1].seq)
+        if self._replacements.disks:
+            self.context.withdraw_findings(self._replacements.spans_replacement)
 
     def summarize_incident(self, unknown_membership_reason: str | None) -> Incident | None:
         """Return the state of the ensemble at the end of the logs, or ``None`` without logs and ``srvr`` output."""
@@ -490,15 +421,15 @@ class ServerStatusRule(Rule):
         self._incident = incident = build_incident(self._statuses, self.members, self._inventory, disk_zxids)
         if incident is None:
             return None
-        loss = self._loss
-        if loss is not None and (activation := self._loss_activation):
+        loss = self._replacements.loss
+        if loss is not None and (activation := self._replacements.loss_activation):
             time = self._get_status(activation).to_reference_time(activation.wall)
             loss = replace(loss, when=format_log_time(time))
         if loss is not None and not loss.is_probable:
             holders = tuple(
                 sid
                 for sid in incident.out
-                if sid not in self._replaced_disks and self._statuses[sid].last_known_zxid >= loss.until
+                if sid not in self._replacements.disks and self._statuses[sid].last_known_zxid >= loss.until
             )
             loss = replace(loss, still_on=holders)
         undamaged = [(zxid, sid) for sid, zxid in disk_zxids.items() if sid not in self._damages]
@@ -507,7 +438,7 @@ class ServerStatusRule(Rule):
             incident,
             replaced=tuple(
                 replace(disk, when=format_log_time(self._statuses[disk.server].to_reference_time(start.wall)))
-                for disk, start in self._replaced_disks.values()
+                for disk, start in self._replacements.disks.values()
             ),
             loss=loss or incident.loss,
             changed=unknown_membership_reason,
@@ -529,7 +460,7 @@ class ServerStatusRule(Rule):
         if split and split.standalone:
             named = tuple(sid for sid in split.standalone if sid != incident.anonymous)
             yield Problem(ProblemKind.STANDALONE_BESIDE_ENSEMBLE, named)
-        if incident.loss and incident.loss.still_on and self._loss is None:
+        if incident.loss and incident.loss.still_on and self._replacements.loss is None:
             yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
         for status in self._statuses.values():
             for error in status.list_complaints():

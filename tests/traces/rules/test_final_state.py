@@ -121,6 +121,14 @@ def test_sampled_logs_show_no_outage(tmp_path: Path) -> None:
     assert {item.reason for item in outcome.incident.unaccounted} == {UnknownStateReason.SAMPLED_LOG}
 
 
+@pytest.mark.parametrize(("silence", "status"), [(8, Status.OUTAGE), (600, Status.INCONCLUSIVE)])
+def test_long_silence_is_not_one_election(silence: int, status: Status, tmp_path: Path) -> None:
+    log = ServerLog(1)
+    log.start()
+    log.cannot_reach(2, 3, times=2, every=silence)
+    assert validate(save({1: log}, tmp_path / "logs")).status is status
+
+
 def test_session_after_an_election_refutes_an_outage(tmp_path: Path) -> None:
     log = ServerLog(1)
     log.start()
