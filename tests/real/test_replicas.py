@@ -14,6 +14,7 @@ from kazoo.exceptions import KazooException
 from kazoo.protocol.serialization import Create2
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+import zabcheck
 from tests.real.ensemble import folders
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.implementation.local.apache import ApacheEnsemble
@@ -183,6 +184,8 @@ def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: 
         assert (result.is_diverged, result.agreeing_servers) == (False, SERVERS)
         assert all(replica.verified_digests for replica in result.replicas)
     assert rebuilt == trees
+    # The pipelined writes to the root make all servers log digest mismatches.
+    assert zabcheck.validate(live).status == "healthy"
     for word in ("srvr", "stat", "mntr"):
         reports = read_reports(ensemble, word)
         assert reports.is_healthy

@@ -29,6 +29,7 @@ class _Mismatch:
     """A server's first unrepaired mismatch, and the progress of a repair since its latest mismatch."""
 
     alarm: Alarm
+    latest_zxid: int | None = None
     has_restarted: bool = False
     is_receiving_snapshot: bool = False
 
@@ -36,8 +37,12 @@ class _Mismatch:
 class LoggedDigestRule(Rule):
     """Tracks whether each server's data tree is known to differ from that of its leader.
 
-    A mismatch is repaired by a completed SNAP or an empty disk. A restart alone reloads the same tree. But every
-    process logs its first mismatch, so a restarted follower that takes new transactions without one is repaired.
+    A mismatch is repaired by a completed SNAP, an empty disk or a matching digest. A restart alone reloads the same
+    tree. But every process logs its first mismatch, so a restarted follower that takes new transactions without one
+    is repaired.
+
+    A mismatch that the leader logs too shows a wrong digest rather than a different tree. Healthy leaders compute
+    such digests when writes to the root and to its children are pipelined.
     """
 
     def __init__(self, context: ValidationContext) -> None:
@@ -45,6 +50,8 @@ class LoggedDigestRule(Rule):
         self._mismatches: dict[int | None, _Mismatch] = {}
         # The zxid of the last SNAP that the current process received.
         self._snapshot_zxids: dict[int | None, int] = {}
+        # The zxids at which a leader's tree did not match the digest that the leader had computed.
+        self._miscomputed_zxids: set[int] = set()
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -59,10 +66,15 @@ class LoggedDigestRule(Rule):
 
     def _on_alarm(self, event: Alarm) -> None:
         """Record a mismatch. The rate-limited message may be logged late, after a SNAP has replaced the tree."""
+        if event.is_resolved:
+            self._mark_repaired(event)
+            return
         is_obsolete = event.zxid is not None and event.zxid <= self._snapshot_zxids.get(event.server, -1)
         if event.what == "digest mismatch" and not is_obsolete:
             earlier = self._mismatches.get(event.server)
-            self._mismatches[event.server] = _Mismatch(earlier.alarm if earlier else event)
+            self._mismatches[event.server] = _Mismatch(earlier.alarm if earlier else event, event.zxid)
+            if event.zxid is not None and self.context.roles.get(event.server).role == "leading":
+                self._miscomputed_zxids.add(event.zxid)
 
     def _on_started(self, event: Started) -> None:
         self._snapshot_zxids.pop(event.server, None)
@@ -95,9 +107,16 @@ class LoggedDigestRule(Rule):
     def _mark_repaired(self, event: Base) -> None:
         self._mismatches.pop(event.server, None)
 
+    def _is_miscomputed(self, mismatch: _Mismatch) -> bool:
+        """Return whether the leader logged the first mismatch too, and some mismatch in the epoch of the latest."""
+        return mismatch.alarm.zxid in self._miscomputed_zxids and any(
+            zxid >> 32 == (mismatch.latest_zxid or 0) >> 32 for zxid in self._miscomputed_zxids
+        )
+
     def list_problems(self) -> Iterator[Problem]:
         """Yield one problem for all servers with an unrepaired mismatch, located at the first of them."""
-        if self._mismatches:
-            sids = tuple(sorted(sid or 0 for sid in self._mismatches))
-            first = next(iter(self._mismatches.values())).alarm
+        mismatches = {sid: item for sid, item in self._mismatches.items() if not self._is_miscomputed(item)}
+        if mismatches:
+            sids = tuple(sorted(sid or 0 for sid in mismatches))
+            first = next(iter(mismatches.values())).alarm
             yield Problem(ProblemKind.LOGGED_DIGEST_MISMATCH, sids, at=first.at)

@@ -73,6 +73,8 @@ MAX_LEARNER_THREADS = 10_000
 MAX_DEFERRED_EVENTS = 100
 # An error is taken as the reason for an exit that follows within this time.
 EXIT_REASON_SECONDS = 5.0
+# A minute less than the interval at which ``DataTree`` reports continuing digest mismatches.
+EARLY_SUMMARY_SECONDS = 14 * 60
 
 
 def parse_server_log(
@@ -136,6 +138,7 @@ class _Incarnation:
     is_standalone: bool = False
     is_read_only: bool = False
     last_error: LogLine | None = None
+    digest_report_time: float | None = None
     # The second of the last `SessionEstablished` in the current role.
     session_second: int | None = None
     # By thread name, or by sid if the layout has no thread field.
@@ -531,6 +534,23 @@ class ServerLogParser:
             self.pending_apply = None
         self.emit(Applied, line, zxid=zxid, digest=digest)
 
+    def on_digest_mismatch(self, line: LogLine, *, is_summary: bool, zxid: Hex | None = None) -> None:
+        """Emit `Alarm` for a rate-limited report of digest mismatches.
+
+        ``DataTree`` logs a summary when its reporting interval has passed, or as soon as a digest matches. So an early
+        summary shows that the mismatch was transient, as can happen while a fuzzy snapshot is restored.
+        """
+        previous, self.incarnation.digest_report_time = self.incarnation.digest_report_time, line.wall
+        is_early = (
+            previous is not None
+            and line.wall is not None
+            and 0 <= line.wall - previous < EARLY_SUMMARY_SECONDS
+        )
+        text = line.text[:MAX_TEXT_CHARS]
+        self.emit(
+            Alarm, line, what="digest mismatch", text=text, zxid=zxid, is_resolved=is_summary and is_early
+        )
+
     def emit_pending_apply(self) -> None:
         """Emit the pending `Applied` event, if any, without a digest."""
         if self.pending_apply:
@@ -567,6 +587,7 @@ MESSAGE_HANDLERS: dict[MessageKind, Callable[..., None]] = {
     MessageKind.CONNECTED: ServerLogParser.on_connected,
     MessageKind.APPLYING: ServerLogParser.on_applying,
     MessageKind.DIGEST_MATCHED: ServerLogParser.on_digest_matched,
+    MessageKind.DIGEST_MISMATCH: ServerLogParser.on_digest_mismatch,
     MessageKind.STANDALONE: ServerLogParser.on_standalone,
     MessageKind.FATAL_ERROR: ServerLogParser.on_fatal_error,
     MessageKind.JVM_EXIT: ServerLogParser.on_jvm_exit,

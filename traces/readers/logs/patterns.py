@@ -80,6 +80,7 @@ class MessageKind(Enum):
     CONNECTED = auto()
     APPLYING = auto()
     DIGEST_MATCHED = auto()
+    DIGEST_MISMATCH = auto()
     STANDALONE = auto()
     FATAL_ERROR = auto()
     JVM_EXIT = auto()
@@ -403,13 +404,13 @@ STORAGE_PATTERNS = (
     define_message("DataTree", "First digest mismatch on txn: ", Alarm,
         rf"(?:-?\d+,-?\d+,{capture_decimal('zxid')},)?", {"what": "digest mismatch"}, zxid=parse_long_as_hex),
     *(
-        define_message("RateLogger DataTree", prefix, Alarm,
-            rf"{rest}(?: (?:Last v|V)alue:{capture_decimal('zxid')})?", {"what": "digest mismatch"},
+        define_message("RateLogger DataTree", prefix, MessageKind.DIGEST_MISMATCH,
+            rf"{rest}(?: (?:Last v|V)alue:{capture_decimal('zxid')})?", {"is_summary": is_summary},
             zxid=parse_long_as_hex)
-        for prefix, rest in (
-            (f"Message:{DIGEST_MISMATCH_MESSAGE}", ""),
-            (f"Message: {DIGEST_MISMATCH_MESSAGE}", ""),
-            ("[", rf"\d+ times\] Message: {DIGEST_MISMATCH_MESSAGE}"),
+        for prefix, rest, is_summary in (
+            (f"Message:{DIGEST_MISMATCH_MESSAGE}", "", False),
+            (f"Message: {DIGEST_MISMATCH_MESSAGE}", "", True),
+            ("[", rf"\d+ times\] Message: {DIGEST_MISMATCH_MESSAGE}", True),
         )
     ),
     # Logged at DEBUG.
