@@ -45,9 +45,10 @@ EXPECTED = {
     "first-election": Expected("inconclusive", 3, "inconclusive: r: "),
     "no-quorum": Expected("outage", 4, "outage: r: "),
     "full-disk": Expected("outage", 4, "outage: r: "),
-    "returned-write": Expected("violation", 1, "violates: r: "),
+    "minority-leader": Expected("violation", 1, "violates: r: ActivationSupport "),
     "standalone": Expected("violation", 1, "violates: r: split brain"),
     "digest-mismatch": Expected("diverged", 1, "diverged: r: "),
+    "returned-write": Expected("diverged", 1, "violates: r: diverged: "),
     "emptied": Expected("data loss", 1, "data loss: r: "),
     "lost-write": Expected("data loss", 1, "violates: r: data loss: "),
 }
@@ -67,6 +68,8 @@ def write_recording(case: str, name: str = "r") -> Path:
     logs = outages.CASES.get(case, outages.serving)()
     if case == "digest-mismatch":
         logs[1].say("DataTree", DIGEST_MISMATCH)
+    elif case == "minority-leader":
+        logs[3].lines[-1] = logs[3].lines[-1].replace("1,2,3", "3")
     elif case == "standalone":
         logs[3].lines[-1] = logs[3].lines[-1].replace("1,2,3", "2,3")
         logs[3].lines = [line for line in logs[3].lines if "Follower sid: 1" not in line]
@@ -211,7 +214,7 @@ def test_pytest_assertions_follow_the_status(case, assertion):
 
 @pytest.mark.slow
 def test_gate_follows_the_status_with_and_without_its_cache(zabcheck):
-    cases = [case for case in EXPECTED if case not in ("full-disk", "lost-write")]
+    cases = [case for case in EXPECTED if case not in ("full-disk", *REAL)]
     Path("all").mkdir()
     for case in cases:
         write_recording(case, f"all/{case}")
