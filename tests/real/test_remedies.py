@@ -23,6 +23,7 @@ from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
 
 SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
 LARGE_BUFFER = "-Djute.maxbuffer=4000000"
+ALLOW_DIGEST_MD5 = "-Dzookeeper.fips-mode=false"
 JAAS = """
 QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_test="test"; };
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="test" password="test"; };
@@ -231,13 +232,13 @@ def repair_missing_jaas_file(ensemble):
     option = f"-Djava.security.auth.login.config={ensemble.folder / 'jaas.conf'}"
     for sid in ensemble.clients:
         ensemble.configure(sid, SASL_SETTINGS)
-        ensemble.options[sid] = [option]
+        ensemble.options[sid] = [ALLOW_DIGEST_MD5, option]
     sid = ensemble.start_and_fill()
     ensemble.kill(sid)
-    ensemble.options[sid] = []
+    ensemble.options[sid].remove(option)
     ensemble.start_and_fail(sid)
     advice = ensemble.request_advice(AdviceKind.FIX_JAAS_FILE)
-    ensemble.options[advice.server] = [option]
+    ensemble.options[advice.server].append(option)
     ensemble.restart(advice.server)
 
 
