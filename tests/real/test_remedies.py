@@ -243,20 +243,23 @@ def repair_missing_jaas_file(ensemble):
 
 
 def repair_empty_trust_store(ensemble):
-    store = ensemble.folder / "keys.p12"
-    options = "-genkeypair -keyalg RSA -dname CN=zk -ext san=ip:127.0.0.1 -storepass secret -keystore"
-    subprocess.run(["keytool", *options.split(), str(store)], check=True, capture_output=True)
+    for options in (
+        "-genkeypair -keyalg RSA -dname CN=zk -ext san=ip:127.0.0.1 -keystore keyStore.p12",
+        "-exportcert -file zk.crt -keystore keyStore.p12",
+        "-importcert -noprompt -file zk.crt -keystore trustStore.p12",
+    ):
+        command = ["keytool", *options.split(), "-storepass", "secret"]
+        subprocess.run(command, cwd=ensemble.folder, check=True, capture_output=True)
     settings = {"sslQuorum": "true"}
     for name in ("keyStore", "trustStore"):
-        settings |= {f"ssl.quorum.{name}.location": store, f"ssl.quorum.{name}.password": "secret"}
+        settings[f"ssl.quorum.{name}.location"] = ensemble.folder / f"{name}.p12"
+        settings[f"ssl.quorum.{name}.password"] = "secret"
     for sid in ensemble.clients:
         ensemble.configure(sid, settings)
     sid = ensemble.start_and_fill()
     ensemble.kill(sid)
-    empty = shutil.copy(store, ensemble.folder / "empty.p12")
-    options = "-delete -alias mykey -storepass secret -keystore"
-    subprocess.run(["keytool", *options.split(), str(empty)], check=True, capture_output=True)
-    ensemble.configure(sid, {"ssl.quorum.trustStore.location": empty})
+    # The key store has a private key entry, but no trusted certificate entry.
+    ensemble.configure(sid, {"ssl.quorum.trustStore.location": ensemble.folder / "keyStore.p12"})
     ensemble.start(sid)
     ensemble.wait_for_outage(sid)
     advice = ensemble.request_advice(AdviceKind.FIX_TRUST_STORE)
