@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Hex
+from zabcheck.traces.results.details.anomalies import AnomalyKind, CheckSkipped
 from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater, NoServerLog
 from zabcheck.traces.results.finding import Anomaly, Finding
 from zabcheck.traces.results.trace_property import TraceProperty
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.results.details.anomalies import AnomalyDetail, AnomalyKind
+    from zabcheck.traces.results.details.anomalies import AnomalyDetail
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.details.kinds import FindingDetail
     from zabcheck.traces.results.outcome import PropertyVerdict
@@ -150,6 +151,19 @@ class ValidationContext:
             self._inconclusive_counts[name] = len(doubts) - doubts.count(None)
             if not doubts:
                 self._check_counts[name] = 0
+
+    def skip_checks(self, find_missing_evidence: Callable[[Finding], Doubt | None]) -> None:
+        """Withdraw the findings whose evidence is missing, and add an anomaly for each property and kind of reason."""
+        skipped: dict[tuple[str, type[Doubt]], CheckSkipped] = {}
+
+        def should_withdraw(finding: Finding) -> bool:
+            if (reason := find_missing_evidence(finding)) is not None:
+                skipped.setdefault((finding.property, type(reason)), CheckSkipped(finding.property, reason))
+            return reason is not None
+
+        self.withdraw_findings(should_withdraw)
+        for detail in skipped.values():
+            self.add_anomaly(AnomalyKind.UNDECIDED, detail)
 
     # Reading results
 

@@ -1,7 +1,7 @@
 """Collects the configurations of an ensemble that was reconfigured during the recording.
 
 The validator then checks the recording against that `ConfigHistory`. If a configuration is missing, as it is with logs
-alone, findings about quorums and votes become inconclusive. The other properties are unaffected.
+alone, elections and activations stay unchecked, and other findings that depend on the members become inconclusive.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from zabcheck.traces.results.details.doubts import (
     UnknownEpochMembers,
     UnknownReconfiguration,
 )
+from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.connections import RECONFIG_COMMIT_TYPES
 from zabcheck.traces.rules.logs.elections import DECISION_SUPPORT, VOTE_ORDER
@@ -37,6 +38,10 @@ if TYPE_CHECKING:
 # The properties that count votes or ACKs.
 QUORUM_PROPERTIES = frozenset(
     {VOTE_ORDER, DECISION_SUPPORT, ACTIVATION_SUPPORT, COMMIT_SUPPORT, EPOCH_SUPPORT}
+)
+# Findings that only compare logged votes or supporters with the assumed voters.
+VOTER_FINDINGS = frozenset(
+    {FindingKind.UNEXPECTED_VOTE, FindingKind.UNSUPPORTED_DECISION, FindingKind.ACTIVATION_WITHOUT_QUORUM}
 )
 
 
@@ -136,8 +141,10 @@ class MembershipRule(Rule):
         return None
 
     def finish(self) -> None:
-        """Make the findings that depend on quorums inconclusive if the membership is not fully known."""
-        self.doubt = self.doubt or self._explain_missing_config()
+        """Withdraw or doubt the findings that depend on quorums if the membership is not fully known."""
+        if self.doubt is None and (missing := self._explain_missing_config()):
+            self.doubt = missing
+            self.context.skip_checks(lambda finding: missing if finding.kind in VOTER_FINDINGS else None)
         if self.doubt:
             self.context.mark_inconclusive(self.doubt, self._membership_independent)
         elif self.members.may_use_oracle:

@@ -17,13 +17,18 @@ import pytest
 from tests.traces import degradations
 from tests.traces.evidence_mutations import keep_sources
 from tests.traces.mutations import MUTATIONS, unpacked
-from tests.traces.story import ONE, Story, add_disk
+from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
-from zabcheck.traces.event import LogFile, LogFileOpened, Record
+from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.anomalies import CheckSkipped
-from zabcheck.traces.results.details.doubts import DifferentServerList, MissingTransactionLog, OracleQuorum
+from zabcheck.traces.results.details.doubts import (
+    DifferentServerList,
+    MissingTransactionLog,
+    OracleQuorum,
+    UnknownReconfiguration,
+)
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.validate import validate_recording
@@ -174,6 +179,18 @@ def test_gap_is_inconclusive_if_the_copy_lacks_a_file(
         story.add("s1/disk", LogFile, zxid=zxid)
         story.add("s1/disk", Record, zxid=zxid, body=zxid)
     assert [(f.property, f.doubt_reason) for f in story.outcome().findings] == [("LogContiguity", doubt)]
+
+
+def test_unknown_reconfiguration_leaves_activations_unchecked() -> None:
+    story = legal()
+    story.find("s3/log", Activated, 1)["supporters"] = (3,)
+    assert story.outcome().violates("ActivationSupport")
+    story.add("s1/log", ElectionRestarted)
+    outcome = story.outcome()
+    assert (outcome.verdict, outcome.findings) == ("conforms", ())
+    assert [(check.property_name, type(check.reason)) for check in list_skipped_checks(outcome)] == [
+        ("ActivationSupport", UnknownReconfiguration)
+    ]
 
 
 def assert_degraded_copy_has_no_violation(recording: Path, seed: int, scratch: Path) -> None:

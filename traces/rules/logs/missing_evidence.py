@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.quorums import Majority
 from zabcheck.traces.event import Notified
-from zabcheck.traces.results.details.anomalies import AnomalyKind, CheckSkipped
 from zabcheck.traces.results.details.doubts import (
     DifferentServerList,
     LinesOmitted,
@@ -92,17 +91,9 @@ class MissingEvidenceRule(Rule):
         return self._missing_files.get_handlers()
 
     def finish(self) -> None:
-        skipped: dict[tuple[str, type[Doubt]], CheckSkipped] = {}
-
-        def should_withdraw(finding: Finding) -> bool:
-            doubt = self._find_log_gap(finding) or self._find_different_server_list(finding)
-            if doubt is not None:
-                skipped.setdefault((finding.property, type(doubt)), CheckSkipped(finding.property, doubt))
-            return doubt is not None
-
-        self.context.withdraw_findings(should_withdraw)
-        for detail in skipped.values():
-            self.context.add_anomaly(AnomalyKind.UNDECIDED, detail)
+        self.context.skip_checks(
+            lambda finding: self._find_log_gap(finding) or self._find_different_server_list(finding)
+        )
 
     def _find_log_gap(self, finding: Finding) -> Doubt | None:
         """Return a gap in the logs that could contain the lines whose absence caused the finding."""
