@@ -25,7 +25,7 @@ PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
     UptodateReceived: (RoleTaken, SyncReceived),
     Activated: (RoleTaken,),
 }
-STEP_EVENTS = (Started, Left, *PREDECESSORS)
+STEP_EVENTS: tuple[type[Base], ...] = (Started, Left, *PREDECESSORS)
 # A complete log may still lose a few lines, for example to an asynchronous appender.
 MAX_SKIPPED_FRACTION = 0.1
 
