@@ -319,10 +319,11 @@ def repair_small_heap(ensemble):
     ensemble.write(30, size=900_000)
     ensemble.assert_trees_complete()
     ensemble.kill(sid)
-    ensemble.options[sid] = ["-Xmx24m"]
+    ensemble.options[sid] = ["-Xmx24m"]  # less than the znodes' data
     ensemble.start_and_fail(sid)
-    # The JVM writes an uncaught error to its own output, which zkServer.sh saves in the log directory.
-    shutil.copy(ensemble.folder / f"s{sid}.out", ensemble.get_home(sid) / "zookeeper.out")
+    # The JVM writes an uncaught error to its own output, which a container's log includes.
+    with (ensemble.get_home(sid) / "zookeeper.log").open("a") as log:
+        log.write((ensemble.folder / f"s{sid}.out").read_text())
     advice = ensemble.request_advice(AdviceKind.ADD_MEMORY)
     ensemble.options[advice.server] = []
     ensemble.restart(advice.server)
@@ -330,22 +331,17 @@ def repair_small_heap(ensemble):
 
 def repair_full_disk(ensemble):
     sid = ensemble.start_and_fill()
-    ensemble.restart(sid)
     with ensemble.connect(ensemble.leader()) as client:
-        # Writes to /dev/full fail with ENOSPC. The server's next transaction log has one of these names.
-        zxid = client.create("/marker", include_data=True)[1].czxid
-        client.delete("/marker")
-    directory = ensemble.get_home(sid) / "txn/version-2"
-    links = [directory / f"log.{zxid + offset:x}" for offset in range(4, 40)]
-    for link in links:
-        link.symlink_to("/dev/full")
-    with ensemble.connect(ensemble.leader()) as client:
-        for _ in range(30):
+        # Writes to /dev/full fail with ENOSPC. The server's next snapshots have these names.
+        zxid = client.set("/n0", ensemble.acknowledged["/n0"]).mzxid
+        links = [ensemble.get_home(sid) / f"data/version-2/snapshot.{zxid + n:x}" for n in range(1, 61)]
+        for link in links:
+            link.symlink_to("/dev/full")
+        for _ in links:
             client.set("/n0", ensemble.acknowledged["/n0"])
-    ensemble.wait_for_log(sid, "No space left on device")
-    ensemble.kill(sid)
+    assert ensemble.processes[sid].wait(TIMEOUT) != 0
     for link in links:
-        link.unlink()
+        link.unlink(missing_ok=True)
     ensemble.restart(ensemble.request_advice(AdviceKind.FREE_DISK_SPACE).server)
 
 
