@@ -114,15 +114,13 @@ class Deployment(Ensemble):
         assert {path: value for path, (value, _) in first.items()} == self.acknowledged
         assert others == [first, first]
 
-    def wait_for_log(self, sid, pattern, count=1):
-        log, deadline = self.get_home(sid) / "zookeeper.log", time.monotonic() + TIMEOUT
-        while not log.exists() or len(re.findall(pattern, log.read_text())) < count:
-            assert time.monotonic() < deadline, f"{log} lacks {pattern}"
-            time.sleep(0.3)
-
     def wait_for_outage(self, sid):
-        """Wait until a server has been LOOKING for longer than an election takes."""
-        self.wait_for_log(sid, "Notification time out: 6400")
+        """Wait until a server has been LOOKING, from now on, for longer than an election takes."""
+        log, deadline = self.get_home(sid) / "zookeeper.log", time.monotonic() + TIMEOUT
+        start = log.stat().st_size
+        while b"Notification time out: 6400" not in log.read_bytes()[start:]:
+            assert time.monotonic() < deadline, f"{log} shows no outage"
+            time.sleep(0.3)
 
     def request_advice(self, kind):
         """Collect all servers, and return the advice for them, which must be of this kind."""
