@@ -40,6 +40,7 @@ from zabcheck.reports.tty.console import (
 )
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
+from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -88,9 +89,12 @@ def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
 
 def _explain_verdict(outcome: Outcome) -> Iterator[Field]:
     """Yield the line that gives the reason for the verdict, unless the headline does."""
+    reason = outcome.inconclusive_reason
     if violated := list_violated_properties(outcome):
         if describe_data_harm(outcome):
             yield Field("Violated", join_with_and(violated))
+    elif reason and reason.cause is InconclusiveCause.UNREADABLE_INPUT:
+        yield Field("Protocol", "the usable part of the input conforms")
     elif outcome.reason != format_status_headline(outcome):
         is_undecided = outcome.verdict == "inconclusive" and outcome.status is not Status.HEALTHY
         yield Field("Undecided" if is_undecided else "Protocol", outcome.reason)

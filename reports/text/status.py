@@ -43,6 +43,8 @@ CLAUSES_BY_KIND: dict[ProblemKind, tuple[str, ...]] = {
     ProblemKind.UNACCOUNTED_SERVER: ("the state of {servers} is unknown",),
     ProblemKind.LEADER_UNKNOWN: ("the leader is unknown",),
 }
+# The `Problem.detail` of these kinds is a complete description.
+PROBLEM_KINDS_WITH_FULL_DETAIL = (ProblemKind.CONFLICTING_SERVER_LISTS, ProblemKind.DUPLICATE_ID)
 SUMMARY_BY_CAUSE = {
     InconclusiveCause.SEQUENCE_GAP: "events are missing",
     InconclusiveCause.DAMAGED_FILE: "a file is damaged",
@@ -93,7 +95,8 @@ def format_status_headline(outcome: Outcome) -> str:
         ]
     if reports and (reports.is_split_brain or reports.is_outage):
         status = Status.VIOLATION if reports.is_split_brain else Status.OUTAGE
-        if all(other is not status for other, _ in clauses):
+        is_covered = status is Status.OUTAGE and incident is not None and incident.needs_help
+        if not is_covered and all(other is not status for other, _ in clauses):
             clauses.append((status, describe_reported_state(reports)))
     elif reports and (incident is None or incident.leader is None):
         headline = describe_reported_state(reports)
@@ -137,6 +140,8 @@ def describe_problem(problem: Problem, incident: Incident | None) -> str:
     """Return a problem with its evidence, as one clause."""
     if problem.kind is ProblemKind.UNUSABLE_FILE:
         return ": ".join(filter(None, (problem.at, problem.detail)))
+    if problem.detail and problem.kind in PROBLEM_KINDS_WITH_FULL_DETAIL:
+        return problem.detail
     clause = _format_clause(problem.kind, problem.servers, incident)
     return f"{clause}{f': {problem.detail}' * bool(problem.detail)}{f' ({problem.at})' * bool(problem.at)}"
 
@@ -147,6 +152,9 @@ def list_status_fields(
     """Return the (label, text) pairs of the problems that have evidence, the incident and the replicas."""
     incident_fields = list_incident_fields(outcome, with_finding=with_finding)
     shown = [text for _, text in incident_fields]
+    reports = outcome.server_reports
+    if reports and outcome.incident and not (verbose or reports.is_diverged):
+        reports = None  # the incident's lines already give each server's mode
     problems = [
         problem
         for problem in sorted(outcome.problems, key=lambda problem: problem.status.rank)
@@ -156,7 +164,7 @@ def list_status_fields(
     return [
         *_list_problem_fields(outcome, problems, len(problems) if verbose else MAX_PROBLEM_FIELDS),
         *incident_fields,
-        *list_replica_fields(outcome.replicas, outcome.server_reports, verbose=verbose),
+        *list_replica_fields(outcome.replicas, reports, verbose=verbose),
         *list_timeline_fields(outcome.timeline, outcome.incident, verbose=verbose),
     ]
 

@@ -274,6 +274,14 @@ def test_every_unusable_capture_is_named_during_an_outage(zabcheck):
     assert [capture for capture in captures if capture in result.out] == captures
 
 
+def test_headline_names_an_unavailable_server_once(zabcheck):
+    folder = write_recording("emptied")
+    (folder / "s1/srvr.txt").write_text("This ZooKeeper instance is not currently serving requests\n")
+    result = zabcheck("validate", "r", "--quiet")
+    assert result.out.startswith("data loss: ")
+    assert result.out.count("server 1") == 1
+
+
 def test_unrelated_file_is_named_and_leaves_the_status(zabcheck):
     (write_recording("healthy") / "heap.hprof").write_bytes(b"JAVA PROFILE 1.0.2\x00")
     result = zabcheck("validate", "r")
