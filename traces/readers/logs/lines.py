@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, LineFields, extract_origin, infer_layout
+from zabcheck.traces.readers.logs.patterns import RAW_PREFIXES_BY_CLIENT_CLASS
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
@@ -148,7 +149,8 @@ def read_log_lines(
         file: the file name for source locations.
         stats: updated with line counts.
         classes: if given, yield only the lines of these top-level classes (without package), and the warnings and
-            errors of ZooKeeper's other classes. This is much faster on DEBUG and TRACE logs.
+            errors of ZooKeeper's other classes. Unknown messages about clients are skipped too. This is much faster
+            on DEBUG and TRACE logs.
         origin: if given, yield only the lines of this container, pod or host.
         last: for a reversed file, its line count; lines are then numbered downwards.
         before: when resuming a file, the number of lines already read.
@@ -162,8 +164,8 @@ def read_log_lines(
     layouts, last_header = layouts or LayoutCache(), None
     layout = layouts.current
     match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-    level_group = layout.groups[LineFields._fields.index("level")]
-    class_cache: dict[bytes | None, str | None] = {}
+    level_group, text_group = layout.groups[LineFields._fields.index("level")], layout.groups[-1]
+    class_cache: dict[bytes | None, _ClassFilter] = {}
     has_colors = False
     while raw := stream.readline(MAX_LINE_BYTES):
         number += step
@@ -182,7 +184,7 @@ def read_log_lines(
         if fields is None and is_complete and (fields := layouts.match_other_layout(raw)):
             layout = layouts.current
             match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-            level_group = layout.groups[LineFields._fields.index("level")]
+            level_group, text_group = layout.groups[LineFields._fields.index("level")], layout.groups[-1]
         if fields is None:
             prefix, raw = layout.strip_prefix(raw)
             line_origin = (origin or "") if prefix is None else extract_origin(prefix)
@@ -221,13 +223,16 @@ def read_log_lines(
         if logger not in class_cache:
             if len(class_cache) == MAX_CACHED_CLASSES:
                 class_cache.clear()
-            class_cache[logger] = _filter_class_name(logger, classes)
-        if (name := class_cache[logger]) is None and (
-            fields[level_group] not in _RAW_WARNING_LEVELS
-            or not ZOOKEEPER_CLASS_PATTERN.match(logger)
-            or (name := _filter_class_name(logger, None)) is None
-        ):
+            class_cache[logger] = _create_class_filter(logger, classes)
+        name, prefixes = class_cache[logger]
+        if name is None:
             continue
+        if prefixes is not None and fields[level_group] not in _RAW_WARNING_LEVELS:
+            if not prefixes:
+                continue
+            text = fields[text_group]
+            if not (raw.startswith(prefixes, fields.end()) if text is None else text.startswith(prefixes)):
+                continue
         minute, second, fraction, level, thread, _, myid, prefix, text = fields.group(*layout.groups)
         continuation = []
         if text is None:
@@ -257,12 +262,23 @@ def _keep_continuation(continuation: list[str], raw: bytes) -> None:
         continuation[MAX_CONTINUATION_LINES:] = [_decode_text(raw[:500])]
 
 
-def _filter_class_name(name: bytes | None, classes: Container[bytes] | None) -> str | None:
-    """Return the class name without its package, or ``None`` if ``classes`` excludes it."""
-    short = name[name.rfind(b".") + 1 :] if name else b""
-    if classes is not None and short and short.partition(b"$")[0] not in classes:
-        return None
-    return short.decode(errors="replace")
+class _ClassFilter(NamedTuple):
+    """Selects the lines of one Java class."""
+
+    # Without the package; ``None`` to skip all lines.
+    name: str | None
+    # Below WARN level, only messages with these prefixes pass. ``None`` passes all.
+    prefixes: tuple[bytes, ...] | None = None
+
+
+def _create_class_filter(logger: bytes | None, classes: Container[bytes] | None) -> _ClassFilter:
+    short = logger[logger.rfind(b".") + 1 :] if logger else b""
+    name = short.decode(errors="replace")
+    if classes is None or not logger:
+        return _ClassFilter(name)
+    if short.partition(b"$")[0] in classes:
+        return _ClassFilter(name, RAW_PREFIXES_BY_CLIENT_CLASS.get(name.partition("$")[0]))
+    return _ClassFilter(name if ZOOKEEPER_CLASS_PATTERN.match(logger) else None, ())
 
 
 def _skip_rest_of_line(stream: LineReader) -> None:

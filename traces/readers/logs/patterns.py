@@ -489,16 +489,15 @@ SYMPTOM_PATTERNS = (
     ),
 )  # fmt: skip
 
-MESSAGE_PATTERNS = (
+PROTOCOL_PATTERNS = (
     STARTUP_PATTERNS
     + ELECTION_PATTERNS
     + ROLE_PATTERNS
     + LEADER_PATTERNS
     + LEARNER_PATTERNS
     + STORAGE_PATTERNS
-    + PROCESS_PATTERNS
-    + SYMPTOM_PATTERNS
 )
+MESSAGE_PATTERNS = PROTOCOL_PATTERNS + PROCESS_PATTERNS + SYMPTOM_PATTERNS
 
 # The key "" is for layouts without a class field.
 PATTERNS_BY_CLASS = {
@@ -514,6 +513,13 @@ PREFIXES_BY_CLASS = {outer: tuple(r.prefix for r in rows) for outer, rows in PAT
 
 # Lines of other classes can be skipped, unless they are warnings or errors.
 LOGGER_CLASSES = frozenset(outer.encode() for outer in PATTERNS_BY_CLASS if outer)
+
+# The classes without protocol messages log every connection or request. Only lines with these prefixes matter.
+RAW_PREFIXES_BY_CLIENT_CLASS = {
+    outer: tuple(prefix.encode() for prefix in prefixes)
+    for outer, prefixes in PREFIXES_BY_CLASS.items()
+    if outer and not any(outer in pattern.classes for pattern in PROTOCOL_PATTERNS)
+}
 
 # Finds a known message anywhere in a line of unknown layout.
 KNOWN_MESSAGE_PATTERN = re.compile(
