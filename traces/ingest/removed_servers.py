@@ -26,15 +26,16 @@ def drop_configs_of_removed_servers(
         return configs
     final = min(configs, key=lambda config: len(config.endpoints))
     outdated = [config for config in configs if config.quorums != final.quorums]
-    removed = {_find_owner(config, files) for config in outdated}
-    if not outdated or not removed <= files.logs.keys() - final.endpoints.keys():
+    owners = {_find_owner(config, files) for config in outdated}
+    removed = {sid for sid in files.logs if sid in owners and sid not in final.endpoints}
+    if not outdated or removed != owners:
         return configs
     for config in outdated:
         if config.quorums.contains_quorum(removed) or not final.endpoints.keys() < config.endpoints.keys():
             return configs
     spans = {sid: measure_time_span(chain.from_iterable(logs.values())) for sid, logs in files.logs.items()}
     starts = [start for sid in final.endpoints.keys() & spans.keys() for start in spans[sid].starts]
-    if not starts or any(spans[sid].last >= max(starts) for sid in spans.keys() & removed):
+    if not starts or any(spans[sid].last >= max(starts) for sid in removed):
         return configs
     return [config for config in configs if config.quorums == final.quorums]
 

@@ -100,7 +100,7 @@ class LogSegmentRule(Rule):
         self.first_mentions: dict[int, dict[str, Base]] = defaultdict(dict)
         self._omission_count = 0
         self._file_prefixes: dict[str, str] = {}  # by track: the current file's name and a colon
-        self._handlers: dict[type[Base], Callable[[Any, LogSegment], None]] = {
+        self._handlers: dict[type[Base], Callable[[Any, LogSegment], object]] = {
             ElectionBegan: self._on_election_began,
             ElectionRestarted: self._on_election_restarted,
             Notified: self._on_notified,
