@@ -340,7 +340,7 @@ def _find_snapshot_checksum(data: bytes) -> int | None:
 @mutation(
     "disk",
     "The znode has data that no transaction wrote, although the checksum is valid.",
-    missed="the tree is not rebuilt from the records, and the digest of a snapshot is not compared with its nodes",
+    missed="the verdict ignores data trees; the status is `diverged`",
 )
 def snapshot_with_a_changed_node(folder: Path, random: Random) -> bool:
     options = []

@@ -93,6 +93,8 @@ class ReplicaTree(BaseDataTree):
         del self.nodes[CONFIG_NODE]
         self.packed: dict[str, bytes] = {}
         self.non_ascii_path_count = 0
+        # Set when an applied deletion or ACL change may already have been in the snapshot. These leave no zxid in it.
+        self.has_repeated_change = False
         self._acl_table = acl_table
         self._root_acl_zxid = 0
         for path, node in self.nodes.items():
@@ -101,6 +103,9 @@ class ReplicaTree(BaseDataTree):
         self._node_digests = {path: _compute_digest(path, node) for path, node in self.nodes.items()}
         self._changed: set[str] = set()
         self.digest = sum(self._node_digests.values())
+
+    def __contains__(self, path: str) -> bool:
+        return path in self.nodes or path in self.packed
 
     @property
     def znode_count(self) -> int:
@@ -182,19 +187,22 @@ class ReplicaTree(BaseDataTree):
                 )
             elif isinstance(body, CreateTxn):
                 path = body.path
-                if path in self.nodes or path in self.packed:
+                if path in self:
                     # The copy in a fuzzy snapshot may be a later znode with this path. Replay repeats all changes
                     # since the creation, so starting afresh always converges; ``DataTree`` may not.
                     self._remove_node(path)
                 data, owner = _summarize_data(path, body.data), get_ephemeral_owner(opcode, txn.session, body)
                 self.create(path, data, body.acl, owner, body.parent_cversion, txn.zxid, txn.time)
             elif isinstance(body, DeleteTxn):
+                self.has_repeated_change |= body.path not in self
                 self.delete(body.path, txn.zxid)
             elif isinstance(body, SetAclTxn):
+                self.has_repeated_change |= self.get(body.path).stat.aversion >= body.version
                 self.set_acl(body.path, body.acl, body.version)
                 if body.path == "/":
                     self._root_acl_zxid = txn.zxid
             elif isinstance(body, CloseSessionTxn):
+                self.has_repeated_change |= body.paths is None or any(path not in self for path in body.paths)
                 self.kill_session(txn.session, body.paths or (), txn.zxid)
 
     def get(self, path: str) -> Znode:

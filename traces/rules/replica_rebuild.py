@@ -86,10 +86,8 @@ class RebuiltTree:
     verified_digests: int = 0
     # Cleared by a later match: the tree was repaired, or the snapshot was fuzzy for longer than it shows.
     txn_mismatch: DigestMismatch | None = None
+    # Cleared by a later match only if replay shows that the snapshot was fuzzy beyond the zxid of its digest.
     snapshot_mismatch: DigestMismatch | None = None
-    # Set if the tree matched the transaction's digest at the snapshot's zxid. The tree was then no longer fuzzy, so
-    # the digest in the server's memory was wrong, and `snapshot_mismatch` is not cleared.
-    is_snapshot_mismatch_final: bool = False
     # Whether `txn_mismatch` began while a write to the root may have been outstanding. ``PrepRequestProcessor`` tracks
     # the root as both "" and "/", so a healthy leader then computes wrong digests until its queue drains.
     follows_root_write: bool = False
@@ -109,14 +107,14 @@ class RebuiltTree:
             self.txn_mismatch = None
             if zxid & COUNTER_MASK == 1:
                 self.verified_epoch_starts.add(zxid)
-            if not self.is_snapshot_mismatch_final:
+            if self.tree.has_repeated_change:
                 self.snapshot_mismatch = None
         elif txn_digest is not None and self.txn_mismatch is None:
             self.txn_mismatch = self._build_mismatch(zxid, txn_digest, is_in_snapshot=False)
             root_zxid = self.tree.root_write_zxid
             self.follows_root_write = root_zxid > 0 and zxid - root_zxid < MAX_OUTSTANDING
         if zxid == snapshot.digest_zxid and snapshot.digest is not None:
-            self.is_snapshot_mismatch_final = txn_digest == self.tree.digest
+            self.tree.has_repeated_change = False
             if snapshot.digest == self.tree.digest:
                 self.verified_digests += 1
             else:

@@ -354,6 +354,16 @@ def test_a_wrong_digest_counts_unless_it_follows_a_write_to_the_root(
     assert [mismatch.server for mismatch in compare(tmp_path).digest_mismatches] == expected
 
 
+def test_a_corrupt_snapshot_is_reported_even_if_the_znode_is_overwritten(tmp_path: Path) -> None:
+    leader, home = Leader(), tmp_path / "s1"
+    (start,) = create_nodes(leader, "/a")
+    leader.write_snapshot(
+        home, start, leader.tree | {"/a": replace(leader.tree["/a"], data=b"bad")}, end=start
+    )
+    leader.write_log(home, [start, leader.commit(leader.set_data("/a", b"new"))])
+    assert [mismatch.is_in_snapshot for mismatch in compare(tmp_path).digest_mismatches] == [True]
+
+
 def test_accepts_a_snapshot_that_is_fuzzy_beyond_its_digest(tmp_path: Path) -> None:
     """A follower saves the leader's fuzzy tree after SNAP, and a deletion leaves no zxid in it."""
     leader, home = Leader(), tmp_path / "s1"
