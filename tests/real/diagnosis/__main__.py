@@ -19,7 +19,9 @@ from tests.real.ensemble import folders
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m tests.real.diagnosis", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    recorder = commands.add_parser("record", help="record ensembles; seeds that are in FOLDER are skipped")
+    recorder = commands.add_parser(
+        "record", help="record ensembles; seeds already recorded in FOLDER are skipped"
+    )
     recorder.add_argument("folder", type=Path, metavar="FOLDER")
     recorder.add_argument("--first-seed", type=int, default=0)
     recorder.add_argument("--ensembles", type=int, default=40)

@@ -125,8 +125,13 @@ def record_ensemble(seed: int, target: Path, ports: Sequence[int], releases: Seq
     return f"seed {seed}: recorded in {time.monotonic() - began:.0f} s"
 
 
+def is_finished(target: Path) -> bool:
+    """Return whether an ensemble was recorded or failed. A failure is not retried, so that `score` counts it."""
+    return (target / OBSERVATION_NAME).exists() or (target / FAILURE_NAME).exists()
+
+
 def record(folder: Path, seeds: Iterable[int], jar_dirs: Mapping[str, Path], jobs: int) -> Iterator[str]:
-    """Record each seed that has no directory in ``folder`` yet, and yield a line about it."""
+    """Record each unfinished seed into ``folder``, and yield a line about it."""
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     ports = free_ports(jobs * PORTS_PER_ENSEMBLE)
     port_blocks: SimpleQueue[list[int]] = SimpleQueue()
@@ -144,4 +149,5 @@ def record(folder: Path, seeds: Iterable[int], jar_dirs: Mapping[str, Path], job
                 port_blocks.put(block)
 
         with ThreadPoolExecutor(jobs) as pool:
-            yield from pool.map(record_seed, [seed for seed in seeds if not (folder / str(seed)).exists()])
+            pending = [seed for seed in seeds if not is_finished(folder / str(seed))]
+            yield from pool.map(record_seed, pending)
