@@ -165,7 +165,7 @@ PROPERTIES = {
     "CommittedLogDurability": Entry(
         "A committed transaction is on the disks of a quorum.",
         source="adapted from Remix MSPEC_2.tla committedLogDurability, which constrains each TRUNC",
-        fault="lose a committed transaction",
+        fault="leave a committed transaction on too few disks",
     ),
     # Logs and epochs
     "SameZxid": Entry(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import re
 import sys
 import traceback
 from collections.abc import Callable
@@ -193,7 +194,8 @@ def _import_file(path: Path) -> ModuleType:
         raise
     except (Exception, SystemExit) as error:
         raise UsageError(
-            f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}"
+            f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}",
+            hint=_suggest_decorator_call(error),
         ) from error
     finally:
         sys.dont_write_bytecode = dont_write_bytecode
@@ -243,6 +245,12 @@ def _compile_file(path: Path) -> CodeType:
         raise UsageError(f"{path}:{error.lineno or 1}: {error.msg}") from error
     except (ValueError, RecursionError, MemoryError) as error:
         raise UsageError(f"{path}:1: invalid Python source ({_format_exception(error)})") from error
+
+
+def _suggest_decorator_call(error: BaseException) -> str:
+    """Return a hint if a decorator that takes only keywords, such as ``@model.transition()``, lacks its parentheses."""
+    misuse = isinstance(error, TypeError) and re.match(r"Model\.(\w+)\(\) takes 1 positional", str(error))
+    return f"write `@model.{misuse[1]}()`, with parentheses and only keyword arguments" if misuse else ""
 
 
 def _locate_error(error: BaseException, path: Path) -> str:

@@ -222,7 +222,7 @@ PROTOCOL_BUGS = (
         switches={"spares_committed": False},
         caught_by=("CommittedLogDurability", "P1s"),
         source="LearnerHandler.syncFollower, FinalRequestProcessor",
-        reproduced_on=("3.8.0", "3.9.4"),
+        reproduced_on=("3.8.0", "3.9.4", "3.9.5"),
     ),
     Bug(
         name="ZOOKEEPER-3642",

@@ -197,4 +197,5 @@ def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expecta
         key = min(positions, key=positions.__getitem__, default=None)
         if key is None and expected.name and expected.name in message:
             key = "expect"
-        raise table.make_error(key, message.removeprefix(f"--{key}: "), error.hint) from None
+        hint = error.hint.replace("'--", "'")  # a suggested key has no leading dashes
+        raise table.make_error(key, message.removeprefix(f"--{key}: "), hint) from None
