@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import re
 import sys
 import traceback
 from collections.abc import Callable

@@ -108,6 +108,11 @@ def test_rejects_file_without_a_usable_model(zabcheck, tmp_path: Path, golden_er
     golden_error(zabcheck("check", path))
 
 
+def test_explains_decorator_without_parentheses(zabcheck, counter: Path, golden_error) -> None:
+    counter.write_text(counter.read_text() + "\n@model.transition\ndef step(s):\n    pass\n")
+    golden_error(zabcheck("check", counter))
+
+
 @pytest.mark.parametrize("content", [bytes(range(128, 256)), b"x = '\0'\n"], ids=["not UTF-8", "null byte"])
 def test_rejects_binary_model_file(zabcheck, tmp_path: Path, content: bytes) -> None:
     """Only the location is checked, because the message depends on the Python version."""
