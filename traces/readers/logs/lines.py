@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, LineFields, extract_origin, infer_layout
-from zabcheck.traces.readers.logs.patterns import RAW_PREFIXES_BY_CLIENT_CLASS
+from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
@@ -33,7 +33,7 @@ CAUSED_BY = "Caused by: "
 
 ERROR_LEVELS = frozenset({"ERROR", "FATAL"})
 WARNING_LEVELS = ERROR_LEVELS | {"WARN", "WARNING"}
-_RAW_WARNING_LEVELS = frozenset(level.encode() for level in WARNING_LEVELS)
+_RAW_WARNING_LEVELS: frozenset[bytes | None] = frozenset(level.encode() for level in WARNING_LEVELS)
 # Matches a class without a package, or one in ZooKeeper's package, which may be abbreviated or shaded.
 ZOOKEEPER_CLASS_PATTERN = re.compile(rb"[^.]*$|.*(?:zookeeper|\bz)\.")
 
@@ -86,7 +86,7 @@ class ParseStats:
     without_header: int = 0
     # Longer than `MAX_LINE_BYTES`.
     truncated: int = 0
-    # Matched by a message pattern.
+    # Matched by a message pattern, or reported as a warning.
     recognised: int = 0
 
 
@@ -149,8 +149,8 @@ def read_log_lines(
         file: the file name for source locations.
         stats: updated with line counts.
         classes: if given, yield only the lines of these top-level classes (without package), and the warnings and
-            errors of ZooKeeper's other classes. Unknown messages about clients are skipped too. This is much faster
-            on DEBUG and TRACE logs.
+            errors of ZooKeeper's other classes. Unknown messages at DEBUG or TRACE level, or about clients, are
+            skipped too. This is much faster.
         origin: if given, yield only the lines of this container, pod or host.
         last: for a reversed file, its line count; lines are then numbered downwards.
         before: when resuming a file, the number of lines already read.
@@ -224,10 +224,10 @@ def read_log_lines(
             if len(class_cache) == MAX_CACHED_CLASSES:
                 class_cache.clear()
             class_cache[logger] = _create_class_filter(logger, classes)
-        name, prefixes = class_cache[logger]
+        name, prefixes, levels = class_cache[logger]
         if name is None:
             continue
-        if prefixes is not None and fields[level_group] not in _RAW_WARNING_LEVELS:
+        if prefixes is not None and fields[level_group] not in levels:
             if not prefixes:
                 continue
             text = fields[text_group]
@@ -267,8 +267,9 @@ class _ClassFilter(NamedTuple):
 
     # Without the package; ``None`` to skip all lines.
     name: str | None
-    # Below WARN level, only messages with these prefixes pass. ``None`` passes all.
+    # A line passes if its message has one of these prefixes, or if it has one of the levels. ``None`` passes all.
     prefixes: tuple[bytes, ...] | None = None
+    levels: frozenset[bytes | None] = _RAW_WARNING_LEVELS
 
 
 def _create_class_filter(logger: bytes | None, classes: Container[bytes] | None) -> _ClassFilter:
@@ -277,7 +278,10 @@ def _create_class_filter(logger: bytes | None, classes: Container[bytes] | None)
     if classes is None or not logger:
         return _ClassFilter(name)
     if short.partition(b"$")[0] in classes:
-        return _ClassFilter(name, RAW_PREFIXES_BY_CLIENT_CLASS.get(name.partition("$")[0]))
+        # Other classes log every client connection at INFO. A protocol class's lines may name the server.
+        outer = name.partition("$")[0]
+        levels = _RAW_WARNING_LEVELS | {b"INFO", None} if outer in PROTOCOL_CLASSES else _RAW_WARNING_LEVELS
+        return _ClassFilter(name, RAW_PREFIXES_BY_CLASS.get(outer), levels)
     return _ClassFilter(name if ZOOKEEPER_CLASS_PATTERN.match(logger) else None, ())
 
 

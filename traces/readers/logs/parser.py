@@ -201,6 +201,7 @@ class ServerLogParser:
                 self.dispatch(line, pattern.kind, fields)
         elif line.level in WARNING_LEVELS or not line.level:
             self.on_exception(line)
+            self.stats.recognised += bool(self.output)
         return self.output
 
     def report_gap(self, error: UnreadableError) -> list[Event]:

@@ -514,12 +514,12 @@ PREFIXES_BY_CLASS = {outer: tuple(r.prefix for r in rows) for outer, rows in PAT
 # Lines of other classes can be skipped, unless they are warnings or errors.
 LOGGER_CLASSES = frozenset(outer.encode() for outer in PATTERNS_BY_CLASS if outer)
 
-# The classes without protocol messages log every connection or request. Only lines with these prefixes matter.
-RAW_PREFIXES_BY_CLIENT_CLASS = {
-    outer: tuple(prefix.encode() for prefix in prefixes)
+# `PREFIXES_BY_CLASS` for lines that are not decoded yet, with the one message that only `OWN_ID_PATTERN` needs.
+RAW_PREFIXES_BY_CLASS = {
+    outer: (*(prefix.encode() for prefix in prefixes), b"My id ")
     for outer, prefixes in PREFIXES_BY_CLASS.items()
-    if outer and not any(outer in pattern.classes for pattern in PROTOCOL_PATTERNS)
 }
+PROTOCOL_CLASSES = frozenset(outer for pattern in PROTOCOL_PATTERNS for outer in pattern.classes)
 
 # Finds a known message anywhere in a line of unknown layout.
 KNOWN_MESSAGE_PATTERN = re.compile(

@@ -11,7 +11,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.traces.readers.logs.test_patterns import LINES
-from zabcheck.traces.event import Event, LearnerLost, Left, Missing, RoleTaken, Started, SyncSent
+from zabcheck.traces.event import (
+    Event,
+    LearnerLost,
+    Left,
+    Missing,
+    RoleTaken,
+    SessionEstablished,
+    Standalone,
+    Started,
+    SyncSent,
+    Warned,
+)
 from zabcheck.traces.readers.logs.lines import ParseStats, read_log_lines
 from zabcheck.traces.readers.logs.parser import MAX_LEARNER_THREADS, extract_server_id, parse_server_log
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
@@ -498,8 +509,10 @@ def test_arbitrary_lines_yield_well_formed_events(lines: list[bytes], cut: int) 
             msgspec.json.decode(encoded, type=type(event), dec_hook=lambda kind, text: kind(int(text, 16)))
             == event
         )
-    if parsed:
-        assert isinstance(parsed[0], Started | Missing)
+    # These events say nothing about the quorum protocol, so they may precede a start or a gap.
+    protocol = [event for event in parsed if not isinstance(event, (Warned, SessionEstablished, Standalone))]
+    if protocol:
+        assert isinstance(protocol[0], Started | Missing)
     roles = [event for event in parsed if isinstance(event, Started | RoleTaken | Left)]
     assert all(not isinstance(b, Left) for a, b in itertools.pairwise(roles) if isinstance(a, Left | Started))
 
