@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -38,7 +39,7 @@ def test_lists_built_in_models(zabcheck: Callable[..., Any]) -> None:
 
 @pytest.mark.parametrize("command", ["models", "properties", "variants"])
 def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
-    golden_output(zabcheck(command, TWO_PHASE_COMMIT))
+    golden_output(zabcheck(command, Path(TWO_PHASE_COMMIT).absolute()))
 
 
 def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any], golden) -> None:
@@ -69,6 +70,6 @@ def test_json_describes_scope_properties_and_variants(zabcheck: Callable[..., An
     assert variant["caught_by"] == ["consistent"]
     model = json.loads(zabcheck("models", TWO_PHASE_COMMIT, "--json", "-").out)
     assert model["scope"] == [
-        {"option": "--rms", "help": "resource managers", "default": 3, "minimum": 1, "choices": []}
+        {"option": "--rms", "help": "number of resource managers", "default": 3, "minimum": 1, "choices": []}
     ]
     assert json.loads(zabcheck("models", "--json", "-").out)[0]["name"] == "zab"

@@ -28,7 +28,7 @@ RUNS = {
     "refine": f"refine {ZAB} --servers 1",
     "prove": "prove --obligation initial-state",
     "validate conforms": "validate ensemble/s1/data/version-2",
-    "validate inconclusive": "validate one-leader.jsonl",
+    "validate inconclusive": "validate gap.jsonl",
     "validate violates": "validate two-leaders.jsonl",
     "validate outage": "validate outage.jsonl",
     "validate-each": "validate --each ensemble two-leaders.jsonl",
@@ -77,6 +77,8 @@ ROUTES = {
         "event": {"at": 1},
         "judge": {"at": 1},
     },
+    # The last finding is not shrunk, so it includes a role_taken event.
+    ("recording", "many-findings.jsonl"): {"about": {}},
 }
 
 

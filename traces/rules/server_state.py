@@ -138,7 +138,8 @@ class ServerStatus:
             return
         last = max(last, self.last_leaderless_time or last)
         timeout = min(last - self.looking_since, MAX_NOTIFICATION_INTERVAL_SECONDS)
-        if event.wall - last > timeout + SILENCE_MARGIN_SECONDS:
+        # Only a server's log must show the timeouts. Events from other sources have no location.
+        if event.at and event.wall - last > timeout + SILENCE_MARGIN_SECONDS:
             self.looking_since = event.wall
 
     def mark_electing(self, event: Base) -> None:

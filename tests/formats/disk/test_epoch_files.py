@@ -90,14 +90,9 @@ def test_all_readers_agree_with_java(content: bytes, expected: int | None, tmp_p
         return read_epoch_files(read_configuration(tmp_path / "zoo.cfg").snap_dir)[1]
 
     def read_as_discovery() -> int | None:
-        return next(
-            iter(
-                discover_files(
-                    source for source in walk_sources(tmp_path) if source.basename != "zoo.cfg"
-                ).disks
-            ),
-            REFUSED,
-        )
+        files = discover_files(source for source in walk_sources(tmp_path) if source.basename != "zoo.cfg")
+        # Without a valid myid, the only data directory gets a placeholder id.
+        return next((sid for sid in files.disks if sid != files.anonymous_server), REFUSED)
 
     assert read_or_refused(read_as_validator) == expected
     assert read_or_refused(read_as_discovery) == expected
