@@ -30,6 +30,9 @@ def write_recording(folder: Path, *, rejected: bool = False, silent: bool = Fals
     path = folder / "events.jsonl"
     header = Recording(track="recording", seq=0, voters=(1, 2, 3), release="3.8.0")
     events = [Looking(track="s1/log", seq=3, server=1)] if silent else story.events()
+    if not rejected:
+        # The log of server 2 ends during an election, which would leave its state unknown.
+        events = [each for each in events if each.track != "s2/log"]
     with path.open("wb") as stream:
         jsonl.write([header, *events], stream)
     return str(path)
