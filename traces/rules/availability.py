@@ -150,7 +150,10 @@ def explain_unknown_state(status: ServerStatus) -> UnknownStateReason | None:
     if not status.logs_info or not (status.status_known or status.role_state.start_event):
         return UnknownStateReason.NO_ROLE_LOGGED
     leaderless_seconds = (status.log_end_time or 0) - (status.looking_since or 0)
-    if status.served_since_start and leaderless_seconds < ELECTION_GRACE_SECONDS:
+    # The assumed voters may be wrong, so an election that waits for stopped peers is no sign of a shutdown.
+    is_stalled = status.has_vote_timeout and any(_list_refusals(status))
+    grace = NO_QUORUM_GRACE_SECONDS if is_stalled else ELECTION_GRACE_SECONDS
+    if status.served_since_start and leaderless_seconds < grace:
         return None
     if status.served_since_start and not status.is_election_logged:
         return UnknownStateReason.NO_ROLE_LOGGED

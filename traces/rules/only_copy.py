@@ -57,17 +57,23 @@ def find_only_copy_on_disk(
 
     Directories that merely lag do not count, because they may have been copied earlier.
     """
+    empty = find_empty_quorum(histories, members)
+    epoch = max(empty.values(), default=0)
+    return tuple(
+        sorted(sid for sid, history in histories.items() if empty and history.last_zxid >> 32 > epoch)
+    )
+
+
+def find_empty_quorum(histories: Mapping[int, DiskHistory], members: RecordedEnsemble) -> dict[int, int]:
+    """Return the accepted epoch of each directory without transactions, if those are a quorum and another has some."""
     empty = {
         sid: history.epoch_files.accepted
         for sid, history in histories.items()
         if history.snapshot and not history.last_zxid and history.epoch_files and history.epoch_files.accepted
     }
-    if not members.is_quorum(frozenset(empty) & frozenset(members.voters)):
-        return ()
-    epoch = max(empty.values(), default=0)
-    return tuple(
-        sorted(sid for sid, history in histories.items() if empty and history.last_zxid >> 32 > epoch)
-    )
+    # A SNAP in the first epoch leaves the zxid 0x100000000 without any transaction.
+    has_data = any(history.last_zxid > 1 << 32 for history in histories.values())
+    return empty if has_data and members.is_quorum(frozenset(empty) & frozenset(members.voters)) else {}
 
 
 def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.traces.outages import ServerLog, save, serving
-from tests.traces.zookeeper_files import log_of
+from tests.traces.zookeeper_files import log_of, snapshot
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.results.incident import SplitBrain, UnaccountedServer, UnknownStateReason
@@ -340,3 +340,34 @@ def test_connection_from_the_own_id_is_never_healthy(tmp_path: Path) -> None:
         "QuorumCnxManager", "We got a connection request from a server with our own ID. This should be"
     )
     assert list_problems(validate(save(logs, tmp_path / "logs"))) == [(ProblemKind.DUPLICATE_ID, (1,))]
+
+
+@pytest.mark.parametrize(("seconds", "status"), [(1, Status.HEALTHY), (3, Status.INCONCLUSIVE)])
+def test_stalled_election_is_not_a_shutdown(seconds: int, status: Status, tmp_path: Path) -> None:
+    """Servers 1 and 2 seem to be a quorum, but cannot elect a leader: the actual voters may differ."""
+    logs = serving(0x100000001)
+    for sid in (1, 2):
+        lose_leader(logs[sid], 60)
+        logs[sid].say("FastLeaderElection", "Notification time out: 400")
+        logs[sid].second = 60
+        logs[sid].cannot_reach(3, times=seconds)
+    assert validate(save(logs, tmp_path / "logs")).status is status
+
+
+@pytest.mark.parametrize(
+    ("empty", "expected"), [((3,), []), ((2, 3), [(ProblemKind.UNACCOUNTED_SERVER, (2, 3))])]
+)
+def test_quorum_of_empty_data_directories_is_not_healthy(
+    empty: tuple[int, ...], expected: list[object], tmp_path: Path
+) -> None:
+    folder = save({sid: ServerLog(sid) for sid in (1, 2, 3)}, tmp_path / "disks")
+    for sid in (1, 2, 3):
+        (folder / f"s{sid}" / "zookeeper.log").unlink()
+        data = folder / f"s{sid}" / "version-2"
+        data.mkdir()
+        (data / "snapshot.0").write_bytes(snapshot(digest_zxid=None))
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (data / name).write_text("1")
+        if sid not in empty:
+            (data / "log.100000001").write_bytes(log_of(0x100000001))
+    assert list_problems(validate(folder)) == expected
