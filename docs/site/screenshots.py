@@ -10,12 +10,14 @@ import sys
 import tempfile
 import threading
 from pathlib import Path
-
-from playwright.sync_api import Page, sync_playwright
+from typing import TYPE_CHECKING
 
 from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.main import main
 from zabcheck.explorer.server import PageServer
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
 
 IMAGES = Path(__file__).parents[1] / "images"
 WIDTH, HEIGHT = 1280, 900
