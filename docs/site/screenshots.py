@@ -58,6 +58,9 @@ def capture_explorer(tab: Page, result: Path) -> None:
 
 def capture_all() -> None:
     """Check the default ZooKeeper model, and capture both pages of its counterexample."""
+    # `make test` imports this script without Playwright installed.
+    from playwright.sync_api import sync_playwright  # noqa: PLC0415
+
     chromium = shutil.which("chromium") or sys.exit("chromium is not installed")
     with tempfile.TemporaryDirectory() as directory, sync_playwright() as playwright:
         report, result = Path(directory, "report.html"), Path(directory, "result.json")
