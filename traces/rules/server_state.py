@@ -132,7 +132,7 @@ class ServerStatus:
         self.last_serving_leader = self.leader
 
     def extend_election(self, event: Base) -> None:
-        """Record a line about an election. After a silence that no election has, the duration counts anew."""
+        """Record an election message. A gap longer than the notification timeout restarts the election timer."""
         last, self.last_election_time = self.last_election_time, event.wall
         if self.looking_since is None or last is None or event.wall is None or self.role_state.is_in_role:
             return
