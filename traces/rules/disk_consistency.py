@@ -19,7 +19,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import may_differ_only_by_digest
-from zabcheck.traces.event import Epochs, Hex, Image, LogFile, Record, Sent, Snapshot
+from zabcheck.traces.event import Epochs, Hex, Image, LogFile, LogFileOpened, Record, Sent, Snapshot
 from zabcheck.traces.results.details.anomalies import AnomalyKind, UnreadableSnapshot
 from zabcheck.traces.results.details.disks import (
     EpochEndMismatch,
@@ -29,10 +29,12 @@ from zabcheck.traces.results.details.disks import (
     RecordMismatch,
     TransactionCopy,
 )
+from zabcheck.traces.results.details.doubts import MissingTransactionLog
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.connections import PROPOSAL_TYPES
 
 if TYPE_CHECKING:
+    from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 SAME_ZXID = "SameZxid"
@@ -59,6 +61,7 @@ class DiskHistory:
     last_record: Record | None = None
     highest_zxid_read: int = 0  # includes dead records and those that the snapshot covers
     log_file_count: int = 0  # without log files, the transactions after the snapshot are unknown
+    log_file_zxids: set[int] = field(default_factory=set)
     record_count: int = 0
     snapshot_zxids: list[int] = field(default_factory=list)  # includes unreadable snapshots
     # The first and last record of each run of consecutive zxids, over the whole log.
@@ -180,6 +183,8 @@ class DiskConsistencyRule(Rule):
         self._histories: list[DiskHistory] = []
         self._lowest_record_by_epoch: dict[int, Record] = {}  # over all disks, including dead records
         self._eviction_threshold = MAX_CACHED_RECORDS
+        # (server, zxid) of the transaction log files whose creation a server logged.
+        self._logged_files: set[tuple[int | None, int]] = set()
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -187,6 +192,7 @@ class DiskConsistencyRule(Rule):
             Snapshot: self._on_snapshot,
             Epochs: self._on_epoch_files,
             LogFile: self._on_log_file,
+            LogFileOpened: lambda event: self._logged_files.add((event.server, event.zxid)),
             Record: self._on_record,
             Sent: self._on_packet,
         }
@@ -224,6 +230,7 @@ class DiskConsistencyRule(Rule):
         history = self._history_by_track.get(event.track)
         if history is not None:
             history.log_file_count += 1
+            history.log_file_zxids.add(event.zxid)
 
     def _on_packet(self, event: Sent) -> None:
         """Compare a captured proposal with the log records. New zxids are skipped once the cache is full."""
@@ -328,9 +335,25 @@ class DiskConsistencyRule(Rule):
                 events=(previous, record),
                 server=history.server,
                 known_bug=LOG_GAP_BUG,
-                doubt=self.context.find_evidence_gap("disk", history.server),
+                doubt=self.context.find_evidence_gap("disk", history.server)
+                or self._find_omitted_file(history, previous, record),
             ),
         )
+
+    def _find_omitted_file(
+        self, history: DiskHistory, previous: Record | Snapshot, record: Record
+    ) -> Doubt | None:
+        """Return a doubt if a file that was not copied could fill a gap that the server does not read at startup.
+
+        If the server logged the creation of the file after the gap, `MissingFileDetector` decides instead.
+        """
+        if (
+            record.zxid in history.log_file_zxids
+            and record.zxid <= history.snapshot_zxid
+            and (history.server, record.zxid) not in self._logged_files
+        ):
+            return MissingTransactionLog(history.server, previous.zxid + 1)
+        return None
 
     def finish(self) -> None:
         """Check each disk's epoch files and older records, then compare the final histories epoch by epoch."""

@@ -19,7 +19,7 @@ from tests.traces.evidence_mutations import keep_sources
 from tests.traces.mutations import MUTATIONS, unpacked
 from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
-from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record
+from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record, Snapshot
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.anomalies import CheckSkipped
@@ -177,6 +177,22 @@ def test_gap_is_inconclusive_if_the_copy_lacks_a_file(
     add_disk(story, 1, [], 1)
     for zxid in (ONE + 1, ONE + 3):
         story.add("s1/disk", LogFile, zxid=zxid)
+        story.add("s1/disk", Record, zxid=zxid, body=zxid)
+    assert [(f.property, f.doubt_reason) for f in story.outcome().findings] == [("LogContiguity", doubt)]
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "is_between_files", "doubt"),
+    [(ONE + 3, True, MissingTransactionLog(1, ONE + 2)), (ONE + 3, False, None), (ONE + 1, True, None)],
+)
+def test_gap_between_files_before_the_snapshot_is_inconclusive(snapshot, is_between_files, doubt) -> None:
+    story = Story()
+    add_disk(story, 1, [], 1)
+    for zxid in (0, snapshot):
+        story.add("s1/disk", Snapshot, zxid=zxid)
+    for zxid in (ONE + 1, ONE + 3):
+        if zxid == ONE + 1 or is_between_files:
+            story.add("s1/disk", LogFile, zxid=zxid)
         story.add("s1/disk", Record, zxid=zxid, body=zxid)
     assert [(f.property, f.doubt_reason) for f in story.outcome().findings] == [("LogContiguity", doubt)]
 
