@@ -12,6 +12,7 @@ from zabcheck.format_versions import RESULT
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.property_aliases import derive_outcome, find_aliases
+from zabcheck.reports.text.job_log import escape_json
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, ScenarioResult, Trace
@@ -72,6 +73,6 @@ def _add_versions(document: object) -> object:
 
 
 def encode_verbatim(document: object) -> bytes:
-    """Encode a JSON document as UTF-8, indented, with a final newline."""
+    """Encode a JSON document as UTF-8, indented, safe to print, and with a final newline."""
     text = json.dumps(document, indent=2, ensure_ascii=False, allow_nan=False)
-    return text.encode("utf-8", "backslashreplace") + b"\n"
+    return escape_json(text.encode("utf-8", "backslashreplace")) + b"\n"

@@ -8,6 +8,7 @@ from xml.etree import ElementTree as ET
 
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports.ci_formats.source_location import Location, relative_to_checkout
+from zabcheck.reports.text.job_log import escape_xml
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
             ET.SubElement(element, "system-out").text = sanitize_text("\n".join(suite.remarks))
     ET.indent(root)
     document: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
-    return document + b"\n"
+    return escape_xml(document.decode()).encode() + b"\n"
 
 
 def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
@@ -57,7 +58,7 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
         {
             "classname": _format_classname(suite.name),
             "name": sanitize_text(case.name),
-            "file": str(relative_to_checkout(location)),
+            "file": sanitize_text(str(relative_to_checkout(location))),
             "line": str(location.line),
             "time": f"{case.seconds:.3f}",
         },
@@ -71,7 +72,7 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
             problem.text = sanitize_text(case.details)
     if case.diagram_path:
         attachment = relative_to_checkout(Location(case.diagram_path))
-        ET.SubElement(child, "system-out").text = f"[[ATTACHMENT|{attachment}]]"  # GitLab's syntax
+        ET.SubElement(child, "system-out").text = sanitize_text(f"[[ATTACHMENT|{attachment}]]")  # GitLab
 
 
 def _format_classname(name: str) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS
+from zabcheck.reports.text.job_log import escape_workflow_commands
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line, sanitize_text
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ def render_markdown(suites: Sequence[Suite]) -> bytes:
     """Render each suite as a table, followed by the details of its failed and undecided cases."""
     lines = [line for suite in suites for line in _render_suite(suite)]
     versions = f"[//]: # ({EXPORT.comment})"  # an unused link definition, which is not rendered
-    return "\n".join([*lines, versions, ""]).encode()
+    return escape_workflow_commands("\n".join([*lines, versions, ""])).encode()
 
 
 def _render_suite(suite: Suite) -> Iterator[str]:

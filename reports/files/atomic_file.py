@@ -33,6 +33,7 @@ class OutputFile:
     def __init__(self, name: str) -> None:
         self.name = name
         self.is_standard_output = name in ("-", "/dev/stdout")
+        self.is_standard_stream = name in STANDARD_STREAMS
 
     def check_writable(self) -> None:
         """Raise the `OSError` that `write` would raise, as far as it can be predicted."""
@@ -46,8 +47,8 @@ class OutputFile:
         with suppress(FileNotFoundError):
             os.close(os.open(target, os.O_WRONLY))
         descriptor, temporary = create_temporary_file(target)
-        os.close(descriptor)
         temporary.unlink()
+        os.close(descriptor)
 
     def remove(self) -> None:
         """Delete the file if it is a writable regular file, remembering its permissions. Errors are ignored."""
@@ -77,7 +78,7 @@ class OutputFile:
             return
         target = self._resolve_target()
         if _is_special_file(target):
-            with target.open("ab" if self.name in STANDARD_STREAMS else "wb", buffering=0) as device:
+            with target.open("ab" if self.is_standard_stream else "wb", buffering=0) as device:
                 yield cast("BinaryIO", device)
             return
         with open_replacement(target) as file:

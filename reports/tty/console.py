@@ -1,20 +1,25 @@
 """Console creation and line layout for terminals, logs and pipes.
 
 Colour, width and cursor control follow the terminal and ``NO_COLOR``; pipes and files get plain text. The ``print_*``
-functions sanitize their text.
+functions shorten long text. The console itself escapes control characters and workflow commands.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from typing import TextIO
+from typing import TYPE_CHECKING, TextIO
 
 from rich.cells import cell_len
 from rich.console import Console
+from rich.segment import Segment
 from rich.text import Text
 
-from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, sanitize_line
+from zabcheck.reports.text.job_log import escape_workflow_commands
+from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, replace_controls, sanitize_line
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 VERDICT_STYLES = {
     **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), "green"),
@@ -36,6 +41,14 @@ class PlainConsole(Console):
 
     def __init__(self, stream: TextIO, width: int | None) -> None:
         super().__init__(file=stream, width=width, highlight=False, markup=False, emoji=False)
+
+    def _render_buffer(self, buffer: Iterable[Segment]) -> str:
+        """Escape the output after layout. This is the last point at which text and styles are separate."""
+        segments = (
+            Segment(text if control else "\n".join(map(replace_controls, text.split("\n"))), style, control)
+            for text, style, control in buffer
+        )
+        return escape_workflow_commands(super()._render_buffer(segments))
 
     def on_broken_pipe(self) -> None:
         """Re-raise the error. Rich's default exits with status 1, which would signal a violation."""

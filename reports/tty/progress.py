@@ -19,6 +19,7 @@ from zabcheck.reports.text.humanize import (
     format_duration,
     format_rate,
 )
+from zabcheck.reports.text.job_log import escape_line
 from zabcheck.reports.tty.console import create_console
 from zabcheck.reports.tty.size_estimate import estimate_remaining_states
 
@@ -151,13 +152,13 @@ class LogReporter(ProgressReporter):
         self._estimator.add_sample(progress)
         try:
             for line in self._take_new_remarks(progress):
-                print(line, file=self._stream, flush=True)
+                print(escape_line(line), file=self._stream, flush=True)
             if progress.seconds < self._next_line_at:
                 return
             self._next_line_at = progress.seconds + LOG_INTERVAL_SECONDS
             items = _format_statistics(progress, self._estimator)
             items.append(self._estimator.describe_remaining(progress))
-            print("  ".join(items).rstrip(), file=self._stream, flush=True)
+            print(escape_line("  ".join(items).rstrip()), file=self._stream, flush=True)
         except OSError:
             self._stream = None
 
@@ -172,7 +173,10 @@ class LiveReporter(ProgressReporter):
         self._estimator = RateEstimator()
         self._last_redraw_at = -1.0
         self._live: Live | None = Live(
-            console=console, auto_refresh=False, transient=True, redirect_stdout=sys.stdout.isatty()
+            console=console,
+            auto_refresh=False,
+            transient=True,
+            redirect_stdout=sys.stdout is not None and sys.stdout.isatty(),
         )
 
     def __enter__(self) -> Self:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from rich.text import Text
 
 from zabcheck.checker.result import StopCause, StopReason
+from zabcheck.reports.text.job_log import escape_line
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_labelled, print_wrapped
 
@@ -77,7 +78,9 @@ def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0
 
 def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
     """Print each command after its label, never wrapped. Omit commands that sanitizing would alter."""
-    printable = [(label, command) for label, command in commands if sanitize_line(command) == command]
+    printable = [
+        (label, command) for label, command in commands if escape_line(sanitize_line(command)) == command
+    ]
     label_width = max(label_width, _measure_labels(printable))
     for label, command in printable:
         line = Text(f"  {label + ':':<{label_width + 1}} ", style="dim").append(command, style="not dim")

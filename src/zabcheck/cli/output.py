@@ -1,4 +1,7 @@
-"""Writing to standard output and to files, with every I/O failure converted to a `UsageError`."""
+"""Writing to standard output and to files, with every I/O failure converted to a `UsageError`.
+
+While a command runs, a failure of one output is deferred, so that the result still reaches the other outputs.
+"""
 
 from __future__ import annotations
 
@@ -6,19 +9,25 @@ import codecs
 import io
 import os
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker.errors import CheckerError, UsageError
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
     from typing import BinaryIO, TextIO
 
     from zabcheck.reports.files.atomic_directory import OutputDirectory
     from zabcheck.reports.files.atomic_file import OutputFile
 
+
+_STDOUT_CLOSED = "cannot write the result: standard output is closed"
+
+# The write errors of the running command; None outside `collect_write_errors`.
+_deferred_errors: ContextVar[list[UsageError] | None] = ContextVar("deferred_errors", default=None)
 
 _ASCII_FALLBACKS = str.maketrans(
     {
@@ -51,10 +60,71 @@ def enable_ascii_fallback(stream: TextIO) -> None:
 
 
 @contextmanager
+def collect_write_errors() -> Iterator[None]:
+    """Run a command to its end, then raise one `UsageError` for all outputs that it could not write."""
+    errors: list[UsageError] = []
+    token = _deferred_errors.set(errors)
+    try:
+        yield
+    except CheckerError as error:
+        if not errors:
+            raise
+        raise UsageError(_join_messages([*errors, error]), hint=error.hint) from error
+    finally:
+        _deferred_errors.reset(token)
+    if errors:
+        raise UsageError(_join_messages(errors), hint=errors[0].hint)
+
+
+def _join_messages(errors: Iterable[CheckerError]) -> str:
+    return "; ".join(dict.fromkeys(error.message for error in errors))
+
+
+def defer_error(error: UsageError) -> None:
+    """Report ``error`` when the running command ends. Outside `collect_write_errors`, raise it at once."""
+    if (errors := _deferred_errors.get()) is None:
+        raise error
+    errors.append(error)
+
+
+@contextmanager
+def continue_on_error() -> Iterator[None]:
+    """Defer a `UsageError` from the block, which writes one of several outputs."""
+    try:
+        yield
+    except UsageError as error:
+        defer_error(error)
+
+
+def print_lines(lines: Iterable[str]) -> bool:
+    """Print lines with control characters and workflow commands escaped; return whether they were written."""
+    from zabcheck.reports.text.job_log import escape_line
+
+    with open_stdout() as stream:
+        stream.writelines(f"{escape_line(line)}\n" for line in lines)
+        stream.flush()
+        return stream is sys.stdout
+    return False
+
+
+def print_annotations(commands: str) -> None:
+    """Print zabcheck's own workflow commands on standard error, without the escaping of `print_stderr`."""
+    if sys.stderr is not None:
+        with suppress(OSError, ValueError):
+            sys.stderr.write(commands)
+            sys.stderr.flush()
+
+
+@contextmanager
 def open_stdout() -> Iterator[TextIO]:
-    """Yield standard output and flush it afterwards. A broken pipe (``| head``) silently ends the block."""
+    """Yield standard output and flush it afterwards. A failure ends the block and is passed to `defer_error`.
+
+    A broken pipe (``| head``) is no error. Print untrusted text through a console or with `print_lines`.
+    """
     if sys.stdout is None:
-        raise UsageError("cannot write the result: standard output is closed")
+        defer_error(UsageError(_STDOUT_CLOSED))
+        yield io.StringIO()
+        return
     try:
         yield sys.stdout
         sys.stdout.flush()
@@ -62,7 +132,7 @@ def open_stdout() -> Iterator[TextIO]:
         _redirect_stdout_to_devnull()
     except OSError as error:
         _redirect_stdout_to_devnull()
-        raise UsageError(f"cannot write to standard output: {error.strerror or error}") from error
+        defer_error(UsageError(f"cannot write to standard output: {error.strerror or error}"))
 
 
 def _redirect_stdout_to_devnull() -> None:
@@ -121,8 +191,9 @@ def open_empty_folder(name: str, option: str) -> Iterator[Path]:
 def write_file(target: OutputFile, data: bytes) -> None:
     """Write ``data`` to a file or to standard output, raising `UsageError` on failure."""
     if target.is_standard_output:
-        with open_stdout():
-            target.write(data)
+        with open_stdout() as stream:
+            if stream is sys.stdout:
+                target.write(data)
         return
     try:
         target.write(data)
@@ -140,14 +211,31 @@ def write_folder(target: OutputDirectory, files: Mapping[str, bytes]) -> None:
 
 @contextmanager
 def open_stream(target: OutputFile) -> Iterator[BinaryIO]:
-    """Yield a binary stream to ``target``, for output too large to build in memory. A broken pipe is ignored."""
+    """Yield a stream for JSON Lines that are too large to build in memory. A broken pipe is ignored."""
+    if target.is_standard_output and sys.stdout is None:
+        raise UsageError(_STDOUT_CLOSED)
     try:
         with target.open() as stream:
-            yield stream
+            yield _JsonLinesEscaper(stream) if target.is_standard_stream else stream  # type: ignore[misc]
     except BrokenPipeError:
-        _redirect_stdout_to_devnull()
+        if target.is_standard_output:
+            _redirect_stdout_to_devnull()
     except OSError as error:
+        if target.is_standard_output:
+            _redirect_stdout_to_devnull()
         raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
+
+
+class _JsonLinesEscaper:
+    """A stream that makes JSON safe to print. Each write must consist of whole lines."""
+
+    def __init__(self, stream: BinaryIO) -> None:
+        from zabcheck.reports.text.job_log import escape_json
+
+        self._stream, self._escape = stream, escape_json
+
+    def write(self, lines: bytes) -> None:
+        self._stream.write(self._escape(lines))
 
 
 def _describe_error(error: Exception) -> str:

@@ -14,7 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.cli.exit_status import ExitStatus, print_stderr
+from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.output import print_annotations
 from zabcheck.cli.paths import CommandPaths
 from zabcheck.reports.files.atomic_directory import OutputDirectory
 from zabcheck.reports.files.atomic_file import OutputFile
@@ -81,7 +82,7 @@ class RequestedReports:
         case = Case("command", verdict, message, locations=locations)
         suites = [Suite(self._title, (case,), subject=self._input_name)]
         if self._github:
-            print_stderr(render_github_annotations(suites).rstrip("\n"))
+            print_annotations(render_github_annotations(suites))
         cells: dict[str, object] = {"cells": []} if self.paths.command == "gate" else {}
         contents = {"--json": encode_with_versions({"verdict": verdict, "reason": message, **cells})}
         contents |= {f"--{name}": serialize(suites) for name, serialize in RENDERERS.items()}

@@ -10,8 +10,11 @@ from zabcheck.cli.arguments import add_option
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.output import (
     check_destination,
+    continue_on_error,
     open_stdout,
     open_stream,
+    print_annotations,
+    print_lines,
     require_writable_folder,
     write_file,
     write_folder,
@@ -83,7 +86,8 @@ def add_diagram_options(
 class ReportWriter:
     """Writer of all outputs that the parsed arguments request.
 
-    The constructor checks that every file is writable, so that a bad path fails before a long search.
+    The constructor checks that every file is writable, so that a bad path fails before a long search. A later
+    failure is deferred to the end of the command, so the other outputs are still written.
     """
 
     def __init__(
@@ -152,16 +156,13 @@ class ReportWriter:
         """Print the result at the requested verbosity, and its diagram, unless a report goes to standard output."""
         if not self.prints_text:
             return
-        from zabcheck.reports.text.sanitize import replace_controls
         from zabcheck.reports.tty.console import create_console
         from zabcheck.reports.tty.summary import print_summary
 
         with open_stdout() as stream:
             console = create_console(stream)
             if self._quiet:
-                stream.writelines(
-                    f"{line}\n" for line in ([brief.verdict_line] if brief else map(replace_controls, names))
-                )
+                print_lines([brief.verdict_line] if brief else names)
             elif brief and not self._verbose:
                 print_summary(console, brief)
             else:
@@ -173,9 +174,10 @@ class ReportWriter:
 
     def save(self, file: OutputFile, data: bytes) -> None:
         """Write one report, and add its path to `written_paths` unless it goes to standard output."""
-        write_file(file, data)
-        if not file.is_standard_output:
-            self.written_paths.append(file.name)
+        with continue_on_error():
+            write_file(file, data)
+            if not file.is_standard_output:
+                self.written_paths.append(file.name)
 
     def write(
         self,
@@ -189,8 +191,8 @@ class ReportWriter:
 
         if self._json:
             self.save(self._json, encode_with_versions(document))
-        if self._github and (lines := render_github_annotations(suites)):
-            print_stderr(lines.rstrip("\n"))
+        if self._github:
+            print_annotations(render_github_annotations(suites))
         for name, file in self._ci.items():
             if file:
                 self.save(file, RENDERERS[name](suites))
@@ -199,8 +201,9 @@ class ReportWriter:
 
             self.save(self._html, html(page))
         if page and self._evidence and any(suite.has_failed for suite in suites):
-            write_folder(self._evidence, _build_evidence_files(document, suites, page, events))
-            self.written_paths.append(self._evidence.name)
+            with continue_on_error():
+                write_folder(self._evidence, _build_evidence_files(document, suites, page, events))
+                self.written_paths.append(self._evidence.name)
         for suffix, file in self._exports:
             if file and not (page and page.diagram):
                 effect = "was not written" if file.is_missing else "is unchanged"
@@ -208,9 +211,10 @@ class ReportWriter:
             elif file and suffix in EVENT_FORMATS:
                 from zabcheck.traces import jsonl
 
-                with open_stream(file) as stream:
-                    jsonl.write(events(), stream)
-                self.written_paths.append(file.name)
+                with continue_on_error():
+                    with open_stream(file) as stream:
+                        jsonl.write(events(), stream)
+                    self.written_paths.append(file.name)
             elif file and page and page.diagram:
                 from zabcheck.reports.diagram.export import EXPORTERS
 

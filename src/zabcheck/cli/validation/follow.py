@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.cli.output import open_stdout
+from zabcheck.cli import output
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -193,11 +193,6 @@ def _print_changes(
 
 
 def print_lines(*lines: str) -> None:
-    """Print and flush lines. If the reader has closed the pipe, raise the exception that stops the search."""
-    was_written = False
-    with open_stdout() as stream:
-        stream.writelines(f"{line}\n" for line in lines)
-        stream.flush()
-        was_written = True
-    if not was_written:
+    """Print and flush lines. If standard output fails, raise the exception that stops the search."""
+    if not output.print_lines(lines):
         raise StopSearch
