@@ -96,6 +96,14 @@ class Recording(Base, tag="recording"):
     """The model's name, if the recording consists of a model's own steps."""
     bounds: dict[str, int | str] = {}
     """The scope options of that model."""
+    variants: tuple[str, ...] = ()
+    """The variants that were applied to the scope."""
+    builtin: bool | None = None
+    """Whether the model is the built-in one of that name. Releases up to 0.2.0 do not say."""
+    file_options: tuple[str, ...] = ()
+    """The scope options that were read from a file, and so are missing from ``bounds``."""
+    initial: dict[str, str] = {}
+    """The fields of the initial state as formatted values, by field path."""
     logs: dict[int, int] = {}
     """The number of logs of each server that has several. They overlap, so each is validated separately."""
 
@@ -619,6 +627,8 @@ class Step(Base, tag="step"):
     """The branch taken at each nondeterministic choice."""
     seen: dict[str, str] = {}
     """The observed fields of the resulting state as formatted values, by field path."""
+    position: int | None = None
+    """The step's position in the whole run, from 0, if the order across tracks is known."""
 
 
 Event = (

@@ -13,29 +13,47 @@ from zabcheck.reports.diagram.svg import render_sequence_svg
 from zabcheck.reports.text.lifecycle import EXPECTED_LABEL, describe_lifecycle_events
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
+from zabcheck.traces.event import Recording, Step
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from zabcheck.reports.diagram.data import Arrow, Diagram, Row
+    from zabcheck.traces.event import Base
 
 MAX_MERMAID_TEXT = 80  # characters per line
 _MERMAID_UNSAFE = re.compile(r"[^\w .,:=()+*/⟨⟩→·…'?!\[\]-]")
 # ShiViz expects an uploaded log to start with the regular expression that parses it.
 SHIVIZ_PATTERN = r"(?<host>\S+) (?<clock>\{.*\})\n(?<event>.*)"
+# The fields of `Recording` that identify the model of an ITF trace.
+ITF_HEADER_KEYS = ("model", "bounds", "variants", "builtin", "file_options")
 
 
-def render_itf(diagram: Diagram) -> str:
+def render_itf(diagram: Diagram, events: Iterable[Base] = ()) -> str:
     """Render the trace in Apalache's Informal Trace Format (ADR 015), each state with the action that produced it.
 
     Values are strings, as in a `Trace`; `zabcheck.traces.readers.itf` reads them back. A lasso has a ``loop`` key.
+    ``events`` are the header and steps of the same trace. They add the model and the exact values that ``validate``
+    needs, whereas the diagram's values are sanitized for display.
     """
-    values = dict(diagram.initial)
+    events = list(events)
+    header = next((event for event in events if isinstance(event, Recording)), None)
+    steps = [event for event in events if isinstance(event, Step)]
+    values = dict(header.initial if header else diagram.initial)
     states: list[dict[str, Any]] = [{"#meta": {"index": 0}, "action": "init", **values}]
     for index, row in enumerate(diagram.rows, 1):
-        values |= {change.field: change.after for change in row.changes}
+        meta: dict[str, Any] = {"index": index}
+        if steps:
+            step = steps[index - 1]
+            meta |= {"transition": step.transition, "arguments": step.arguments, "choices": step.choices}
+            values |= step.seen
+        else:
+            values |= {change.field: change.after for change in row.changes}
         action = f"{row.name}({row.detail})" if row.detail else row.name
-        states.append({"#meta": {"index": index}, "action": action, **values})
+        states.append({"#meta": meta, "action": action, **values})
+    origin = {key: getattr(header, key) for key in ITF_HEADER_KEYS} if header else {}
     document: dict[str, Any] = {
-        "#meta": {"format": "ITF", "description": diagram.clause, **EXPORT.fields},
+        "#meta": {"format": "ITF", "description": diagram.clause, **EXPORT.fields, **origin},
         "vars": ["action", *values],
         "states": states,
     }

@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from zabcheck.checker.counterexample.builder import render_named_values
+from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.simulation import SplitMix64
+from zabcheck.model import MODEL_NAMES, shipped
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.track import Track
 
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Instance, Model
     from zabcheck.checker.evaluation.evaluator import PathStep
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import Trace
     from zabcheck.traces.event import Base
 
@@ -120,6 +123,34 @@ def record_run(
         for taken, step in zip(path, trace.steps, strict=True)
     )
     return [writer.build_header(scope, made_by), *steps]
+
+
+def export_run(query: Query, trace: Trace) -> list[Base]:
+    """Return the events of ``--export``: a counterexample or witness of ``query``."""
+    path = replay_trace(query.model, query.varied_scope, trace).path
+    _, *steps = record_run(query.model, query.varied_scope, path, trace, "zabcheck")
+    header = msgspec.structs.replace(_build_query_header(query, "zabcheck"), initial=dict(trace.initial))
+    return [header, *_number_steps(steps)]
+
+
+def export_walk(query: Query, seed: int, steps: int) -> list[Base]:
+    """Return the events of ``--record``: a random walk of at most ``steps`` steps."""
+    walk = record_walk(query.model, query.varied_scope, seed, steps)
+    return [_build_query_header(query, "zabcheck simulate"), *_number_steps(walk)]
+
+
+def _build_query_header(query: Query, made_by: str) -> Recording:
+    model = query.model
+    return msgspec.structs.replace(
+        StepRecorder(model).build_header(query.scope, made_by),
+        variants=query.variants,
+        builtin=model.name in MODEL_NAMES and shipped(model.name) is model,
+        file_options=tuple(query.files),
+    )
+
+
+def _number_steps(steps: Iterable[Base]) -> list[Base]:
+    return [msgspec.structs.replace(step, position=position) for position, step in enumerate(steps)]
 
 
 def hide_steps(events: Iterable[Step], indexes: Container[int]) -> list[Step]:
