@@ -72,6 +72,11 @@ def build_parser() -> CommandParser:
     return parser
 
 
+def parse_without_user_code(arguments: Sequence[str]) -> argparse.Namespace:
+    """Parse a command line without importing a user's model, whose scope options therefore stay unchecked."""
+    return build_parser().parse(arguments)
+
+
 def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
     """Return the znode paths of the ``--recipe lock=PATH`` options, without trailing slashes."""
     for recipe in recipes:
