@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 import re
+import traceback
+from contextlib import suppress
 from difflib import get_close_matches
+from functools import reduce
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -14,6 +19,7 @@ if TYPE_CHECKING:
 
 ISSUE_NUMBER = re.compile(r"\d{2,}")
 MAX_LISTED_NAMES = 12
+UNEXPECTED_KEYWORD = re.compile(r"(?:.*<locals>\.)?([\w.]+)\(\) got an unexpected keyword argument '(\w+)'")
 
 
 def format_suggestion(name: str, known: Iterable[str]) -> str:
@@ -38,3 +44,22 @@ def require_known(name: str, known: Iterable[str], noun: str, owner: str) -> Non
         else:
             listing = f"choose from {', '.join(known)}" if known else "none is defined"
         raise UsageError(f"{owner} has no {noun} '{name}'", hint=format_suggestion(name, known) or listing)
+
+
+def suggest_keyword(error: BaseException) -> str:
+    """Return a hint if ``error`` is Python's `TypeError` for an unknown keyword argument; otherwise ``""``."""
+    match = isinstance(error, TypeError) and UNEXPECTED_KEYWORD.match(str(error))
+    if not match:
+        return ""
+    # The error names the callee but does not refer to it, so look it up as the caller would.
+    first, *attributes = match[1].split(".")
+    callees = [getattr(import_module("zabcheck.checker"), first, None)]
+    for frame, _ in traceback.walk_tb(error.__traceback__):
+        callees.insert(0, frame.f_locals.get(first, frame.f_globals.get(first)))
+    for callee in callees:
+        with suppress(AttributeError, TypeError, ValueError):
+            parameters = inspect.signature(reduce(getattr, attributes, callee)).parameters.values()  # type: ignore[arg-type]
+            known = [p.name for p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)]
+            if known := [name for name in known if name != "self"]:
+                return format_suggestion(match[2], known) or f"choose from {', '.join(known)}"
+    return ""
