@@ -135,6 +135,7 @@ class NoteKind(Enum):
     CHECKPOINT_RESUMED = auto()  # path, and the number of states that it held
     CHECKPOINT_RENAMED = auto()  # path: the backup of a stale checkpoint that would have been overwritten
     CHECKPOINT_STALE = auto()  # path, and the reason in detail
+    CHECKPOINT_FAILED = auto()  # path, and the error message in detail
     RESUMABLE = auto()  # the interrupted search is cached, and the same command resumes it
     REMEDIES = auto()  # remedies
     DISTRIBUTED = auto()  # ranks, and the largest peak_memory_bytes of any rank
@@ -172,6 +173,8 @@ class SearchNote:
                     f"the checkpoint {self.path} cannot be resumed ({self.detail}); "
                     "the file is kept and the search starts over"
                 )
+            case NoteKind.CHECKPOINT_FAILED:
+                return self.detail
             case NoteKind.RESUMABLE:
                 return "run the same command to resume the search, or add --no-cache to start over"
             case NoteKind.REMEDIES:
