@@ -27,7 +27,12 @@ from zabcheck.traces.readers.client_history import is_client_history
 from zabcheck.traces.readers.four_letter_words import is_server_report
 from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, split_server_logs
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
-from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYTES, LayoutCache
+from zabcheck.traces.readers.logs.lines import (
+    ANSI_ESCAPE_PATTERN,
+    MAX_LINE_BYTES,
+    OUT_OF_MEMORY_ERROR,
+    LayoutCache,
+)
 from zabcheck.traces.readers.logs.patterns import KNOWN_MESSAGE_PATTERN
 
 if TYPE_CHECKING:
@@ -70,6 +75,8 @@ class DiscoveredFiles:
     logs: dict[int, dict[str, list[ServerLog]]] = field(default_factory=lambda: defaultdict(dict))
     # By server id, then by folder.
     disks: dict[int, dict[str, list[Source]]] = field(default_factory=lambda: defaultdict(dict))
+    # Standard output that has no log lines but reports an ``OutOfMemoryError``, by server id.
+    jvm_outputs: dict[int, ServerLog] = field(default_factory=dict)
     # Saved output of ``srvr``, ``stat`` and ``mntr``, by server id.
     server_reports: dict[int, list[Source]] = field(default_factory=dict)
     captures: list[Source] = field(default_factory=list)
@@ -139,6 +146,7 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     _assign_logs(files, logs, owners, myid_folders, read_errors)
     _assign_disks(files, disks, owners, read_errors)
     _assign_reports(files, reports, owners, read_errors)
+    _assign_jvm_outputs(files, unique, owners, read_errors)
     others = (*files.unrecognized, *(source.name for source in files.configurations))
     files.named_servers = {owner for owner in map(owners.find_owner, others) if owner is not None}
     return files
@@ -191,6 +199,31 @@ def _assign_reports(
         if len(homes) > 1 and sid not in files.duplicate_ids:
             files.duplicate_ids[sid] = homes
             read_errors.append(describe_duplicate_id(sid, homes))
+
+
+def _assign_jvm_outputs(
+    files: DiscoveredFiles, sources: Iterable[Source], owners: FolderOwners, read_errors: list[str]
+) -> None:
+    """Assign each unrecognized ``.out`` file that reports an ``OutOfMemoryError`` to a server that has a log.
+
+    The JVM's messages have no timestamps. They follow the end of the log, because ``zkServer.sh`` truncates the file
+    at every start and kills the server at the first such error.
+    """
+    unrecognized = set(files.unrecognized)
+    for source in sources:
+        if source.name not in unrecognized or not source.basename.removesuffix(".gz").endswith(".out"):
+            continue
+        output = ServerLog.from_source(source)
+        if OUT_OF_MEMORY_ERROR not in read_prefix(output, SNIFF_BYTES):
+            continue
+        sid = owners.find_owner(source.name) or files.anonymous_server
+        if sid in files.logs:
+            files.jvm_outputs[sid] = output
+            files.unrecognized.remove(source.name)
+        else:
+            reason = "the JVM reports an OutOfMemoryError, but the log of its server was not found"
+            hint = "put the server's log in the same directory"
+            _record_error(files, read_errors, UnreadableError(source.name, None, reason, hint=hint))
 
 
 def _find_common_folder(sources: list[Source]) -> str:

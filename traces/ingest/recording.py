@@ -190,12 +190,10 @@ class OpenRecording:
         streams: list[Iterator[Base]] = []
         for sid, rotation_groups in sorted(self.files.logs.items()):
             index = min(view, len(rotation_groups) - 1)
-            streams.append(
-                _read_rotated_log(
-                    rotation_groups[sorted(rotation_groups)[index]],
-                    Track(format_log_track(sid, index + 1), sid),
-                )
-            )
+            sources = rotation_groups[sorted(rotation_groups)[index]]
+            if output := self.files.jvm_outputs.get(sid):
+                sources = [*sources, output]
+            streams.append(_read_rotated_log(sources, Track(format_log_track(sid, index + 1), sid)))
         return streams
 
     def read_captures(self) -> Iterator[Base]:
