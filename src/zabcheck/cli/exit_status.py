@@ -61,12 +61,17 @@ def _flatten(text: str) -> str:
 def redraw_status_line(line: str) -> None:
     """Overwrite the current line of standard error if that is a terminal. An empty ``line`` clears it."""
     if sys.stderr is not None and sys.stderr.isatty():
+        from zabcheck.reports.text.job_log import escape_line
+
         with suppress(OSError, ValueError):
-            sys.stderr.write(f"\r{line:<78.78}" + "\r" * (not line))
+            sys.stderr.write(f"\r{escape_line(line):<78.78}" + "\r" * (not line))
             sys.stderr.flush()
 
 
 def print_stderr(line: str) -> None:
-    """Print a line on standard error, ignoring a closed stream."""
-    with suppress(OSError, ValueError):
-        print(line, file=sys.stderr, flush=True)  # noqa: T201 - command-line output
+    """Print one line on standard error, with control characters and workflow commands escaped. Errors are ignored."""
+    from zabcheck.reports.text.job_log import escape_line
+
+    if sys.stderr is not None:  # `print` would use standard output
+        with suppress(OSError, ValueError):
+            print(escape_line(line), file=sys.stderr, flush=True)  # noqa: T201 - command-line output

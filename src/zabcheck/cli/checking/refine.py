@@ -69,7 +69,9 @@ def run(arguments: Sequence[str]) -> int:
     with show_progress(query, quiet=args.quiet) as listener:
         result = _check_against_abstract_zab(query, args, listener)
     if result is None:
-        print_stderr("zabcheck: note: no property is violated, so there is no counterexample to check")
+        reason = "no property is violated, so there is no counterexample to check"
+        print_stderr(f"zabcheck: note: {reason}")
+        writer.write({"verdict": "undecided", "reason": reason})
         return ExitStatus.UNDECIDED
     from zabcheck.reports.commands.refine import print_refinement, serialize_refinement, summarize_refinement
     from zabcheck.reports.html import build_refinement_page

@@ -10,7 +10,7 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.options import add_engine_option, add_query_options, add_time_limit, build_query
-from zabcheck.cli.output import check_destination, open_stream
+from zabcheck.cli.output import check_destination, continue_on_error, open_stream
 
 if TYPE_CHECKING:
     import argparse
@@ -69,5 +69,5 @@ def _record_walk(args: argparse.Namespace, query: Query) -> None:
     from zabcheck.traces.step_matching.recorder import StepRecorder, record_walk
 
     header = StepRecorder(query.model).build_header(query.scope, made_by="zabcheck simulate")
-    with open_stream(output) as stream:
+    with continue_on_error(), open_stream(output) as stream:
         jsonl.write([header, *record_walk(query.model, query.varied_scope, args.seed, args.length)], stream)
