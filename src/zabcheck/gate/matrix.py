@@ -183,7 +183,7 @@ def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expecta
     try:
         with chdir(table.path.parent):
             if table.command == "validate":
-                return validate.build_parser().parse(arguments)
+                return validate.parse_without_user_code(arguments)
             if is_model_path(arguments[0]):
                 return check.build_parser().parse_known_args(arguments)[0]
             model, parsed = check.build_parser().parse_and_load_model(arguments)

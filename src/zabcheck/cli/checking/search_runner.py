@@ -132,11 +132,7 @@ def _suggest_commands(args: argparse.Namespace, result: CheckResult) -> Iterator
 
 def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:
     """Replay the counterexample or witness and return it as trace events, or an empty list if there is none."""
-    from zabcheck.checker.counterexample.replay import replay_trace
-    from zabcheck.traces.step_matching.recorder import record_run
+    from zabcheck.traces.step_matching.recorder import export_run
 
     trace = result.counterexample or result.witness
-    if trace is None:
-        return []
-    path = replay_trace(query.model, query.varied_scope, trace).path
-    return record_run(query.model, query.varied_scope, path, trace, "zabcheck")
+    return [] if trace is None else export_run(query, trace)

@@ -66,8 +66,7 @@ def _record_walk(args: argparse.Namespace, query: Query) -> None:
     if output is None:
         return
     from zabcheck.traces import jsonl
-    from zabcheck.traces.step_matching.recorder import StepRecorder, record_walk
+    from zabcheck.traces.step_matching.recorder import export_walk
 
-    header = StepRecorder(query.model).build_header(query.scope, made_by="zabcheck simulate")
     with continue_on_error(), open_stream(output) as stream:
-        jsonl.write([header, *record_walk(query.model, query.varied_scope, args.seed, args.length)], stream)
+        jsonl.write(export_walk(query, args.seed, args.length), stream)
