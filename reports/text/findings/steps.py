@@ -8,7 +8,9 @@ from zabcheck.traces.results.finding import FindingText
 @describe_finding.register
 def _describe_step_rejected(detail: steps.StepRejected) -> FindingText:
     return FindingText(
-        observed=f"event {detail.number} of track {detail.track} is {detail.step}",
+        observed=f"{detail.location}: {detail.step} matches no step of the model"
+        if detail.location
+        else f"event {detail.number} of track {detail.track} is {detail.step}",
         allowed=f"one of {', '.join(detail.alternatives)}"
         if detail.alternatives
         else "no step on this track",

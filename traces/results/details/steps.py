@@ -14,6 +14,7 @@ class StepRejected(FindingDetail, frozen=True):
     step: str
     alternatives: tuple[str, ...]  # steps that the same server could take instead
     reasons: tuple[str, ...]  # the checker's explanations, such as a false guard
+    location: str = ""  # the step's file and line, if it was read from a step log
 
 
 class ModelPropertyViolated(FindingDetail, frozen=True):
