@@ -9,7 +9,7 @@ from importlib import import_module
 from zabcheck import __version__
 from zabcheck.checker.errors import CheckerError, UsageError
 from zabcheck.cli.exit_status import CommandExit, ExitStatus, print_error
-from zabcheck.cli.output import enable_ascii_fallback, open_stdout
+from zabcheck.cli.output import collect_write_errors, enable_ascii_fallback, open_stdout
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -132,7 +132,8 @@ def _run_reporting_errors(arguments: Sequence[str]) -> int:
     reports = RequestedReports(arguments, list_flags(*arguments[:1]))
     try:
         _prepare_outputs(reports)
-        return _dispatch(arguments)
+        with collect_write_errors():
+            return _dispatch(arguments)
     except CommandExit as command_exit:
         return command_exit.status
     except CheckerError as error:
