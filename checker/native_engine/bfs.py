@@ -36,6 +36,10 @@ from zabcheck.checker.native_engine.liveness_graph import NativeGraph
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
 from zabcheck.checker.native_engine.persistence.cache import SEARCHES
 from zabcheck.checker.native_engine.persistence.checkpoint import rename_to_backup, require_replaceable
+from zabcheck.checker.native_engine.persistence.destination import (
+    remove_partial_checkpoints,
+    require_writable,
+)
 from zabcheck.checker.native_engine.persistence.resume import load_search, save_search
 from zabcheck.checker.native_engine.session import NativeSession
 from zabcheck.checker.result import Progress
@@ -123,8 +127,8 @@ class NativeSearch:
         """Checkpoint a stopped search if requested. Otherwise keep the automatic checkpoint only after an interrupt."""
         checkpoint = self.problem.options.checkpoint
         if self.stop_reason and checkpoint and self.level_sizes:
-            self._write_checkpoint(checkpoint)
-            stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(checkpoint)))
+            if self._try_checkpoint(checkpoint):
+                stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(checkpoint)))
         elif self.stop_reason == INTERRUPTED and self._has_autosave() and self._autosave():
             stats.search_notes.append(SearchNote(NoteKind.RESUMABLE))
         elif INTERRUPTED not in stats.undecided_reasons.values():
@@ -135,12 +139,14 @@ class NativeSearch:
         options = self.problem.options
         if options.checkpoint:
             require_replaceable(options.checkpoint)
+            require_writable(options.checkpoint)
         elif not self.session.distributed and (key := self.session.table_key):
             # A search that has passed a limit would give a verdict that a new search cannot reach.
             limits = options.limits
             self._autosave_path = SEARCHES.locate(
                 f"{key}-{options.store}-{options.all_violations}-{limits.depth}-{limits.states}"
             )
+        remove_partial_checkpoints(options.checkpoint, options.resume, self._autosave_path)
         if options.resume:
             try:
                 self._resume(options.resume)
@@ -235,7 +241,7 @@ class NativeSearch:
             self.problem.poll()
             if time.monotonic() - self._last_checkpoint_time > self._checkpoint_interval:
                 if self.problem.options.checkpoint:
-                    self._write_checkpoint(self.problem.options.checkpoint)
+                    self._try_checkpoint(self.problem.options.checkpoint)
                 elif not self._autosave():
                     self._checkpoint_interval = math.inf
 
@@ -308,6 +314,18 @@ class NativeSearch:
         if self._autosave_path:
             with suppress(OSError):
                 self._autosave_path.unlink(missing_ok=True)
+
+    def _try_checkpoint(self, path: Path) -> bool:
+        """Write the requested checkpoint. A failure becomes a note, which stays until a later attempt succeeds."""
+        notes = self._checkpoint_notes
+        notes[:] = [note for note in notes if note.kind is not NoteKind.CHECKPOINT_FAILED]
+        try:
+            self._write_checkpoint(path)
+        except CheckpointError as error:
+            notes.append(SearchNote(NoteKind.CHECKPOINT_FAILED, str(path), error.message))
+            self._last_checkpoint_time = time.monotonic()
+            return False
+        return True
 
     def _write_checkpoint(self, path: Path) -> None:
         """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
