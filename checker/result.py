@@ -351,6 +351,8 @@ class CheckResult:
     """The typed form of ``notes``."""
     typed_remarks: tuple[Remark, ...] = ()
     """The typed form of those ``remarks`` that have a kind."""
+    plain_evaluations: int = 0
+    """The number of evaluations that were repeated on plain Python objects and agreed; 0 for a shipped model."""
 
     @property
     def title(self) -> str:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.cross_check import cross_check, has_user_code
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.exploration.simulation import RandomSimulation
@@ -126,7 +128,12 @@ def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -
         is_simulation=simulation is not None,
         coverage=query.coverage,
     )
-    result = build_result(problem, run_search(problem, engine, simulation))
+    stats = run_search(problem, engine, simulation)
+    for hit in stats.hits.values():
+        hit.build_path = cache(hit.build_path)  # may repeat the search, and the cross-check needs it too
+    result = build_result(problem, stats)
+    if has_user_code(query.model):
+        result = replace(result, plain_evaluations=cross_check(problem, stats, result, simulation))
     return replace(
         result,
         vacuous=select_prominent(result, query.options.properties, query.given),

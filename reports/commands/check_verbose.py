@@ -71,6 +71,9 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
         _show_simulation_statistics(console, result)
     else:
         _show_search_statistics(console, result)
+    if result.plain_evaluations:
+        compared = format_count(result.plain_evaluations, "evaluation")
+        print_inline_list(console, f"{compared} cross-checked on plain Python objects")
     print_inline_list(
         console,
         format_count(result.terminal_states, "terminal state"),

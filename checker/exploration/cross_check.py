@@ -1,0 +1,239 @@
+"""Differential testing of a finished search against plain Python objects.
+
+Both engines run a model on the same state proxies, so comparing the engines cannot show that a proxy differs from the
+object that it stands for. The cross-check carries plain objects along the reported traces, a breadth-first prefix of
+the state space and seeded random walks. It covers a small model completely.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter, deque
+from contextlib import suppress
+from itertools import islice
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.diagnostics import StopCause
+from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind, Transition
+from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.evaluation.evaluator import call_model_function
+from zabcheck.checker.exploration.plain_comparison import BudgetExhausted, PlainComparison, StatePair
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from zabcheck.checker.dsl.declarations import Declaration
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
+    from zabcheck.checker.exploration.problem import Problem, SearchStats
+    from zabcheck.checker.exploration.simulation import Simulation
+    from zabcheck.checker.result import CheckResult
+
+# The size of the sample, in the unit of `PlainComparison.work`. It does not depend on the machine or the engine.
+BASE_WORK = 500_000
+GENERATED_STATES_PER_WORK = 500
+# Slow model functions end the sample early: after these CPU seconds or this share of the search, whichever is more.
+MAX_SECONDS = 0.4
+MAX_SHARE = 0.08
+
+MAX_ROOTS = 16
+# Walks try a transition before the others until it has been enabled this many times.
+RARE_COUNT = 4
+
+# A user who sets these limits, or interrupts, expects the command to end at once.
+_URGENT_CAUSES = (StopCause.INTERRUPTED, StopCause.TIME_LIMIT, StopCause.MEMORY_LIMIT, StopCause.OTHER)
+
+# A function and all its instances.
+Group = tuple["Declaration", list[Instance]]
+
+
+def has_user_code(model: Model[Any]) -> bool:
+    """Return whether a transition or property of ``model`` is defined outside zabcheck."""
+    declarations = (*model.transitions.values(), *model.properties.values())
+    return not all(str(getattr(d.function, "__module__", "")).startswith("zabcheck.") for d in declarations)
+
+
+def cross_check(
+    problem: Problem, stats: SearchStats, result: CheckResult, simulation: Simulation | None
+) -> int:
+    """Compare a sample of evaluations with plain objects, and return its size.
+
+    Raises:
+        ContractError: a function behaves differently on plain objects, or the search missed a violation.
+    """
+    traces = (result.counterexample, result.witness, *result.other_violations)
+    paths = [stats.hits[trace.property].build_path() for trace in traces if trace]
+    is_urgent = stats.stop_reason is not None and stats.stop_reason.cause in _URGENT_CAUSES
+    if is_urgent and not paths:
+        return 0
+    # Beyond the levels that the search reached, the model's functions need not be well behaved.
+    is_complete = stats.stop_reason is None and not result.counterexample
+    max_level = simulation.length if simulation else None if is_complete else result.depth
+    try:
+        sampler = _Sampler(problem, result, max_level)
+    except CheckerError:  # the initial states can be generated only once
+        return 0
+    with suppress(BudgetExhausted):
+        for pair, steps in sampler.pair_initial_states(paths):
+            sampler.follow_path(pair, steps)
+        if not is_urgent:
+            sampler.explore(BASE_WORK + result.generated_states // GENERATED_STATES_PER_WORK)
+    return sampler.comparison.count
+
+
+class _Node:
+    """A sampled state, and the evaluations in it that have not been compared yet."""
+
+    def __init__(self, pair: StatePair, tasks: Iterator[tuple[Declaration, Instance]]) -> None:
+        self.pair = pair
+        self.tasks = tasks
+
+
+class _Sampler:
+    """Selects the evaluations to compare. The selection is deterministic; the time limit can only shorten it."""
+
+    def __init__(self, problem: Problem, result: CheckResult, max_level: int | None) -> None:
+        self._deadline = time.thread_time() + max(MAX_SECONDS, MAX_SHARE * result.seconds)
+        self._problem = problem
+        self._result = result
+        self._max_level = max_level
+        self.comparison = PlainComparison(problem, self._poll)
+        self._random = Random(0)
+        self._seen: set[tuple[State, tuple[Any, ...]]] = set()
+        self._roots: list[StatePair] = []
+        self._open: deque[_Node] = deque()
+        self.enabled_counts = Counter[str]()
+        model, selection = problem.model, problem.selection
+        steps = ((model.transitions[instance.name], instance) for instance in selection.transitions)
+        self._transitions = _group_instances((t, instance) for t, instance in steps if not t.is_constraint)
+        self._predicates = _group_instances(selection.predicates)
+
+    def _poll(self) -> None:
+        if time.thread_time() > self._deadline:
+            raise BudgetExhausted
+
+    def pair_initial_states(
+        self, paths: Sequence[tuple[State, list[PathStep]]]
+    ) -> list[tuple[StatePair, list[PathStep]]]:
+        """Pick evenly spaced initial states as roots, and return the start of each path with its steps."""
+        problem, comparison = self._problem, self.comparison
+        initial = problem.evaluator.initial
+        starts = [initial.index(root) for root, _ in paths if root in initial]
+        spaced = {(len(initial) - 1) * n // (MAX_ROOTS - 1) for n in range(MAX_ROOTS)}
+        pairs: dict[State, StatePair] = {}
+
+        def copy_roots() -> None:
+            for index, root in enumerate(islice(problem.model.initial_states(problem.scope), len(initial))):
+                if index in spaced or index in starts:
+                    state = comparison.evaluator.schema.flatten(root)
+                    pairs[state] = StatePair(state, comparison.states.copy(root))
+
+        with suppress(CheckerError):
+            call_model_function("the @model.initial function", copy_roots, "")
+        self._roots = list(pairs.values())
+        return [(pairs[root], steps) for root, steps in paths if root in pairs]
+
+    def follow_path(self, start: StatePair, steps: Iterable[PathStep]) -> None:
+        """Compare the steps of a reported trace, and all predicates in its last state."""
+        pair = start
+        for step in steps:
+            if self._problem.model.transitions[step.instance.name].is_constraint:
+                break
+            successors = self.comparison.compare_transition(pair, step.instance)
+            if not (following := next((s for s in successors if s.step == step), None)):
+                return
+            pair = following
+        for prop, instance in self._problem.selection.predicates:
+            self.comparison.compare_predicate(pair, prop, instance)
+
+    def explore(self, budget: int) -> None:
+        """Spend a quarter of the budget breadth first, and the rest on walks from random unfinished states."""
+        comparison, start = self.comparison, self.comparison.work
+        for root in self._roots:
+            self._add_node(root)
+        while self._open and comparison.work < start + budget // 4:
+            if not self._run_next_task(self._open[0])[0]:
+                self._open.popleft()
+        walk_length = max(self._max_level or self._result.depth, 2)
+        while self._open and comparison.work < start + budget:
+            self._open.rotate(self._random.randrange(len(self._open)))
+            node, length = self._open[0], 0
+            while length < walk_length and comparison.work < start + budget:
+                has_run, children = self._run_next_task(node)
+                if not has_run:
+                    self._open.remove(node)
+                    break
+                if children:
+                    node, length = self._random.choice(children), length + 1
+
+    def _add_node(self, pair: StatePair) -> _Node | None:
+        """Queue a state unless it was seen with the same order of all dict keys."""
+        orders = tuple(tuple(mapping) for _, mapping in self.comparison.states.list_dicts(pair.plain))
+        if (pair.state, orders) in self._seen:
+            return None
+        self._seen.add((pair.state, orders))
+        self._open.append(_Node(pair, self._list_tasks(pair)))
+        return self._open[-1]
+
+    def _list_tasks(self, pair: StatePair) -> Iterator[tuple[Declaration, Instance]]:
+        """Yield every evaluation in a state, in rounds of one instance per function. Rare transitions go first."""
+        is_expanded = self._max_level is None or pair.level < self._max_level
+        for constraint in self._problem.selection.constraints:
+            instance = Instance(constraint.name, constraint.function, ())
+            is_expanded = is_expanded and bool(self.comparison.compare_predicate(pair, constraint, instance))
+        transitions = sorted(
+            self._transitions if is_expanded else (),
+            key=lambda group: (self.enabled_counts[group[0].name] >= RARE_COUNT, self._random.random()),
+        )
+        groups = [(*group, self._random.randrange(len(group[1]))) for group in self._predicates + transitions]
+        number = 0
+        while groups:
+            for declared, instances, offset in groups:
+                yield declared, instances[(offset + number) % len(instances)]
+            number += 1
+            groups = [group for group in groups if number < len(group[1])]
+
+    def _run_next_task(self, node: _Node) -> tuple[bool, list[_Node]]:
+        """Compare one evaluation in a state. Return whether one was left, and the new states that it led to."""
+        if not (task := next(node.tasks, None)):
+            return False, []
+        declared, instance = task
+        if not isinstance(declared, Transition):
+            value = self.comparison.compare_predicate(node.pair, declared, instance)
+            assert isinstance(declared, Property)  # noqa: S101 - narrows the type
+            if value is _DECIDING_VALUES.get(declared.kind, NotImplemented):
+                self._require_found(node.pair, declared.name, instance)
+            return True, []
+        successors = self.comparison.compare_transition(node.pair, instance)
+        self.enabled_counts[declared.name] += bool(successors)
+        for pair in successors:
+            for name in sorted(self.comparison.list_failed(pair.state)):
+                self._require_found(pair, name, None)
+        return True, [child for pair in successors if (child := self._add_node(pair))]
+
+    def _require_found(self, pair: StatePair, name: str, instance: Instance | None) -> None:
+        """Reject the model if the search missed this violation or goal state, as unsound memoization would."""
+        outcome = self._result.properties.get(name)
+        if outcome and outcome.verdict in ("holds", "unreached"):
+            value = outcome.verdict == "unreached"
+            self.comparison.reject(
+                pair,
+                self._problem.model.properties[name],
+                instance,
+                f"is {value} on plain Python objects, but never in the search",
+                remedy="make every function depend only on the state and its arguments, and pass only "
+                "module-level functions to view() and apply(); --engine interpreted does not memoize",
+            )
+
+
+# The result with which a predicate decides its property in a single state.
+_DECIDING_VALUES = {PropertyKind.INVARIANT: False, PropertyKind.GOAL: True}
+
+
+def _group_instances(pairs: Iterable[tuple[Declaration, Instance]]) -> list[Group]:
+    """Group instances by name and function: a liveness property has several predicates under one name."""
+    groups: dict[tuple[str, int], Group] = {}
+    for declared, instance in pairs:
+        groups.setdefault((declared.name, id(instance.function)), (declared, []))[1].append(instance)
+    return list(groups.values())

@@ -1,0 +1,305 @@
+"""Runs one transition or property on the state proxies and on plain objects, and rejects a difference."""
+
+from __future__ import annotations
+
+import traceback
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
+from zabcheck.checker.dsl.values import explain_invalid_value, render
+from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
+from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, Evaluator, PathStep, evaluate_property
+from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainStates
+from zabcheck.checker.result import format_step_name
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.checker.dsl.declarations import Declaration, Instance
+    from zabcheck.checker.evaluation.evaluator import State
+    from zabcheck.checker.exploration.problem import Problem
+
+# A transition is first compared on this many combinations of choices, and on all of them only if those differ.
+MAX_RUNS = 32
+MAX_STEPS_SHOWN = 6
+# The cost of one call of a model function, in the unit of `PlainStates.work`.
+WORK_PER_CALL = 25
+
+ORDER_REMEDY = "iterate over sorted(...), or keep the order in a tuple or a Channel"
+GENERAL_REMEDY = (
+    "use only fields and operators such as == on the state: avoid `is`, type(), special methods such as __eq__, "
+    "attributes that are not fields, and mutable globals"
+)
+
+
+class BudgetExhausted(Exception):  # noqa: N818 - not an error
+    """Ends a comparison early. The ``poll`` callback raises it."""
+
+
+class _TooManyRuns(Exception):  # noqa: N818 - not an error
+    """Ends the enumeration of a transition's choices."""
+
+
+@dataclass(frozen=True, eq=False)
+class StatePair:
+    """A reachable state in both forms. ``plain`` was built by running the same steps on plain objects."""
+
+    state: State
+    plain: Any
+    level: int = 1
+    parent: StatePair | None = None
+    step: PathStep | None = None
+
+
+class _PlainContext(ChoiceEnumerator):
+    """The step context of a plain run, which collects the failed assertions."""
+
+    def __init__(self, taken: tuple[int, ...] = ()) -> None:
+        super().__init__(taken=taken)
+        self.failed: set[str] = set()
+
+    def fail(self, name: str) -> None:
+        self.failed.add(name)
+
+
+@dataclass(frozen=True)
+class _Outcome:
+    """The successor of one enabled plain run, and the assertions and step properties that failed in it."""
+
+    plain: Any
+    failed: frozenset[str]
+
+
+class PlainComparison:
+    """Compares single evaluations. ``count`` is the number that agreed.
+
+    An evaluation that the checker itself rejects is skipped: the search reports that error if it reaches the state.
+    """
+
+    def __init__(self, problem: Problem, poll: Callable[[], None]) -> None:
+        self.count = 0
+        self._calls = 0
+        self._poll = poll
+        self._runs_left = 0.0
+        self.selection = replace(problem.selection, clears_failed_assertions=True)
+        self.evaluator = Evaluator(problem.model, problem.scope, self.selection, self._start_run)
+        self.states = PlainStates(problem.scope, self._intern)
+        self._step_checks = self.selection.assertions | {p.name for p, _ in self.selection.step_properties}
+
+    @property
+    def work(self) -> int:
+        """A machine-independent measure of the cost so far."""
+        return self.states.work + WORK_PER_CALL * self._calls
+
+    def _intern(self, value: Any) -> Any:
+        """Return the checker's instance of ``value``. An ignored field may be assigned an invalid value."""
+        return value if explain_invalid_value(value) else self.evaluator.schema.check_value(0, value)
+
+    def _start_run(self) -> None:
+        self._poll()
+        if self._runs_left <= 0:
+            raise _TooManyRuns
+        self._runs_left -= 1
+        self._calls += 1
+
+    def compare_predicate(self, pair: StatePair, declared: Declaration, instance: Instance) -> bool | None:
+        """Return the agreed result of a state predicate or constraint, or ``None`` if it was skipped."""
+        self._poll()
+        self._calls += 2
+        try:
+            checked = bool(evaluate_property(declared, instance, self.evaluator.load_proxy(pair.state)))
+        except CheckerError:
+            return None
+        try:
+            # Even a predicate can modify plain objects, by reading a defaultdict.
+            plain = _evaluate_plain(instance, self.states.copy(pair.plain))
+        except Exception as error:  # noqa: BLE001 - any error of the model's code
+            return self._reject_error(pair, declared, instance, error)
+        if plain != checked:
+            self.reject(
+                pair, declared, instance, f"is {plain} on plain Python objects, but {checked} in zabcheck"
+            )
+        self.count += 1
+        return checked
+
+    def compare_transition(
+        self, pair: StatePair, instance: Instance, limit: float = MAX_RUNS
+    ) -> list[StatePair]:
+        """Return the agreed successors. They are compared as sets, because the order of choices may differ."""
+        declared = self.evaluator.model.transitions[instance.name]
+        try:
+            successors, is_complete = self._run_checked(pair, instance, limit)
+        except CheckerError:
+            return []
+        try:
+            outcomes, is_plain_complete = self._run_plain(pair, instance, limit)
+        except BudgetExhausted:
+            raise
+        except Exception as error:  # noqa: BLE001 - any error of the model's code
+            self._reject_error(pair, declared, instance, error)
+            return []
+        pairs, unmatched = [], list(outcomes)
+        for choices, after in successors:
+            outcome = next((o for o in (*unmatched, *outcomes) if self._is_match(o, after)), None)
+            if outcome is None:
+                break
+            unmatched = [o for o in unmatched if o is not outcome]
+            pairs.append(StatePair(after, outcome.plain, pair.level + 1, pair, PathStep(instance, choices)))
+        unmatched = [o for o in unmatched if not any(self._is_match(o, after) for _, after in successors)]
+        if not unmatched and len(pairs) == len(successors):
+            self.count += 1
+            return pairs
+        if not (is_complete and is_plain_complete):
+            return self.compare_transition(pair, instance, float("inf"))
+        if not outcomes or not successors:
+            plain, checked = ("enabled", "disabled") if outcomes else ("disabled", "enabled")
+            self.reject(
+                pair, declared, instance, f"is {plain} on plain Python objects, but {checked} in zabcheck"
+            )
+        position = min(len(pairs), len(successors) - 1)
+        outcome = unmatched[0] if unmatched else outcomes[min(position, len(outcomes) - 1)]
+        return self._reject_successor(pair, instance, outcome, successors[position][1])
+
+    def _run_checked(
+        self, pair: StatePair, instance: Instance, limit: float
+    ) -> tuple[list[tuple[tuple[int, ...], State]], bool]:
+        """Return the checker's successors from at most ``limit`` runs, and whether those were all runs."""
+        self._runs_left = limit
+        successors = []
+        try:
+            for successor in self.evaluator.successors(pair.state, instance):
+                successors.append(successor)  # noqa: PERF402 - keeps the items before an exception
+        except _TooManyRuns:
+            return successors, False
+        return successors, True
+
+    def _run_plain(self, pair: StatePair, instance: Instance, limit: float) -> tuple[list[_Outcome], bool]:
+        """Return the outcomes of at most ``limit`` runs on plain objects, and whether those were all runs."""
+        outcomes: list[_Outcome] = []
+        context = _PlainContext()
+        for number, _ in enumerate(context.iterate_runs()):
+            if number >= limit:
+                return outcomes, False
+            self._poll()
+            after = self.states.copy_guarded(pair.plain)
+            failed = self._take_step(after, instance, context)
+            if not self.states.has_substituted:
+                # The guards changed nothing, so the step is safe on the exact classes, which type() can tell apart.
+                after = self.states.copy(pair.plain)
+                failed = self._take_step(after, instance, _PlainContext(context.taken))
+            if failed is not None:
+                failed &= self.selection.assertions
+                for prop, step_instance in self.selection.step_properties:
+                    self._calls += 2
+                    if not _evaluate_plain(step_instance, *map(self.states.copy, (pair.plain, after))):
+                        failed.add(prop.name)
+                outcomes.append(_Outcome(after, frozenset(failed)))
+        return outcomes, True
+
+    def _take_step(self, plain: Any, instance: Instance, context: _PlainContext) -> set[str] | None:
+        """Run a transition in place; return its failed assertions, or ``None`` if it is disabled."""
+        self._calls += 1
+        context.failed = set()
+        previous = set_step_context(context)
+        try:
+            instance.function(plain, *instance.arguments)
+        except NotEnabled:
+            return None
+        finally:
+            set_step_context(previous)
+        return context.failed
+
+    def list_failed(self, state: State) -> frozenset[str]:
+        """Return the assertions and step properties that failed in the step to ``state``."""
+        return self._step_checks.intersection(state[self.evaluator.schema.failed_index])
+
+    def _is_match(self, outcome: _Outcome, after: State) -> bool:
+        self._poll()
+        return outcome.failed == self.list_failed(after) and not self._find_difference(outcome.plain, after)
+
+    def _find_difference(self, plain: Any, state: State) -> Difference | None:
+        return self.states.find_difference(plain, self.evaluator.load_proxy(state))
+
+    def _reject_successor(
+        self, pair: StatePair, instance: Instance, outcome: _Outcome, after: State
+    ) -> NoReturn:
+        model = self.evaluator.model
+        if difference := self._find_difference(outcome.plain, after):
+            label, plain, checked = difference
+            text = (
+                f"leaves '{label.removeprefix('.')}' {_describe_value(plain)} on plain Python objects, "
+                f"but {_describe_value(checked)} in zabcheck"
+            )
+            self.reject(pair, model.transitions[instance.name], instance, text)
+        name = min(outcome.failed ^ self.list_failed(after))
+        holds = name not in outcome.failed
+        text = f"is {holds} on plain Python objects, but {not holds} in zabcheck, for the step {instance}"
+        self.reject(pair, model.properties[name], None, text)
+
+    def _reject_error(
+        self, pair: StatePair, declared: Declaration, instance: Instance, error: Exception
+    ) -> None:
+        """Reject a function that raises only on plain objects, unless it uses an initially empty dict as a cell."""
+        if isinstance(error, AttributeError) and isinstance(error.obj, dict):  # noqa: SIM102
+            if error.name in ("value", "view", "apply"):
+                return
+        frames = [
+            f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
+        ]
+        text = f"raises {type(error).__name__} ({error}) on plain Python objects, but not in zabcheck"
+        where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else ""
+        remedy = "change the function so that it also runs on an ordinary instance of the state class"
+        if isinstance(error, RuntimeError) and "during iteration" in str(error):
+            remedy = "iterate over a copy, such as list(...), while you add or remove keys"
+        self.reject(pair, declared, instance, text, where, remedy)
+
+    def reject(
+        self,
+        pair: StatePair,
+        declared: Declaration,
+        instance: Instance | None,
+        problem: str,
+        where: str = "",
+        remedy: str = "",
+    ) -> NoReturn:
+        """Raise `ContractError` for a function in a state. ``problem`` is a predicate with the function as subject."""
+        arguments = ", ".join(map(render, instance.arguments)) if instance else ""
+        subject = f"{declared.label} with ({arguments})" if arguments else declared.label
+        message = f"{subject} {problem}, {_describe_path(pair)}"
+        if not remedy and (
+            reordered := self.states.find_reordered_dict(pair.plain, self.evaluator.load_proxy(pair.state))
+        ):
+            label, plain, checked = reordered
+            remedy = (
+                f"Python iterates over '{label.removeprefix('.')}' in the order {render(plain)} "
+                f"and zabcheck in the order {render(checked)}; {ORDER_REMEDY}"
+            )
+        raise ContractError(message, where=where or declared.where, remedy=remedy or GENERAL_REMEDY)
+
+
+def _evaluate_plain(instance: Instance, *states: Any) -> bool:
+    try:
+        return bool(instance.function(*states, *instance.arguments))
+    except NotEnabled:
+        return False
+
+
+def _describe_value(value: Any) -> str:
+    if value is MISSING:
+        return "absent"
+    return (
+        f"at {value!r}" if isinstance(value, str) or explain_invalid_value(value) else f"at {render(value)}"
+    )
+
+
+def _describe_path(pair: StatePair) -> str:
+    """Return the last steps that led to a state."""
+    names: list[str] = []
+    while pair.parent and pair.step and len(names) < MAX_STEPS_SHOWN:
+        instance = pair.step.instance
+        names.insert(0, format_step_name(instance.name, map(render, instance.arguments), pair.step.choices))
+        pair = pair.parent
+    if pair.parent:
+        names.insert(0, f"{pair.level - 1:,} earlier step{'s' * (pair.level != 2)}")
+    return f"after {', '.join(names)}" if names else "in an initial state"
