@@ -41,6 +41,7 @@ class StopCause(Enum):
     CONSTRAINT = auto()  # constraints cut off runs before the liveness goal in properties became true
     VACUOUS = auto()  # the property in properties declares `idle` and was never exercised; detail
     SYMMETRY = auto()  # symmetry reduction cannot decide the liveness properties in properties
+    IGNORED_FIELD = auto()  # the liveness property in properties depends on the ignored field in detail
     OTHER = auto()  # detail: free text from a listener that raised StopSearch
 
 
@@ -87,6 +88,11 @@ class StopReason:
                 noun, verb = ("constraint", "cuts") if len(self.constraints) == 1 else ("constraints", "cut")
                 names = " and ".join(self.constraints)
                 return f"the {noun} {names} {verb} off paths on which {self.properties[0]} is still false"
+            case StopCause.IGNORED_FIELD:
+                return (
+                    f"{self.properties[0]} depends on whether a step changes the ignored field {self.detail} "
+                    "(remove the field from @ignored)"
+                )
             case StopCause.VACUOUS:
                 return f"{self.properties[0]} is vacuous because {self.detail}"
             case StopCause.SYMMETRY:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.model import Model
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
-from zabcheck.checker.suggestions import format_suggestion
+from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 from zabcheck.model import MODEL_NAMES, shipped
 
 if TYPE_CHECKING:
@@ -194,7 +194,7 @@ def _import_file(path: Path) -> ModuleType:
     except (Exception, SystemExit) as error:
         raise UsageError(
             f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}",
-            hint=_suggest_decorator_call(error),
+            hint=suggest_keyword(error) or _suggest_decorator_call(error),
         ) from error
     finally:
         sys.dont_write_bytecode = dont_write_bytecode

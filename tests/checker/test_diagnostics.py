@@ -19,6 +19,7 @@ STOP_REASONS = [
     StopReason(StopCause.SYMMETRY, properties=("Shown",)),
     StopReason(StopCause.SYMMETRY, properties=tuple("ABCDEF")),
     StopReason(StopCause.OTHER, detail="a caller's own reason"),
+    StopReason(StopCause.IGNORED_FIELD, properties=("Done",), detail="error"),
 ]
 NOTES = [
     SearchNote(NoteKind.NO_NATIVE_CORE),
