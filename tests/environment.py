@@ -7,6 +7,7 @@ import os
 import pytest
 from hypothesis import HealthCheck, settings
 
+from zabcheck.checker.exploration.cross_check import has_user_code
 from zabcheck.implementation.local.layout import DEFAULT_PORT_RANGE, PORTS_VARIABLE
 
 # Hypothesis measures deadlines and `too_slow` in wall-clock time.
@@ -20,6 +21,12 @@ UNSET = (
     *("COLUMNS", "LINES", "COLORTERM", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE"),
     *("LANGUAGE", "PYTHONIOENCODING", "PYTHONHASHSEED", "ZABCHECK_DEBUG"),
 )
+
+
+def pytest_addoption(parser):
+    parser.addoption(
+        "--cross-check", action="store_true", help="cross-check every test model on plain objects"
+    )
 
 
 def pytest_configure():
@@ -48,8 +55,18 @@ def isolated_environment(tmp_path_factory, pytestconfig):
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
         patch.setattr("zabcheck.reports.tty.progress.LOG_INTERVAL_SECONDS", math.inf)
+        patch.setattr("zabcheck.checker.exploration.cross_check.MAX_SECONDS", math.inf)
+        if not pytestconfig.getoption("--cross-check"):
+            # The tests check thousands of models, and some count the calls of their functions.
+            patch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)
         if worker := getattr(pytestconfig, "workerinput", None):
             count = worker["workercount"]
             index = int(worker["workerid"].removeprefix("gw")) % count  # a restarted worker gets a new number
             patch.setenv(PORTS_VARIABLE, partition_ports(index, count))
         yield
+
+
+@pytest.fixture
+def cross_checked(monkeypatch):
+    """Cross-check the test's models on plain objects, as outside the tests."""
+    monkeypatch.setattr("zabcheck.checker.run.has_user_code", has_user_code)
