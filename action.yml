@@ -68,9 +68,9 @@ runs:
         if [ -n "$VERSION" ] && [ -n "$REPOSITORY" ]; then
           if [[ $VERSION =~ ^[0-9]+\.[0-9] ]]; then ref=v$VERSION; else ref=$VERSION; fi
           # Releases before 0.2.0 do not depend on kazoo and greenlet.
-          python -m pip install "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
+          python -P -m pip install "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
         elif [ -z "$VERSION" ] || [ "${VERSION#v}" = "$own_version" ]; then
-          python -m pip install "$GITHUB_ACTION_PATH"
+          python -P -m pip install "$GITHUB_ACTION_PATH"
         else
           echo "::error::This local copy of the action is zabcheck $own_version. Remove the version input, or check out that version."
           exit 2
@@ -87,7 +87,7 @@ runs:
           while IFS=$' \t\r' read -r line; do
             [ -z "$line" ] || arguments+=("$1$line")
           done
-          [ ${#arguments[@]} -eq 0 ] || python -m pip install "${arguments[@]}"
+          [ ${#arguments[@]} -eq 0 ] || python -P -m pip install "${arguments[@]}"
         }
         # Two pip calls, because a requirements file with hashes rejects packages without them.
         install_lines --requirement= <<< "$REQUIREMENTS"
@@ -97,7 +97,7 @@ runs:
       id: cache
       shell: bash
       run: |
-        folder=$(python -c 'import platformdirs; print(platformdirs.user_cache_dir("zabcheck"))')
+        folder=$(python -P -c 'import platformdirs; print(platformdirs.user_cache_dir("zabcheck"))')
         echo "folder=$folder" >> "$GITHUB_OUTPUT"
 
     - uses: actions/cache/restore@v4

@@ -70,7 +70,7 @@ class UntracedEnsemble(LocalEnsemble):
     name = "zabcheck, recording off"
 
     def command(self, sid: int) -> list[str]:
-        return [sys.executable, "-c", UNTRACED_MAIN, *super().command(sid)[3:]]
+        return [sys.executable, "-P", "-c", UNTRACED_MAIN, *super().command(sid)[4:]]
 
 
 class ApacheEnsemble(LocalEnsemble):

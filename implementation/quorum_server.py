@@ -16,6 +16,7 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.implementation.quorum.peer import QuorumPeer
 from zabcheck.implementation.quorum.reconfig_request import prepare_reconfig
+from zabcheck.implementation.security_settings import refuse_security_settings
 from zabcheck.implementation.status_lines import format_status_prefix
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
@@ -26,11 +27,21 @@ if TYPE_CHECKING:
 
 
 class QuorumPeerMain:
-    """One server process of an ensemble. Call `run` once."""
+    """One server process of an ensemble. Call `run` once.
+
+    Unless ``insecure`` is set, the constructor raises `ServerError` if the configuration needs authentication or TLS.
+    """
 
     def __init__(
-        self, configuration: ServerConfiguration, release: str = FIXED, bugs: Sequence[str] = ()
+        self,
+        configuration: ServerConfiguration,
+        release: str = FIXED,
+        bugs: Sequence[str] = (),
+        *,
+        insecure: bool = False,
     ) -> None:
+        if not insecure:
+            refuse_security_settings(configuration.settings.path, configuration.settings.properties)
         self.configuration = configuration
         self.database = Database(tick=configuration.tick_ms, ensemble=configuration.ensemble, release=release)
         peer_config = build_peer_configuration(configuration, release, bugs)
@@ -56,7 +67,7 @@ class QuorumPeerMain:
     async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
         """Run the server until `stop` is called, passing a line to ``log`` on each role change and on exit."""
         prefix = format_status_prefix(self.peer.server_id)
-        self._log = self._client_port.log = lambda message: log(prefix + message)
+        self._log = self._client_port.log = self.peer.drops.log = lambda message: log(prefix + message)
         self._task = asyncio.create_task(self.peer.run())
         try:
             with suppress(asyncio.CancelledError):
@@ -71,6 +82,7 @@ class QuorumPeerMain:
             with suppress(asyncio.CancelledError, OSError, ServerError):
                 await self._task
             await self._client_port.stop()
+            self.peer.drops.flush()
         self._log(f"stopped at zxid 0x{self.peer.zxid:x}")
 
     def _on_serving_changed(self, is_serving: bool) -> None:  # noqa: FBT001 - callback signature

@@ -17,6 +17,7 @@ from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk.disk_thread import DiskThread, SyncRequestProcessor
 from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.errors import ServerError
+from zabcheck.implementation.security_settings import refuse_security_settings
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
@@ -32,13 +33,19 @@ class StandaloneServer:
 
     As in `QuorumPeer`, a single task runs callbacks from a queue. Only that task assigns zxids and modifies the
     queue of transactions to be logged.
+
+    Unless ``insecure`` is set, the constructor raises `ServerError` if the configuration needs authentication or TLS.
     """
 
     role = "standalone"
     epoch = 0
     server_id = 0
 
-    def __init__(self, configuration: ServerConfiguration, release: str = FIXED) -> None:
+    def __init__(
+        self, configuration: ServerConfiguration, release: str = FIXED, *, insecure: bool = False
+    ) -> None:
+        if not insecure:
+            refuse_security_settings(configuration.settings.path, configuration.settings.properties)
         self.configuration = configuration
         self.database = Database(tick=configuration.tick_ms, release=release)
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()

@@ -15,7 +15,7 @@ SOURCE = Path(__file__).parents[1] / "src"
 # modules are in the layer "*". An `__init__` module may import every member of its package.
 LAYERS = {
     "zabcheck": (
-        "_old_names | _import_hook | format_versions atomic_write | checker | model | formats | traces | implementation"
+        "_old_names | _import_hook | format_versions atomic_write child_process | checker | model | formats | traces | implementation"
         " | conformance | reports | * | explorer | testing | cli | gate | __main__"
     ),
     "zabcheck.checker": (
@@ -33,7 +33,7 @@ LAYERS = {
         " | diagnosis | step_matching | validate | live"
     ),
     "zabcheck.implementation": (
-        "errors replication status_lines | clients | configuration peer_configuration"
+        "errors replication status_lines drop_log security_settings | clients | configuration peer_configuration"
         " | disk | wire | tracing | quorum | local | *"
     ),
     "zabcheck.conformance": "* | in_process | recipes | apache",

@@ -6,13 +6,14 @@ and ``digest`` schemes. Other schemes need additional setup in ZooKeeper and are
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 from hashlib import sha1
-from ipaddress import ip_address, ip_network
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
+from zabcheck.implementation.clients import ip_scheme
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -23,17 +24,23 @@ if TYPE_CHECKING:
 Identities = tuple[tuple[str, str], ...]
 
 ANYONE = ("world", "anyone")
+# Java's ``:.*``, in which the dot matches no line terminator.
+_PASSWORD_HASH = re.compile(":[^\n\r\x85\u2028\u2029]*")
 
 
-def authenticate(scheme: str, secret: bytes | None, super_digest: str = "") -> Identities:
-    """Return the identities established by an auth packet, or none on failure (``DigestAuthenticationProvider``).
+def authenticate(scheme: str, secret: bytes | None, super_digest: str = "", address: str = "") -> Identities:
+    """Return the identities established by an auth packet, or none on failure (``handleAuthentication``).
 
-    ``super_digest`` is the ``user:hash`` of the superuser, or empty if there is none.
+    ``super_digest`` is the ``user:hash`` of the superuser, or empty if there is none. The ``ip`` scheme ignores the
+    secret, and establishes the client's ``address``.
     """
+    if scheme == "ip":
+        return (("ip", address),)
     if scheme != "digest" or secret is None:
         return ()
-    user = secret.decode("utf-8", "replace").partition(":")[0]
-    digest = f"{user}:{b64encode(sha1(secret, usedforsecurity=False).digest()).decode()}"
+    credentials = secret.decode("utf-8", "replace")  # ZooKeeper hashes the decoded string, not the bytes
+    password_hash = b64encode(sha1(credentials.encode(), usedforsecurity=False).digest()).decode()
+    digest = f"{credentials.partition(':')[0]}:{password_hash}"
     return (("super", ""), ("digest", digest)) if digest == super_digest else (("digest", digest),)
 
 
@@ -64,7 +71,7 @@ def check_acl(acl: Iterable[Acl], permissions: Permission, identities: Identitie
         raise KeeperError(ErrorCode.NO_AUTH)
 
 
-def fixup_acl(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
+def fixup_acl(acl: Iterable[Acl], identities: Identities, *, accepts_ipv6: bool = True) -> tuple[Acl, ...]:
     """Validate a client-supplied ACL, remove duplicates and expand ``auth`` to the client's digest identities.
 
     Raises `KeeperError` (``INVALID_ACL``) if the ACL is empty or has an invalid entry.
@@ -78,7 +85,9 @@ def fixup_acl(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
             if not expanded:
                 raise KeeperError(ErrorCode.INVALID_ACL)
             entries += expanded
-        elif (entry.scheme, entry.identity) == ANYONE or _is_valid_identity(entry.scheme, entry.identity):
+        elif (entry.scheme, entry.identity) == ANYONE or _is_valid_identity(
+            entry.scheme, entry.identity, accepts_ipv6=accepts_ipv6
+        ):
             entries.append(entry)
         else:
             raise KeeperError(ErrorCode.INVALID_ACL)
@@ -90,8 +99,8 @@ def fixup_acl(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
 def redact_digests(acl: Iterable[Acl]) -> tuple[Acl, ...]:
     """Return ``acl`` with password hashes replaced by ``x``, as shown to clients without ADMIN permission."""
     return tuple(
-        Acl(entry.permissions, entry.scheme, entry.identity.partition(":")[0] + ":x")
-        if entry.scheme == "digest" and ":" in entry.identity
+        Acl(entry.permissions, entry.scheme, _PASSWORD_HASH.sub(":x", entry.identity))
+        if entry.scheme == "digest"
         else entry
         for entry in acl
     )
@@ -99,22 +108,14 @@ def redact_digests(acl: Iterable[Acl]) -> tuple[Acl, ...]:
 
 def _identity_matches(scheme: str, client_id: str, acl_id: str) -> bool:
     """Return whether a client's id matches the id in an ACL entry, which for ``ip`` may be a network."""
-    if scheme != "ip":
-        return client_id == acl_id
-    try:
-        return ip_address(client_id) in ip_network(acl_id, strict=False)
-    except ValueError:
-        return False
+    if scheme == "ip":
+        return ip_scheme.contains_client(acl_id, client_id)
+    return scheme == "digest" and client_id == acl_id
 
 
-def _is_valid_identity(scheme: str, identity: str) -> bool:
+def _is_valid_identity(scheme: str, identity: str, *, accepts_ipv6: bool) -> bool:
     """Return whether ``identity`` is a well-formed id of the ``digest`` or ``ip`` scheme."""
     if scheme == "digest":
-        return identity.count(":") == 1
-    if scheme != "ip":
-        return False
-    try:
-        ip_network(identity, strict=False)
-    except ValueError:
-        return False
-    return True
+        return identity.rstrip(":").count(":") == 1  # String.split drops trailing empty parts
+    network = ip_scheme.parse_network(identity) if scheme == "ip" else None
+    return network is not None and (accepts_ipv6 or network.width == ip_scheme.IPV4_BITS)

@@ -13,6 +13,7 @@ from zabcheck.formats import jute
 from zabcheck.implementation.clients.connection import ClientConnection, PendingRequest
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.clients.sessions import generate_password, generate_session_ids
+from zabcheck.implementation.drop_log import DropLog
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.replication import Request
 
@@ -62,6 +63,7 @@ class ClientPort:
         self.received = self.sent = 0
         # Receives lines for the server's log. Assigned by the server's run() method.
         self.log: Callable[[str], None] = lambda _: None
+        self.drops = DropLog(lambda line: self.log(line))  # noqa: PLW0108 - `log` is assigned later
         self._by_session: dict[int, ClientConnection] = {}
         # Submitted requests that await their result, in submission order (queuedWriteRequests).
         self._pending_by_session: defaultdict[int, deque[tuple[PendingRequest, ClientConnection]]] = (
@@ -94,6 +96,7 @@ class ClientPort:
         if self._server is not None:
             self._server.close()
         self.close_connections()
+        self.drops.flush()
         await asyncio.sleep(0)
 
     def close_connections(self) -> None:

@@ -18,6 +18,7 @@ from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients.acl import authenticate, is_allowed
 from zabcheck.implementation.clients.four_letter_words import COMMANDS, execute_command
+from zabcheck.implementation.clients.ip_scheme import format_client_address
 from zabcheck.implementation.clients.opcodes import WRITE_OPCODES, EventType, OpCode, Permission
 from zabcheck.implementation.clients.reads import ReadRequestHandler
 
@@ -39,6 +40,9 @@ LEARNER_MODES = ("follower", "observer")
 _EVENT_XID = -1
 # KeeperState.SyncConnected.
 _SYNC_CONNECTED = 3
+# The record type and major version that start a TLS handshake.
+_TLS_HANDSHAKE = b"\x16\x03"
+_SESSION_MOVED = "the session has moved to another server"
 
 # Reading from a client pauses when its pending requests reach either limit.
 MAX_PENDING_REQUESTS = 1000
@@ -70,6 +74,17 @@ class PendingRequest:
     identities: Identities
     # True while the request awaits a result from the leader (CommitProcessor.needCommit).
     needs_commit: bool
+
+
+def _describe_invalid_length(head: bytes, limit: int) -> str:
+    """Explain why the first four bytes of a frame are not an acceptable length."""
+    if head.startswith(_TLS_HANDSHAKE):
+        return "the client started a TLS handshake, but TLS is not supported"
+    if head.isalpha():
+        return f"unsupported four-letter command {head.decode()!r}"
+    if (length := int.from_bytes(head, "big", signed=True)) < 0:
+        return f"malformed packet (length {length})"
+    return f"a packet of {length} bytes exceeds jute.maxbuffer={limit}"
 
 
 class ClientConnection(asyncio.Protocol):
@@ -108,12 +123,14 @@ class ClientConnection(asyncio.Protocol):
         assert isinstance(transport, asyncio.Transport)  # noqa: S101 - always TCP
         self._transport = transport
         peer_name = transport.get_extra_info("peername") or ("unknown", 0)
-        self.address, self.peer = peer_name[0], f"/{peer_name[0]}:{peer_name[1]}"
+        self.address, self.peer = format_client_address(peer_name[0]), f"/{peer_name[0]}:{peer_name[1]}"
         self._identities = (("ip", self.address),)
         if not self.port.try_register(self):
-            self.close()
+            self._drop(f"too many connections (maxClientCnxns={self.port.settings.max_client_connections})")
             return
-        self._timer = asyncio.get_running_loop().call_later(SESSIONLESS_TIMEOUT, self.close)
+        self._timer = asyncio.get_running_loop().call_later(
+            SESSIONLESS_TIMEOUT, self._drop, f"no session within {SESSIONLESS_TIMEOUT:g} seconds"
+        )
 
     def connection_lost(self, _: Exception | None) -> None:
         """Drop pending requests and watches. The session stays alive until it expires."""
@@ -151,6 +168,16 @@ class ClientConnection(asyncio.Protocol):
             self._timer.cancel()
         self._timer = asyncio.get_running_loop().call_later(LINGER_TIMEOUT, self._transport.abort)
 
+    def _drop(self, reason: str) -> None:
+        """Close the connection and log the reason, unless it is already closing."""
+        if self._transport is not None and not self._transport.is_closing():
+            self._log_drop(reason)
+            self.close()
+
+    def _log_drop(self, reason: str) -> None:
+        session = f" (session 0x{self.session:x})" if self.session else ""
+        self.port.drops.record(f"the client connection from {self.peer[1:]}{session}", reason)
+
     def _process_frames(self) -> None:
         """Process complete frames until reading pauses. A malformed frame closes the connection."""
         position = 0
@@ -162,8 +189,8 @@ class ClientConnection(asyncio.Protocol):
                 self.close()
                 return
             length = int.from_bytes(head, "big", signed=True)
-            if not 0 <= length <= self.port.settings.max_frame_size:
-                self.close()
+            if not 0 <= length <= (limit := self.port.settings.max_frame_size):
+                self._drop(_describe_invalid_length(head, limit))
                 return
             if len(buffer) - position < 4 + length:
                 break
@@ -171,8 +198,8 @@ class ClientConnection(asyncio.Protocol):
             position += 4 + length
             try:
                 self._process_frame(frame)
-            except UnreadableError:
-                self.close()
+            except UnreadableError as error:
+                self._drop(f"malformed packet ({error})")
                 return
         del buffer[:position]
 
@@ -199,7 +226,11 @@ class ClientConnection(asyncio.Protocol):
             reader.read_buffer(),
         )
         if not self.port.can_serve_client(last_zxid_seen):
-            self.close()
+            self._drop(
+                f"the client has seen zxid 0x{last_zxid_seen:x}, which this server has not applied"
+                if self.port.replication.is_serving()
+                else "the server is not serving clients"
+            )
             return
         settings = self.port.settings
         self.timeout = max(settings.min_session_timeout, min(timeout, settings.max_session_timeout))
@@ -224,7 +255,7 @@ class ClientConnection(asyncio.Protocol):
         )
         self._send(jute.encode_buffer(record))
         if not valid:
-            self.close()
+            self._drop("the session has expired, or its password is wrong")
             return
         self._read_handler.session = self.session
         self.established, self._connect_pending = True, False
@@ -233,14 +264,14 @@ class ClientConnection(asyncio.Protocol):
     def _process_request(self, frame: bytes) -> None:
         """Submit a write, or serve a read immediately unless it must wait behind earlier requests."""
         if len(frame) < _REQUEST_HEADER.size:
-            self.close()
+            self._drop("malformed packet (no request header)")
             return
         xid, opcode = _REQUEST_HEADER.unpack_from(frame)
         body = frame[_REQUEST_HEADER.size :]
         self.port.replication.touch_session(self.session, self.timeout)
         if opcode not in self.port.database.supported_opcodes:
             self._reply(xid, -1, ErrorCode.UNIMPLEMENTED)
-            self.close()
+            self._drop(f"unknown request type {opcode}")
             return
         if opcode == OpCode.AUTH:
             self._authenticate(xid, body)
@@ -272,7 +303,7 @@ class ClientConnection(asyncio.Protocol):
             self.port.database.check_session(self.session, self.port.replication.server_id)
         except KeeperError as error:
             if error.code == ErrorCode.SESSION_MOVED:
-                self.close()
+                self._drop(_SESSION_MOVED)
             return False
         return True
 
@@ -291,10 +322,11 @@ class ClientConnection(asyncio.Protocol):
         """Handle an auth packet: add the new identities, or close the connection if authentication fails."""
         reader = JuteReader("an auth packet", body)
         reader.read_int()
-        identities = authenticate(reader.read_string(), reader.read_buffer(), self.port.settings.super_digest)
+        scheme, secret = reader.read_string(), reader.read_buffer()
+        identities = authenticate(scheme, secret, self.port.settings.super_digest, self.address)
         if not identities:
             self._reply(xid, 0, ErrorCode.AUTH_FAILED)
-            self.close()
+            self._drop(f"authentication failed for the scheme {scheme[:40]!r}")
             return
         self._identities = tuple(dict.fromkeys((*self._identities, *identities)))
         self._reply(xid, 0, ErrorCode.OK)
@@ -315,7 +347,7 @@ class ClientConnection(asyncio.Protocol):
         if not self._pending:
             return
         if result.code == ErrorCode.SESSION_MOVED:
-            self.close()  # makes the client reconnect (ZOOKEEPER-710)
+            self._drop(_SESSION_MOVED)  # makes the client reconnect (ZOOKEEPER-710)
             return
         head = self._dequeue()
         self._reply(head.xid, zxid, 0 if result.multi_results else result.code, result.encode_response())
@@ -366,6 +398,7 @@ class ClientConnection(asyncio.Protocol):
             return
         self._transport.write(unsent)
         if self._transport.get_write_buffer_size() > MAX_WRITE_BUFFER_BYTES:
+            self._log_drop(f"more than {MAX_WRITE_BUFFER_BYTES >> 20} MiB of unread responses")
             self._transport.abort()
 
     def _update_flow_control(self) -> None:

@@ -189,7 +189,7 @@ class PrepRequestProcessor:
         if opcode == OpCode.CREATE_TTL or mode > CreateMode.CONTAINER:
             raise KeeperError(ErrorCode.UNIMPLEMENTED)  # needs extendedTypesEnabled, which is off by default
         parent_path = get_parent_for_create(operation.path)
-        acl = fixup_acl(operation.acl, request.auth)
+        acl = fixup_acl(operation.acl, request.auth, accepts_ipv6=self._behavior.accepts_ipv6_acls)
         parent = self._get_record(parent_path, changes)
         check_acl(parent.acl, Permission.CREATE, request.auth)
         path = operation.path
@@ -236,7 +236,7 @@ class PrepRequestProcessor:
 
     def _prepare_set_acl(self, request: Request, operation: SetAclTxn, changes: Changes) -> SetAclTxn:
         validate_path(operation.path)
-        acl = fixup_acl(operation.acl, request.auth)
+        acl = fixup_acl(operation.acl, request.auth, accepts_ipv6=self._behavior.accepts_ipv6_acls)
         node = self._get_record(operation.path, changes)
         check_acl(node.acl, Permission.ADMIN, request.auth)
         version = self._check_and_increment_version(node.aversion, operation.version)

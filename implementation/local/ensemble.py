@@ -6,11 +6,9 @@ these directories, and `zabcheck validate` accepts them as they are.
 
 from __future__ import annotations
 
-import os
 import signal
 import socket
 import subprocess
-import sys
 import time
 from contextlib import suppress
 from dataclasses import dataclass
@@ -18,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.checker.errors import parse_error_output
+from zabcheck.child_process import PYTHON_MODULE_COMMAND, build_environment
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.implementation.errors import ServerError
@@ -28,7 +27,7 @@ from zabcheck.implementation.status_lines import format_status_prefix
 if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
-SERVER_COMMAND = (sys.executable, "-m", "zabcheck", "server")
+SERVER_COMMAND = (*PYTHON_MODULE_COMMAND, "zabcheck", "server")
 # The command line adds this to every line that a server prints.
 CLI_PREFIX = "zabcheck: "
 # Seconds to wait for the response to a four-letter command.
@@ -69,6 +68,9 @@ class LocalEnsemble:
         # The size of each server's output file when its current process started.
         self._output_offsets: dict[int, int] = {}
         self._paused: set[int] = set()
+        # A subclass may run another implementation. Its reference servers, if any, refuse when they start.
+        if not layout.insecure and type(self).command is LocalEnsemble.command:
+            layout.refuse_security_settings()
         layout.write()
         self._links = ProxyThread(layout.routes(), layout.capture)
 
@@ -101,7 +103,7 @@ class LocalEnsemble:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                env={**os.environ, "PYTHONHASHSEED": "0"},
+                env=build_environment(),
                 start_new_session=True,
             )
 

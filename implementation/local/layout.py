@@ -6,6 +6,7 @@ import os
 import random
 import re
 import socket
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,12 +14,13 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import UsageError
 from zabcheck.formats.config import server_line, zoo_cfg
 from zabcheck.formats.config.ensemble import PeerAddress, QuorumServer
-from zabcheck.formats.config.java_properties import parse_properties
+from zabcheck.formats.config.java_properties import load_properties, parse_properties
 from zabcheck.formats.disk import epoch_files
 from zabcheck.implementation.configuration import SettingsReader, parse_configuration
 from zabcheck.implementation.disk.directory import replace_file
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.proxy import ProxyRoute
+from zabcheck.implementation.security_settings import refuse_security_settings
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
@@ -59,6 +61,8 @@ class EnsembleLayout:
     """Connect the servers without the proxy, which is faster but rules out link faults."""
     capture: Path | None = None
     """The pcap file to which the proxy writes all traffic between servers."""
+    insecure: bool = False
+    """Start reference servers even if their settings require authentication or TLS, which they do not implement."""
 
     @property
     def sids(self) -> range:
@@ -77,8 +81,9 @@ class EnsembleLayout:
 
     @property
     def options(self) -> list[str]:
-        """The ``--release`` and ``--bug`` arguments to pass to each server."""
-        return ["--release", self.release, *(word for bug in self.bugs for word in ("--bug", bug))]
+        """The options to pass to each ``zabcheck server``."""
+        bugs = (word for bug in self.bugs for word in ("--bug", bug))
+        return ["--release", self.release, *bugs, *(["--insecure"] if self.insecure else [])]
 
     def home(self, sid: int) -> Path:
         """Return the directory of server ``sid``."""
@@ -189,6 +194,15 @@ class EnsembleLayout:
             raise line.make_error(
                 f"must be {HOST}, or {server_line.ANY_HOST} to accept clients from other machines"
             )
+
+    def refuse_security_settings(self) -> None:
+        """Raise `ServerError` if ``settings`` or an existing server's files require authentication or TLS."""
+        overrides = parse_properties("\n".join(self.settings), "settings")
+        for path in (self.home(sid) / "zoo.cfg" for sid in self.sids):
+            existing = {}
+            with suppress(UsageError):  # a new server, or one that will report the error itself
+                existing = load_properties(path)
+            refuse_security_settings(path, existing | overrides)
 
     def _read_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
         """Read from the configurations each server's real address, and the address that its peers use to reach it."""

@@ -125,6 +125,9 @@ class LeaderRole(BaseRole):
             self._unidentified.add(connection)
             connection.start_reading(on_readable)
         else:
+            if self._listener is not None:
+                reason = f"{MAX_UNIDENTIFIED_CONNECTIONS} other connections have not identified themselves"
+                self._out.drops.record(str(connection), reason)
             connection.close()
 
     def identify_learner(self, connection: QuorumConnection) -> None:
@@ -148,6 +151,9 @@ class LeaderRole(BaseRole):
             or learner_info.sid not in self._me.handlers
             or not self._me.is_leading
         ):
+            if self._me.is_leading and (connection.packets or connection.drop_reason):
+                reason = connection.drop_reason or "the first packet does not identify a peer of this server"
+                self._out.drops.record(str(connection), reason)
             self._close_unidentified(connection)
             return
         connection.pop_packet()

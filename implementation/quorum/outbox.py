@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.wire.quorum_packets import append_signature
 from zabcheck.implementation.disk.txn_log_sync import LogRange
+from zabcheck.implementation.drop_log import DropLog
 from zabcheck.implementation.wire import notifications, quorum_messages
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.events import TxnCommitted
@@ -35,6 +36,7 @@ class PeerOutbox:
     ) -> None:
         # Connections by the id of the server at the other end.
         self.links: dict[int, QuorumConnection] = {}
+        self.drops = DropLog()
         # Set by LearnerRole just before the model calls open().
         self.new_leader_connection: QuorumConnection | None = None
         # Called right after a transaction commits and its COMMIT is queued. Assigned by LeaderRole, to send sync

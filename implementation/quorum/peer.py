@@ -79,6 +79,7 @@ class QuorumPeer:
         me.membership = self._membership.state if self._membership else None
         self._assertions = RuntimeAssertions(scope.switches, tracer.on_assertion_failed)
         self._out = out = PeerOutbox(configuration, me, machine, tracer)
+        self.drops = out.drops
         self._leader = LeaderRole(me, out, machine, tracer, endpoints)
         self._learner = LearnerRole(me, out, machine, tracer, endpoints)
         self._roles = RoleManager(me, machine, self._leader, self._learner, on_serving_changed)
@@ -99,6 +100,7 @@ class QuorumPeer:
             endpoints,
             lambda *vote: self._enqueue(partial(self._election.on_vote, *vote)),
             accepts_non_members=bool(me.membership),
+            drops=out.drops,
         )
         self._election = ElectionDriver(me, out, tracer, self._channel, self._timeouts)
 
@@ -248,7 +250,9 @@ class QuorumPeer:
             return
         for sid, link in tuple(self._out.links.items()):
             if now - link.last_activity > self._timeouts.get_read_timeout(serving=role.is_link_synced(sid)):
-                role.disconnect(sid, "no packet received within the read timeout")
+                reason = "no packet received within the read timeout"
+                self.drops.record(f"the quorum connection with server {sid}", reason)
+                role.disconnect(sid, reason)
         if me.role in (Role.LOOKING, Role.DOWN):
             return
         role.tick(self._timeouts.init_timeout)

@@ -15,6 +15,7 @@ from zabcheck.formats.config.server_line import ANY_HOST
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.implementation.security_settings import has_secure_client_port
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import next_zxid
 from zabcheck.model.zookeeper.protocol.reconfiguration import check_reconfig
@@ -36,6 +37,8 @@ def prepare_reconfig(me: Server, min_voters: int, request: JuteReader) -> str:
     """
     joining, leaving, new_members = (_split_list(request.read_buffer()) for _ in range(3))
     version = request.read_long()
+    if any(map(has_secure_client_port, (*joining, *new_members))):
+        raise KeeperError(ErrorCode.BAD_ARGUMENTS)  # TLS is not implemented
     try:
         new = (
             config_string.decode_configuration("\n".join(new_members))

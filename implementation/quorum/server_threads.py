@@ -89,6 +89,10 @@ class ServerThreads:
                 ):
                     break
             if not connection.packets and connection.has_ended and self._out.links.get(sender) is connection:
+                if connection.drop_reason:
+                    self._out.drops.record(
+                        f"the quorum connection with server {sender}", connection.drop_reason
+                    )
                 self._roles.current.disconnect(sender, connection.end_reason)
                 return True
             if handled_count:
@@ -145,6 +149,7 @@ class ServerThreads:
             return False
         except (DecodeError, ViolationError) as error:
             self._tracer.emit(trace_events.Alarm, what="foreign acknowledgement", text=f"{raw.type}: {error}")
+            self._out.drops.record(f"the quorum connection with server {sender}", f"{raw.type}: {error}")
             self._roles.current.disconnect(sender, str(error))
             return True
         if connection.packets:

@@ -22,6 +22,7 @@ from zabcheck.formats.wire.election_messages import (
     VoteMessage,
     encode_initial_message,
 )
+from zabcheck.implementation.drop_log import DropLog, format_peer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -71,7 +72,9 @@ class ElectionChannel:
         on_vote: Callable[[int, VoteMessage], None],
         *,
         accepts_non_members: bool = False,
+        drops: DropLog | None = None,
     ) -> None:
+        self._drops = drops or DropLog()
         self._accepts_non_members = accepts_non_members
         # Addresses of non-members, taken from their handshakes.
         self._non_members: dict[int, PeerAddress] = {}
@@ -154,13 +157,17 @@ class ElectionChannel:
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Read the handshake of an incoming connection; keep it if the peer's id is higher, else connect back."""
         if len(self._unidentified) >= MAX_UNKNOWN_PEERS:
+            self._log_drop(writer, f"{MAX_UNKNOWN_PEERS} other connections have not sent a handshake")
             writer.close()
             return
         self._unidentified.add(writer)
         decoder = ElectionDecoder(from_initiator=True)
         try:
             messages = await asyncio.wait_for(self._read_first_messages(reader, decoder), CONNECT_TIMEOUT)
-        except (OSError, DecodeError, TimeoutError, asyncio.IncompleteReadError):
+        except (DecodeError, TimeoutError) as error:
+            self._log_drop(writer, str(error) or f"no handshake within {CONNECT_TIMEOUT:g} seconds")
+            messages = []
+        except (OSError, asyncio.IncompleteReadError):
             messages = []
         finally:
             self._unidentified.discard(writer)
@@ -168,6 +175,8 @@ class ElectionChannel:
         if isinstance(first, InitialMessage) and self._accepts_non_members and first.sid != self._sid:
             self._register_peer(first)
         if not isinstance(first, InitialMessage) or first.sid not in self._slots:
+            if isinstance(first, InitialMessage):
+                self._log_drop(writer, f"server {first.sid} is not a peer of this server")
             writer.close()
         elif first.sid < self._sid:
             self._disconnect(first.sid)
@@ -178,6 +187,9 @@ class ElectionChannel:
             for message in messages[1:]:
                 if isinstance(message, VoteMessage):
                     self._on_vote(first.sid, message)
+
+    def _log_drop(self, writer: asyncio.StreamWriter, reason: str) -> None:
+        self._drops.record(f"the election connection with {format_peer(writer)}", reason)
 
     def _register_peer(self, handshake: InitialMessage) -> None:
         """Create a send slot for a peer that may be about to join, remembering its address if it is not a member."""
@@ -230,11 +242,15 @@ class ElectionChannel:
         self, sid: int, connection: ElectionConnection, reader: asyncio.StreamReader, decoder: ElectionDecoder
     ) -> None:
         """Pass received votes to ``on_vote`` until the connection fails or closes."""
-        with suppress(OSError, DecodeError):
+        try:
             while data := await reader.read(CHUNK_SIZE):
                 for message in decoder.feed(data):
                     if isinstance(message, VoteMessage):
                         self._on_vote(sid, message)
+        except DecodeError as error:
+            self._log_drop(connection.writer, str(error))
+        except OSError:
+            pass
         self._on_connection_lost(sid, connection)
 
     async def _send_votes(self, sid: int, connection: ElectionConnection, slot: VoteSlot) -> None:

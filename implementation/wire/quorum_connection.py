@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import UsageError
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket
+from zabcheck.implementation.drop_log import format_peer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -43,6 +44,8 @@ class QuorumConnection:
         self.packets: deque[QuorumPacket] = deque()
         self.has_ended = False
         self.end_reason = ""
+        # Why this side gave up on the connection; empty if the peer or the network ended it.
+        self.drop_reason = ""
         # Monotonic time of the last bytes received or streamed out.
         self.last_activity = time.monotonic()
         self._reader = reader
@@ -54,6 +57,9 @@ class QuorumConnection:
         self._send_queue: deque[bytes | Iterator[bytes]] = deque()
         # Size of the plain data in _send_queue.
         self._queued_bytes = 0
+
+    def __str__(self) -> str:
+        return f"the quorum connection with {format_peer(self._writer)}"
 
     def start_reading(self, on_readable: Callable[[QuorumConnection], None]) -> None:
         """Start the reader task, which calls ``on_readable`` when packets arrive or the connection ends."""
@@ -67,7 +73,8 @@ class QuorumConnection:
                 self.last_activity = time.monotonic()
                 try:
                     packets = decoder.feed(data)
-                except DecodeError:
+                except DecodeError as error:
+                    self.drop_reason = str(error)
                     self.packets.extend(decoder.take_decoded())
                     raise
                 if packets:
@@ -93,6 +100,7 @@ class QuorumConnection:
         if self._writer.is_closing():
             return
         if self._writer.transport.get_write_buffer_size() + self._queued_bytes > MAX_UNSENT_BYTES:
+            self.drop_reason = f"more than {MAX_UNSENT_BYTES >> 20} MiB of unsent packets"
             self._writer.transport.abort()
         elif self._stream_task is None:
             self._writer.write(data)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import io
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, TextIO
 
@@ -14,7 +16,7 @@ from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.tty.console import print_wrapped
+from zabcheck.reports.tty.console import PlainConsole, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_next_commands, print_verdict
 
 if TYPE_CHECKING:
@@ -84,13 +86,13 @@ class ProgressBoard:
     Those lines omit the results, which would appear twice in a log that merges standard output and standard error.
     """
 
-    def __init__(self, checks: Sequence[tuple[str, str]], stream: TextIO, *, quiet: bool) -> None:
+    def __init__(self, checks: Sequence[tuple[str, str]], stream: TextIO | None, *, quiet: bool) -> None:
         """``checks`` holds the title and the expectation of each check."""
         self._checks = checks
         self._marks: list[Text] = [Text("")] * len(checks)
         self._descriptions: list[str] = [""] * len(checks)
         self._quiet = quiet
-        self._console = Console(file=stream, highlight=False)
+        self._console = PlainConsole(stream or io.StringIO(), None)
         self._live = Live(
             console=self._console, get_renderable=self._render_table, refresh_per_second=4, transient=True
         )
@@ -113,7 +115,8 @@ class ProgressBoard:
         if not self._quiet and not self._console.is_terminal:
             title = sanitize_line(self._checks[index][0])
             line = f"zabcheck: starting {index + 1} of {len(self._checks)}: {title}"
-            self._console.print(Text(line), soft_wrap=True)
+            with suppress(OSError):  # progress is not worth the gate's results
+                self._console.print(Text(line), soft_wrap=True)
 
     def _render_table(self) -> Table:
         table = Table("", "Check", "Expected", "Actual", box=None, pad_edge=False)

@@ -17,6 +17,7 @@ BEHAVIOR_RELEASES = {
     "watches_keep_modes": "since 3.9.0",
     "multi_creates_with_stat": "3.7.2, since 3.8.2",
     "versions_skip_minus_one": "since master",
+    "accepts_ipv6_acls": "since 3.9.4",
 }
 
 # The releases that support each of the newer request types (``Request.isValid``).
@@ -55,6 +56,8 @@ class Answers:
     versions_skip_minus_one: bool
     # Request types from `REQUEST_RELEASES` that the server rejects by closing the connection.
     unknown: frozenset[str]
+    # An ``ip`` ACL may name an IPv6 network (ZOOKEEPER-4240).
+    accepts_ipv6_acls: bool = True
 
 
 def get_client_behavior(release: str) -> Answers:

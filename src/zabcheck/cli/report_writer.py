@@ -179,6 +179,11 @@ class ReportWriter:
             if not file.is_standard_output:
                 self.written_paths.append(file.name)
 
+    def write_json(self, document: object) -> None:
+        """Write ``document`` if ``--json`` was given."""
+        if self._json:
+            self.save(self._json, encode_with_versions(document))
+
     def write(
         self,
         document: object,
@@ -189,8 +194,7 @@ class ReportWriter:
         """Write every requested file. ``events`` produces the events of the trace that ``page`` renders."""
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
 
-        if self._json:
-            self.save(self._json, encode_with_versions(document))
+        self.write_json(document)
         if self._github:
             print_annotations(render_github_annotations(suites))
         for name, file in self._ci.items():

@@ -13,7 +13,13 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS, count_usable_cpus
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
-from zabcheck.cli.output import open_stdout, require_writable_folder, write_file, write_folder
+from zabcheck.cli.output import (
+    continue_on_error,
+    print_lines,
+    require_writable_folder,
+    write_file,
+    write_folder,
+)
 from zabcheck.cli.report_writer import ReportWriter, add_ci_options, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
 from zabcheck.gate.config import EXAMPLE, read_gate_file
@@ -76,13 +82,14 @@ def build_parser() -> CommandParser:
 def run(arguments: Sequence[str]) -> int:
     """Run ``zabcheck gate`` with its command-line ``arguments``, and return the exit status."""
     parsed = build_parser().parse(arguments)
+    writer, path = ReportWriter(parsed), Path(parsed.file)
     if parsed.schema:
-        write_file(OutputFile("-"), encode_verbatim(build_gate_schema()))
+        write_file(OutputFile(parsed.json or "-"), encode_verbatim(build_gate_schema()))
         return ExitStatus.HOLDS
-    path = Path(parsed.file)
     if parsed.init:
-        return _write_example(path)
-    writer = ReportWriter(parsed)
+        _write_example(path)
+        writer.write_json({"created": str(path)})
+        return ExitStatus.HOLDS
     evidence = OutputDirectory(parsed.evidence or str(path.parent / DEFAULT_EVIDENCE_DIRECTORY))
     pool = ResourcePool(parsed.jobs, parsed.max_memory or compute_default_memory())
     try:
@@ -94,8 +101,9 @@ def run(arguments: Sequence[str]) -> int:
         evidence.remove()  # stale evidence must not outlive a failed run
         raise
     if parsed.list:
-        with open_stdout() as stream:
-            stream.writelines(f"zabcheck {check.title}  # {check.expected}\n" for check in checks)
+        writer.write_json([{"cell": check.title, "expected": str(check.expected)} for check in checks])
+        if writer.prints_text:
+            print_lines(f"zabcheck {check.title}  # {check.expected}" for check in checks)
         return ExitStatus.HOLDS
     require_writable_folder(evidence, "--evidence")
     evidence.remove()
@@ -107,20 +115,19 @@ def run(arguments: Sequence[str]) -> int:
     suite, files, entries = report.suite, report.evidence_files, report.entries
     evidence_page = f"{evidence.name}/{INDEX_NAME}" if files else ""
     summary = summarize_gate(counts, entries, evidence_page, format_command(parsed, "--verbose"))
-    try:
-        if files:
+    if files:
+        with continue_on_error():
             write_folder(evidence, files)
-    finally:
-        writer.write_and_show(
-            serialize_gate(report.serialized_checks, counts),
-            lambda console: print_gate(console, summary, entries),
-            [suite],
-            brief=summary,
-        )
+    writer.write_and_show(
+        serialize_gate(report.serialized_checks, counts),
+        lambda console: print_gate(console, summary, entries),
+        [suite],
+        brief=summary,
+    )
     return STATUS_BY_VERDICT[decide_gate_verdict(counts)]
 
 
-def _write_example(path: Path) -> int:
+def _write_example(path: Path) -> None:
     """Create an example gate file (``--init``) without overwriting an existing one."""
     try:
         with path.open("x", encoding="utf-8") as file:
@@ -131,4 +138,3 @@ def _write_example(path: Path) -> int:
         raise UsageError(f"cannot write {path}: {error.strerror}") from None
     command = "zabcheck gate" if path == Path(DEFAULT_GATE_FILE) else f"zabcheck gate {quote(str(path))}"
     print_stderr(f"zabcheck: wrote {path}; run its checks with `{command}`")
-    return ExitStatus.HOLDS

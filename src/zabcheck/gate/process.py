@@ -48,7 +48,8 @@ def _run_and_record_inputs(command: list[str], listing: Path) -> int:
 def _run(pipe: str, listing: str, *command: str) -> int:
     threading.Thread(target=_exit_with_gate, args=(int(pipe),), daemon=True).start()
     if runs_user_code(command):
-        sys.path.insert(0, str(Path.cwd()))  # a user's model may import from the gate file's directory
+        # A user's model may import from the gate file's directory, which must not shadow zabcheck's own imports.
+        sys.path.append(str(Path.cwd()))
         sys.dont_write_bytecode = True  # bytecode can outlive an edit made within the same second
     return _run_and_record_inputs(list(command), Path(listing)) if listing else main(command)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import CheckerError, parse_error_output
+from zabcheck.child_process import PYTHON_MODULE_COMMAND, build_environment
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.gate import cache
 from zabcheck.reports.commands.gate import GateResult
@@ -126,9 +126,7 @@ class GateRunner:
     ) -> tuple[int, CheckerError]:
         """Run ``check`` with its JSON report going to ``report_fd``. Return its exit status and last error."""
         command = [
-            sys.executable,
-            "-P",
-            "-m",
+            *PYTHON_MODULE_COMMAND,
             "zabcheck.gate.process",
             str(self._liveness_fd),
             str(inputs or ""),
@@ -154,7 +152,7 @@ class GateRunner:
                 stderr=subprocess.PIPE,
                 text=True,
                 errors="replace",
-                env={**os.environ, "PYTHONHASHSEED": "0"},
+                env=build_environment(),
                 start_new_session=True,
                 pass_fds=(self._liveness_fd, report_fd),
             )

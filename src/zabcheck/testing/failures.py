@@ -10,6 +10,7 @@ from typing import NoReturn
 import pytest
 
 from zabcheck.checker.errors import CheckerError
+from zabcheck.reports.text.job_log import escape_lines
 
 _PLUGIN_DIR = Path(__file__).parent
 
@@ -38,7 +39,9 @@ def fail_test(claim: str, reason: str, details: str = "", *, undecided: bool = F
     ``reason`` goes on the first line, the only one that pytest's summary shows. ``details`` follows the location.
     """
     prefix = f"expected {claim}, but the result is inconclusive" if undecided else f"expected {claim}; actual"
-    pytest.fail(f"{prefix}: {reason}\n{locate_assertion()}\n\n{details}".rstrip(), pytrace=False)
+    pytest.fail(
+        escape_lines(f"{prefix}: {reason}\n{locate_assertion()}\n\n{details}".rstrip()), pytrace=False
+    )
 
 
 class fail_on_checker_error:  # noqa: N801 - used like a function
@@ -49,4 +52,6 @@ class fail_on_checker_error:  # noqa: N801 - used like a function
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: object) -> None:
         if isinstance(error, CheckerError):
-            raise pytest.fail.Exception(f"{locate_assertion()}: {error}", pytrace=False) from None
+            raise pytest.fail.Exception(
+                escape_lines(f"{locate_assertion()}: {error}"), pytrace=False
+            ) from None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -10,13 +11,13 @@ from zabcheck.argument_types import IntegerParser, parse_seconds
 from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_status_line
-from zabcheck.cli.output import open_empty_folder, open_stdout
+from zabcheck.cli.output import open_empty_folder, open_stdout, print_lines
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from zabcheck.checker.proof.result import ObligationResult
     from zabcheck.checker.proof.theory import Mutant, Theory
@@ -64,8 +65,9 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     from zabcheck.model.abstract import MUTANTS, THEORY
 
+    writer = ReportWriter(args)
     if args.mutants:
-        _list_mutants(MUTANTS.values())
+        _list_mutants(tuple(MUTANTS.values()), writer)
         return ExitStatus.HOLDS
     mutant: Mutant | None = None
     if args.mutant is not None:
@@ -73,31 +75,33 @@ def run(arguments: Sequence[str]) -> int:
         mutant = MUTANTS[args.mutant]
     theory = mutant.apply(THEORY) if mutant else THEORY
     if args.smtlib is not None:
-        return _export_smtlib(theory, tuple(args.obligation), args.smtlib)
-    return _prove(args, theory, mutant)
+        return _export_smtlib(theory, tuple(args.obligation), args.smtlib, writer)
+    return _prove(args, theory, mutant, writer)
 
 
-def _list_mutants(mutants: Iterable[Mutant]) -> None:
+def _list_mutants(mutants: Sequence[Mutant], writer: ReportWriter) -> None:
     from zabcheck.cli.listings import show_entries
-    from zabcheck.reports.tty.console import create_console
 
-    with open_stdout() as stream:
-        show_entries(
-            create_console(stream),
-            [
-                (
-                    entry.name,
-                    f"violates {entry.refutes}" if entry.refutes else "harmless (the proof still holds)",
-                    (entry.sentence, entry.source),
-                )
-                for entry in mutants
-            ],
+    entries = [
+        (
+            mutant.name,
+            f"violates {mutant.refutes}" if mutant.refutes else "harmless (the proof still holds)",
+            (mutant.sentence, mutant.source),
         )
+        for mutant in mutants
+    ]
+    records = [
+        {"name": mutant.name, "sentence": mutant.sentence, "source": mutant.source, "refutes": mutant.refutes}
+        for mutant in mutants
+    ]
+    names = [mutant.name for mutant in mutants]
+    writer.write_and_show(records, lambda console: show_entries(console, entries), names=names)
 
 
-def _prove(args: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> ExitStatus:
+def _prove(
+    args: argparse.Namespace, theory: Theory, mutant: Mutant | None, writer: ReportWriter
+) -> ExitStatus:
     """Discharge the selected obligations with z3, replay the mutant's scenario if it has one, and report."""
-    writer = ReportWriter(args)
     from zabcheck.checker.proof.finite_model import replay_until_violation
     from zabcheck.checker.proof.prover import SolverLimits, prove
     from zabcheck.model.abstract import individuals, start_of
@@ -106,7 +110,7 @@ def _prove(args: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> E
 
     limits = SolverLimits(args.obligation_seconds, args.seed, args.servers)
     with InterruptHandler(quiet=args.quiet) as interrupts:
-        stages = StagePrinter(create_console(sys.stdout))
+        stages = StagePrinter(create_console(sys.stdout or io.StringIO()))
 
         def listener(obligation: ObligationResult) -> None:
             if writer.prints_text and args.verbose:
@@ -136,7 +140,9 @@ def _prove(args: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> E
     return STATUS_BY_VERDICT[result.verdict]
 
 
-def _export_smtlib(theory: Theory, names: tuple[str, ...], directory: str) -> ExitStatus:
+def _export_smtlib(
+    theory: Theory, names: tuple[str, ...], directory: str, writer: ReportWriter
+) -> ExitStatus:
     """Write one SMT-LIB file per selected obligation into ``directory``, which must be new or empty."""
     from zabcheck.checker.proof.prover import select_obligations
     from zabcheck.checker.proof.smtlib import format_script, make_file_name
@@ -157,6 +163,7 @@ def _export_smtlib(theory: Theory, names: tuple[str, ...], directory: str) -> Ex
         if len(obligations) < total
         else f"{total:,} obligations"
     )
-    with open_stdout() as stream:
-        stream.write(f"wrote {description} to {folder}; 'unsat' from a solver proves an obligation\n")
+    writer.write_json({"directory": directory, "files": list(scripts)})
+    if writer.prints_text:
+        print_lines([f"wrote {description} to {folder}; 'unsat' from a solver proves an obligation"])
     return ExitStatus.HOLDS

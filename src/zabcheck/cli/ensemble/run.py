@@ -15,9 +15,10 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.ensemble.control_socket import bind_control_socket, send_command
-from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.ensemble.server import add_insecure_option
+from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
-from zabcheck.cli.output import open_stdout
+from zabcheck.cli.output import print_lines
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -57,6 +58,7 @@ def build_parser() -> CommandParser:
     help_text = "add a setting, such as snapCount=1000, to every server's zoo.cfg (repeatable)"
     add_option(parser, "--set KEY=VALUE...", help_text)
     add_release_options(parser)
+    add_insecure_option(parser)
     add_option(
         parser, "--tell COMMAND", "send a command, such as 'kill leader', to the ensemble running in DIR"
     )
@@ -87,8 +89,7 @@ def run(arguments: Sequence[str]) -> int:
     _check_option_conflicts(args)
     if args.tell is not None:
         if output := send_command(Path(args.data), args.tell):
-            with open_stdout() as stream:
-                stream.write(f"{output}\n")
+            print_lines(output.split("\n"))
         return ExitStatus.HOLDS
     runner = None
     if args.recipe is not None:
@@ -102,6 +103,8 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
     ensemble = LocalEnsemble(_build_layout(args))
+    if args.insecure:
+        print_stderr("zabcheck: warning: --insecure: authentication and TLS settings are not enforced")
     with bind_control_socket(ensemble.layout.folder) as control_socket:
         asyncio.run(EnsembleShell(ensemble, quiet=args.quiet).run(control_socket, runner))
     return runner.validate_and_report() if runner else ExitStatus.HOLDS
@@ -156,7 +159,7 @@ def _check_option_conflicts(args: Namespace) -> None:
     for name in ("clients", "variant", "seconds", "seed", "hosts"):
         if args.recipe is None and name in given:
             raise UsageError(f"--{name} requires --recipe", hint="add a recipe, such as `--recipe lock`")
-    for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed"):
+    for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed", "insecure"):
         if args.hosts is not None and name in given:
             raise UsageError(
                 f"{format_flag(name)} cannot be used with --hosts",
@@ -186,24 +189,32 @@ def _build_layout(args: Namespace) -> EnsembleLayout:
     """Return the layout of the ensemble in ``--data``, or of a new one, with the command line's overrides."""
     from zabcheck.implementation.local.layout import EnsembleLayout
 
-    settings, (release, bugs) = tuple(map(_parse_setting, args.set)), resolve_release_and_bugs(args)
+    settings = tuple(_parse_setting(setting, insecure=args.insecure) for setting in args.set)
+    release, bugs = resolve_release_and_bugs(args)
     names = ("servers", "observers", "client_port", "tick")
     overrides = {name: value for name in names if (value := getattr(args, name)) is not None}
     existing = EnsembleLayout.in_folder(Path(args.data)) if args.data else EnsembleLayout(Path())
-    layout = replace(existing, release=release, bugs=bugs, settings=settings, **overrides)
+    layout = replace(
+        existing, release=release, bugs=bugs, settings=settings, insecure=args.insecure, **overrides
+    )
     layout.check_settings()
     return layout if args.data else replace(layout, folder=Path(mkdtemp(prefix="zabcheck-")))
 
 
-def _parse_setting(setting: str) -> str:
+def _parse_setting(setting: str, *, insecure: bool = False) -> str:
     """Convert ``--set KEY=VALUE`` to a zoo.cfg line, rejecting settings that the reference server lacks."""
     from zabcheck.formats.config.java_properties import JavaProperty
+    from zabcheck.implementation.security_settings import asks_for_security, refuse_security_settings
     from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS, find_unsupported_settings
 
     key, equals, value = setting.partition("=")
     if not (key and equals and setting.isprintable()):
         raise UsageError(f"--set: expected KEY=VALUE, such as snapCount=1000, got {setting!r}")
-    for line in find_unsupported_settings([JavaProperty(key, value, "--set")]):
+    line = JavaProperty(key, value, "--set")
+    if asks_for_security(line):
+        if not insecure:
+            refuse_security_settings(Path(), {key: line})
+    elif find_unsupported_settings([line]):
         raise line.make_error(
             "the reference server does not support this setting",
             hint="" if key in SUPPORTED_KEYS else format_suggestion(key, SUPPORTED_KEYS),

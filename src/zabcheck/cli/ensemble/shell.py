@@ -174,7 +174,8 @@ class EnsembleShell:
                     return
                 try:
                     if output := line.strip() and await self._execute(line):
-                        print_stderr(output)
+                        for output_line in output.split("\n"):
+                            print_stderr(output_line)
                 except UsageError as error:
                     self._last_error = str(error)
                     print_error(error.message, error.hint)

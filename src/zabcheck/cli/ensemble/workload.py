@@ -14,7 +14,7 @@ from zabcheck import api
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.fault_injection import inject_faults
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
-from zabcheck.cli.output import open_stdout
+from zabcheck.cli.output import open_stdout, print_lines
 from zabcheck.cli.validation.validate import compute_exit_status
 from zabcheck.model import RECIPES
 from zabcheck.model.recipes.service import Coordination
@@ -135,7 +135,7 @@ class WorkloadRunner:
         )
         with open_stdout() as stream:
             if self._is_quiet:
-                stream.write(f"{summary.verdict_line}\n")
+                print_lines([summary.verdict_line])
             else:
                 print_summary(create_console(stream), summary)
         return status

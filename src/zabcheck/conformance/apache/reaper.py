@@ -32,7 +32,7 @@ class OrphanReaper:
 
     def __init__(self, folder: Path) -> None:
         self._process = subprocess.Popen(  # noqa: S603 - runs a fixed script
-            [sys.executable, "-S", "-c", REAPER_SCRIPT, folder.resolve()],
+            [sys.executable, "-I", "-S", "-c", REAPER_SCRIPT, folder.resolve()],
             stdin=subprocess.PIPE,
             start_new_session=True,
         )
