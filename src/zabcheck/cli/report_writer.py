@@ -219,6 +219,10 @@ class ReportWriter:
                     with open_stream(file) as stream:
                         jsonl.write(events(), stream)
                     self.written_paths.append(file.name)
+            elif file and suffix == ".itf.json" and page and page.diagram and page.diagram.is_model_trace:
+                from zabcheck.reports.diagram.export import render_itf
+
+                self.save(file, render_itf(page.diagram, events()).encode("utf-8", "replace"))
             elif file and page and page.diagram:
                 from zabcheck.reports.diagram.export import EXPORTERS
 

@@ -11,12 +11,14 @@ import os
 import sys
 import tempfile
 import threading
+from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.native_engine.persistence.cache import find_directory
 from zabcheck.cli.main import main
 from zabcheck.gate.inputs import InputRecorder
+from zabcheck.model import MODEL_NAMES
 from zabcheck.model_loader import is_model_path
 
 if TYPE_CHECKING:
@@ -24,7 +26,9 @@ if TYPE_CHECKING:
 
 
 def runs_user_code(command: Sequence[str]) -> bool:
-    """Return whether the subject of ``command`` is a user's model or kazoo program."""
+    """Return whether ``command`` loads a user's model or kazoo program."""
+    if command[0] == "validate":
+        return any(option == "--model" and value not in MODEL_NAMES for option, value in pairwise(command))
     return command[0] == "check" and is_model_path(command[1])
 
 
