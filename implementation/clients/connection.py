@@ -189,8 +189,8 @@ class ClientConnection(asyncio.Protocol):
                 self.close()
                 return
             length = int.from_bytes(head, "big", signed=True)
-            if not 0 <= length <= (limit := self.port.settings.max_frame_size):
-                self._drop(_describe_invalid_length(head, limit))
+            if not 0 <= length <= self.port.settings.max_frame_size:
+                self._drop(_describe_invalid_length(head, self.port.settings.max_frame_size))
                 return
             if len(buffer) - position < 4 + length:
                 break

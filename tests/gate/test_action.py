@@ -44,7 +44,11 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     programs.mkdir()
     python, log = shlex.quote(sys.executable), shlex.quote(str(tmp_path / "installed"))
     for name, script in {
-        "python": f'[ "$1 $2" != "-m pip" ] || {{ printf "%s\\n" "${{@:3}}" >> {log}; exit; }}\nexec {python} "$@"\n',
+        "python": (
+            f'[ "$1 $2 $3" != "-P -m pip" ] || {{ printf "%s\\n" "${{@:4}}" >> {log}; exit; }}\n'
+            '[[ " $* " != *" pip "* ]] || exit 99\n'  # the real pip would change the test environment
+            f'exec {python} "$@"\n'
+        ),
         "zabcheck": f'exec {python} -m zabcheck "$@"\n',
     }.items():
         (programs / name).write_text(f"#!/bin/bash\n{script}", encoding="utf-8")

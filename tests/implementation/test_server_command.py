@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 import signal
+import socket
 from pathlib import Path
 
 import pytest
@@ -74,14 +75,15 @@ def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines:
 
 def test_warns_about_unsupported_settings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "zoo.cfg"
-    lines = ["sslQuorum=false", "localSessionsEnabled=true", "secureClientPort=7", "maxClientCnxns=0"]
-    required = [f"dataDir={tmp_path}", "clientPort=1", "clientPortAddress=203.0.113.77"]
-    path.write_text("\n".join([*required, *lines]), encoding="ascii")
-    assert main(["server", str(path)]) == 2
+    lines = ["sslQuorum=false", "localSessionsEnabled=true", "enforceQuota=true", "maxClientCnxns=0"]
+    with socket.create_server(("127.0.0.1", 0)) as occupied:
+        required = [f"dataDir={tmp_path}", f"clientPort={occupied.getsockname()[1]}"]
+        path.write_text("\n".join([*required, *lines]), encoding="ascii")
+        assert main(["server", str(path)]) == 2
     stderr_lines = capsys.readouterr().err.splitlines()
     assert (
         stderr_lines[0]
-        == f"zabcheck: warning: {path}: ignoring unsupported settings: localSessionsEnabled, secureClientPort"
+        == f"zabcheck: warning: {path}: ignoring unsupported settings: localSessionsEnabled, enforceQuota"
     )
     assert "cannot listen" in stderr_lines[1]
 
