@@ -15,8 +15,8 @@ SOURCE = Path(__file__).parents[1] / "src"
 # modules are in the layer "*". An `__init__` module may import every member of its package.
 LAYERS = {
     "zabcheck": (
-        "_old_names | _import_hook | format_versions atomic_write child_process | checker | model | formats | traces"
-        " | implementation | conformance | reports | * | explorer | testing | cli | gate | __main__"
+        "_old_names | _import_hook | format_versions atomic_write child_process input_limits | checker | model"
+        " | formats | traces | implementation | conformance | reports | * | explorer | testing | cli | gate | __main__"
     ),
     "zabcheck.checker": (
         "_core errors | suggestions | * | dsl | result | evaluation | counterexample | exploration | native_engine"
@@ -56,7 +56,14 @@ RESTRICTED = {
         *("checker", "checker.dsl.*"),
         *("checker.proof.formula", "checker.proof.theory", "checker.proof.finite_model"),
     },
-    "formats": {"checker", "checker.errors", "model.configuration", "model.quorums", "model.transaction"},
+    "formats": {
+        "input_limits",
+        "checker",
+        "checker.errors",
+        "model.configuration",
+        "model.quorums",
+        "model.transaction",
+    },
     "reports": {
         *("checker.result", "checker.proof.result", "conformance.result", "traces.event", "traces.results.*"),
         *("checker.errors", "checker.suggestions", "checker.dsl.scope", "formats.config.ensemble"),

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.resync import add_resync_advice
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
 MAX_CONTEXT_EVENTS = 1000
 # After this much silence, events that the parser holds back for a later line are emitted as they are.
 FLUSH_AFTER_SECONDS = 5.0
+UNREAD_BACKLOG = "stopped before the end of the existing logs"
 
 
 class _LiveLog:
@@ -110,6 +112,7 @@ class LiveValidator:
             for sid, rotation_groups in recording.files.logs.items()
         }
         self._max_lines: float = math.inf
+        self._is_reading_backlog = False
         # Leader sid -> learner sid -> whether the learner is still connected.
         self._learners: dict[int | None, dict[int, bool]] = {}
 
@@ -120,13 +123,14 @@ class LiveValidator:
 
     def poll_events(self) -> Iterator[Base]:
         """Yield new events after passing each to the rules. The first call reads the whole backlog."""
+        self._is_reading_backlog = self._max_lines == math.inf
         for event in merge_by_wall_clock(
             [log.read_new_events(self._max_lines) for log in self._logs.values()]
         ):
             self._update_peers(event)
             self._validator.feed((event,))
             yield event
-        self._max_lines = LINES_PER_POLL
+        self._max_lines, self._is_reading_backlog = LINES_PER_POLL, False
         landmarks = self._validator.context_events
         if len(landmarks) > 2 * MAX_CONTEXT_EVENTS:
             # Bound memory use, but keep the earliest event of each server.
@@ -166,7 +170,7 @@ class LiveValidator:
         for log in self._logs.values():
             self._validator.feed(log.close())
         outcome = add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
-        return add_resync_advice(outcome, self.recording)
+        return run_within_limits(lambda: add_resync_advice(outcome, self.recording), lambda _: outcome)
 
     def compute_outcome(self) -> Outcome:
         """Return the outcome as if the logs ended now.
@@ -175,7 +179,9 @@ class LiveValidator:
         learners whose own state is unknown are added.
         """
         memo = {id(self._validator.members): self._validator.members}
-        outcome = deepcopy(self._validator, memo).build_outcome()
+        outcome = deepcopy(self._validator, memo).build_outcome(
+            UNREAD_BACKLOG if self._is_reading_backlog else None
+        )
         outcome = add_advice(
             outcome.add_problems(*list_ingest_problems(self.recording)), self.recording.conflict_kind
         )

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Protocol, cast, runtime_checkable
 
 from zabcheck.traces.coverage import CoverageTracker
 from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, Unrecognised, get_kind_name
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
 from zabcheck.traces.results.finding import load_renderer
@@ -146,6 +147,11 @@ def _merge_problems(outcomes: list[Outcome]) -> tuple[Problem, ...]:
     resolved = {ProblemKind.LEADER_UNKNOWN, ProblemKind.UNACCOUNTED_SERVER} - in_every_view
     problems = (problem for outcome in outcomes for problem in outcome.problems)
     return tuple(dict.fromkeys(problem for problem in problems if problem.kind not in resolved))
+
+
+def build_unfinished_outcome(reason: object) -> Outcome:
+    """Return the outcome of a validation that stopped, for ``reason``, before it had any result."""
+    return Validator(build_recorded_ensemble(frozenset())).build_outcome(str(reason))
 
 
 INPUT_PROBLEM_EVENTS = frozenset({Missing, Damaged, Unrecognised})

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options, Problem
+from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
 from zabcheck.checker.result import Lifecycle
 
 if TYPE_CHECKING:
+    from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.proof.result import RefinementViolation
     from zabcheck.checker.result import BaselineComparison, CheckResult, KnownBug, Trace
@@ -22,13 +24,20 @@ if TYPE_CHECKING:
 
 def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
     """Return ``result`` with the root cause marked in each counterexample for which one can be found."""
-    if result.counterexample is None:
+    if (counterexample := result.counterexample) is None:
         return result
-    return dataclasses.replace(
-        result,
-        counterexample=locate_root_cause(query, result.counterexample, result.known_bugs),
-        other_violations=tuple(locate_root_cause(query, trace, ()) for trace in result.other_violations),
-    )
+
+    def explain() -> CheckResult:
+        return dataclasses.replace(
+            result,
+            counterexample=locate_root_cause(query, counterexample, result.known_bugs),
+            other_violations=tuple(locate_root_cause(query, trace, ()) for trace in result.other_violations),
+        )
+
+    def on_stop(reason: StopReason) -> CheckResult:
+        return dataclasses.replace(result, remarks=(*result.remarks, f"the root cause is unknown: {reason}"))
+
+    return run_within_limits(explain, on_stop, grace=RESULT_GRACE)
 
 
 def locate_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) -> Trace:

@@ -20,11 +20,14 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from zabcheck.checker import UsageError
+from zabcheck.checker.exploration.watchdog import poll_deadline, run_within_limits
 from zabcheck.formats.config import zoo_cfg
 from zabcheck.formats.config.config_string import to_model_configuration
 from zabcheck.formats.config.dynamic_files import NEXT_SUFFIX
 from zabcheck.formats.config.java_properties import MAX_FILE_SIZE
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.source import read_whole
+from zabcheck.input_limits import ITF_FILE_SIZE
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
 from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
@@ -65,6 +68,7 @@ from zabcheck.traces.track import Track, format_log_track, parse_log_track
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.checker.diagnostics import StopReason
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base
@@ -104,6 +108,8 @@ class OpenRecording:
     config_events: tuple[Configured, ...] = ()
     # The kind of conflict that `membership_conflict` describes.
     conflict_kind: ConflictKind | None = None
+    # Set, with no files, if a limit was reached while the files were being classified.
+    stop_reason: StopReason | None = None
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -177,8 +183,7 @@ class OpenRecording:
             events = (event for event in events if self.is_track_in_view(view, event.track))
         yield from events
         for source in self.files.itf_traces:
-            with source.open() as stream:
-                yield from itf.read_itf_trace(stream.read(), source.name)
+            yield from itf.read_itf_trace(read_whole(source, ITF_FILE_SIZE), source.name)
 
     def read_client_histories(self) -> Iterator[Base]:
         for source in self.files.histories:
@@ -311,6 +316,22 @@ def open_recording(
     return redact_recording(recording, redaction)
 
 
+def open_within_limits(open_files: Callable[[], OpenRecording]) -> OpenRecording:
+    """Return ``open_files()`` or, if the enclosing limits are reached first, an empty recording with the reason."""
+
+    def open_unless_stopped() -> OpenRecording:
+        poll_deadline()
+        return open_files()
+
+    def on_stop(reason: StopReason) -> OpenRecording:
+        members = build_recorded_ensemble(frozenset())
+        return OpenRecording(
+            DiscoveredFiles(), SourceSelection(), members, None, None, None, (), stop_reason=reason
+        )
+
+    return run_within_limits(open_unless_stopped, on_stop)
+
+
 def _describe_missing_logs(names: Sequence[str]) -> str:
     """Return the note for consecutive rotated files that are missing."""
     return f"{names[0]} is missing" if len(names) == 1 else f"{names[-1]} to {names[0]} are missing"
@@ -385,7 +406,7 @@ def _read_config_files(sources: Sequence[Source], read_errors: list[str]) -> lis
                 path = paths[source.name] = Path(folder) / source.name.lstrip("/").replace("..", "__")
                 path.parent.mkdir(parents=True, exist_ok=True)
                 with source.open() as stream:
-                    path.write_bytes(stream.read(MAX_FILE_SIZE))
+                    path.write_bytes(stream.read(MAX_FILE_SIZE + 1))  # the parser refuses a longer file
         for name, path in paths.items():
             try:
                 configs.append(replace(zoo_cfg.read_ensemble(path), files=(name,)))

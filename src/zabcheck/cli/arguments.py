@@ -19,6 +19,7 @@ from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.exit_status import CommandExit
+from zabcheck.cli.limits import run_phase
 from zabcheck.cli.output import open_stdout
 from zabcheck.model import MODEL_NAMES
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
@@ -223,7 +224,7 @@ class CommandParser(argparse.ArgumentParser):
         if word is None:
             self.parse(arguments)  # prints the help, or raises a more specific error
             self.error("the following arguments are required: MODEL")
-        model = load_model(word)
+        model = run_phase("loading the model", lambda: load_model(word))
         self._help_hint = f"see `{self.prog} {shlex.quote(word)} --help`"
         return model, self.parse_for_model(model, arguments)
 

@@ -46,6 +46,20 @@ class CommandExit(BaseException):
         self.status = status
 
 
+class CommandStopped(BaseException):
+    """Ends a command as inconclusive, because a limit was reached in a phase that has no partial result."""
+
+
+def suggest_memory_remedy(command: str) -> str:
+    """Return the hint for a command that ran out of memory. It names only options that the command has."""
+    return {
+        "check": "set --max-memory, or lower the bounds",
+        "simulate": "lower --length or the bounds",
+        **dict.fromkeys(("validate", "replay", "gate"), "set --max-memory to get a partial result"),
+        **dict.fromkeys(("refine", "graph", "explore", "conform"), "lower the bounds"),
+    }.get(command, "use a smaller input, or a machine with more memory")
+
+
 def print_error(message: str, hint: str = "") -> None:
     """Print an error and its hint on standard error, one line each."""
     print_stderr(ERROR_PREFIX + _flatten(message))

@@ -11,6 +11,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import add_option, get_scope_overrides
 from zabcheck.cli.exit_status import print_stderr
+from zabcheck.cli.limits import run_phase
 from zabcheck.model import MODEL_NAMES
 from zabcheck.model_loader import load_model
 from zabcheck.option_parsing import parse_search_options
@@ -54,7 +55,8 @@ def add_query_options(parser: CommandParser) -> None:
 
 def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     """Build the query for ``model`` from the parsed scope, variants and search options."""
-    return api.prepare_query(model, get_scope_overrides(args), parse_search_options(vars(args)), args.variant)
+    scope, options = get_scope_overrides(args), parse_search_options(vars(args))
+    return run_phase("applying the bounds", lambda: api.prepare_query(model, scope, options, args.variant))
 
 
 def add_model_file_option(parser: CommandParser) -> None:
@@ -65,7 +67,7 @@ def add_model_file_option(parser: CommandParser) -> None:
 def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
     """Load the model ``name`` that produced the result in ``file``: from ``path`` if given, else the built-in one."""
     if path is not None:
-        model = load_model(path)
+        model = run_phase("loading the model", lambda: load_model(path))
         if model.name != name:
             raise UsageError(
                 f"--model: '{path}' defines model '{model.name}', but the result is for model '{name}'"

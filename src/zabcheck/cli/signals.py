@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.exploration.watchdog import request_stop
 from zabcheck.cli.exit_status import CommandExit
 
 if TYPE_CHECKING:
@@ -54,6 +55,7 @@ class InterruptHandler:
         if not self._searching:
             raise KeyboardInterrupt
         if self.signal_count == 1:
+            request_stop()  # in case the search does not call its listener again
             if not self._quiet:
                 with suppress(OSError):
                     # print() is not reentrant, and the signal may have interrupted it.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import shlex
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
 from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.limits import build_optional, with_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
 from zabcheck.cli.output import check_destination, write_file
 
@@ -75,6 +77,11 @@ def run(arguments: Sequence[str]) -> int:
     command_lines = expand_ranges(build_parser(), arguments)
     if len(command_lines) > 1:
         return run_sweep([build_parser() for _ in command_lines], command_lines)
+    return _run_search(arguments)
+
+
+@with_limits
+def _run_search(arguments: Sequence[str]) -> int:
     model, args = build_parser().parse_and_load_model(arguments)
     check_destination(args.checkpoint, "--checkpoint")
     if args.resume is not None:
@@ -91,7 +98,8 @@ def run(arguments: Sequence[str]) -> int:
         )
     result = search_and_report(args, query)
     if test_file is not None:
-        _write_regression_test(test_file, result, args, query)
+        write_test = partial(_write_regression_test, test_file, result, args, query)
+        build_optional("the regression test", write_test, lambda: None)
     status = STATUS_BY_VERDICT[result.verdict]
     is_resumable = status == ExitStatus.UNDECIDED and args.checkpoint and Path(args.checkpoint).exists()
     if is_resumable and not args.quiet:

@@ -11,6 +11,7 @@ from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import CommandParser, add_option, get_scope_overrides
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
+from zabcheck.cli.limits import with_limits
 from zabcheck.cli.options import (
     add_model_file_option,
     add_query_options,
@@ -136,6 +137,7 @@ def _load_model_endpoints(
     ), args
 
 
+@with_limits
 def _load_recording_endpoints(arguments: Sequence[str]) -> tuple[Endpoints, argparse.Namespace]:
     """Open and validate a recording, and return its explorer endpoints and the parsed arguments."""
     from zabcheck.explorer.recording_endpoints import RecordingEndpoints

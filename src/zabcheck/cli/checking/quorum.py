@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
+from zabcheck.cli.limits import with_limits
 from zabcheck.cli.options import add_time_limit
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 
@@ -42,6 +43,7 @@ def build_parser() -> CommandParser:
     return parser
 
 
+@with_limits
 def run(arguments: Sequence[str]) -> int:
     """Analyze one configuration, or the change between two, and return the exit status."""
     args = build_parser().parse(arguments)

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.dsl.model import Model, PropertyKind
 from zabcheck.checker.dsl.scope import format_flags, list_main_bounds
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.early_stop import SEARCH_GRACE
 from zabcheck.checker.exploration.problem import Limits, Options, Problem
 from zabcheck.checker.exploration.refinement_mapping import RefinementProperty
+from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.checker.run import run_search
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.search_runner import show_progress
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.limits import stop_command, with_limits
 from zabcheck.cli.options import add_query_options, add_time_limit, build_query
 from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
 
@@ -57,6 +61,7 @@ def build_parser() -> CommandParser:
     return parser
 
 
+@with_limits
 def run(arguments: Sequence[str]) -> int:
     """Check the model's refinement mapping, report the result, and return the exit status."""
     model, args = build_parser().parse_and_load_model(arguments)
@@ -67,7 +72,8 @@ def run(arguments: Sequence[str]) -> int:
     query = build_query(model, args)
     writer = ReportWriter(args)
     with show_progress(query, quiet=args.quiet) as listener:
-        result = _check_against_abstract_zab(query, args, listener)
+        check = partial(_check_against_abstract_zab, query, args, listener)
+        result = run_within_limits(check, stop_command, grace=SEARCH_GRACE)
     if result is None:
         reason = "no property is violated, so there is no counterexample to check"
         print_stderr(f"zabcheck: note: {reason}")
@@ -123,20 +129,23 @@ def _check_against_abstract_zab(
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     refinement = REFINEMENTS[query.model.base.name]
+    limits = Limits(seconds=args.max_seconds)
     if not args.counterexample:
-        limits = Limits(seconds=args.max_seconds)
         options = Options((_pick_invariant(query),), limits, on_progress=listener)
         problem = Problem(query.model, query.varied_scope, options, query.variants)
         return check_refinement(problem, THEORY, refinement, args.max_steps)
-    options = Options(query.options.properties, liveness=False, on_progress=listener)
+    options = Options(query.options.properties, limits, liveness=False, on_progress=listener)
     problem = Problem(query.model, query.varied_scope, options, query.variants)
-    discoveries = run_search(problem).hits
+    stats = run_search(problem)
+    discoveries = stats.hits
     violated = [
         discoveries[p.name]
         for p in problem.selection.checked
         if p.kind is not PropertyKind.GOAL and p.name in discoveries
     ]
     if not violated:
+        if stats.stop_reason:
+            stop_command(stats.stop_reason, "searching for a counterexample")
         return None
     root, path = min(violated, key=lambda violation: violation.depth).build_path()
     return check_refinement_of_run(problem, THEORY, refinement, root, path)

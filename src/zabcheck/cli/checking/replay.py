@@ -24,6 +24,7 @@ from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr
+from zabcheck.cli.limits import with_limits
 from zabcheck.cli.options import (
     add_model_file_option,
     add_search_limits,
@@ -88,6 +89,7 @@ def build_parser() -> CommandParser:
     return parser
 
 
+@with_limits
 def run(arguments: Sequence[str]) -> int:
     """Replay a stored trace on the model and, where supported, on servers, and return the exit status."""
     args = build_parser().parse(arguments)

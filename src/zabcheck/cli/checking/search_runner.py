@@ -9,7 +9,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
+from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option, format_command
+from zabcheck.cli.limits import build_optional
 from zabcheck.cli.output import check_destination
 from zabcheck.cli.report_writer import (
     EVENT_FORMATS,
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult, Progress
     from zabcheck.cli.arguments import CommandParser
+    from zabcheck.reports.files.atomic_file import OutputFile
     from zabcheck.traces.event import Base
 
 
@@ -65,6 +68,19 @@ def search_and_report(
     charts = check_destination(args.charts, "--charts")
     with show_progress(query, quiet=args.quiet) as listener:
         result = run_and_explain(query.with_progress_listener(listener), args.engine, simulation)
+    with defer_preemption():  # a result that exists is always reported
+        _report_result(args, query, simulation, result, writer, charts)
+    return result
+
+
+def _report_result(
+    args: argparse.Namespace,
+    query: Query,
+    simulation: Simulation | None,
+    result: CheckResult,
+    writer: ReportWriter,
+    charts: OutputFile | None,
+) -> None:
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.check_summary import summarize_check
     from zabcheck.reports.commands.check_verbose import show_result
@@ -83,7 +99,9 @@ def search_and_report(
         _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
     )
     suite = build_check_suite(result, query.title, args.model, format_command(args))
-    page = build_check_page(result) if writer.needs_diagram else None
+    page = None
+    if writer.needs_diagram:
+        page = build_optional("the diagram", lambda: build_check_page(result), lambda: None)
     try:
         writer.write(document, [suite], page, lambda: _record_trace_events(result, query))
         if charts is not None:
@@ -95,7 +113,6 @@ def search_and_report(
             summarize_check(result, walks), next_commands=(*written, *_suggest_commands(args, result))
         )
         writer.show(lambda console: show_result(console, result, walks=walks), page, summary)
-    return result
 
 
 def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
@@ -135,4 +152,4 @@ def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:
     from zabcheck.traces.step_matching.recorder import export_run
 
     trace = result.counterexample or result.witness
-    return [] if trace is None else export_run(query, trace)
+    return [] if trace is None else build_optional("the events", lambda: export_run(query, trace), list)

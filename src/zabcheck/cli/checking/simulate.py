@@ -9,6 +9,7 @@ from zabcheck.checker.exploration.simulation import Simulation
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
+from zabcheck.cli.limits import run_phase, with_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_time_limit, build_query
 from zabcheck.cli.output import check_destination, continue_on_error, open_stream
 
@@ -51,11 +52,12 @@ def build_parser() -> CommandParser:
     return parser
 
 
+@with_limits
 def run(arguments: Sequence[str]) -> int:
     """Run the random walks, report the result, and return the exit status."""
     model, args = build_parser().parse_and_load_model(arguments)
     query = build_query(model, args)
-    _record_walk(args, query)
+    run_phase("recording a walk", lambda: _record_walk(args, query))
     simulation = Simulation(seed=args.seed, walks=args.walks, length=args.length)
     return STATUS_BY_VERDICT[search_and_report(args, query, simulation).verdict]
 

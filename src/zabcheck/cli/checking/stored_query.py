@@ -46,10 +46,7 @@ def run_stored_query(
     if result.counterexample is None or result.counterexample.property == violated:
         return result
     # A search stops at its first violation, which can hide the one that the file is about.
-    limits = options.limits
-    if limits.seconds is not None:
-        limits = replace(limits, seconds=max(0, limits.seconds - result.seconds))
-    original = search(replace(options, properties=(violated,), limits=limits))
+    original = search(replace(options, properties=(violated,)))
     return original if original.counterexample else result
 
 

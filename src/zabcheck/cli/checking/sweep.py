@@ -8,11 +8,14 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import INTERRUPTED
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.cli.arguments import format_command, get_scope_overrides
 from zabcheck.cli.checking.search_runner import show_progress
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
+from zabcheck.cli.limits import scan_limits
 from zabcheck.cli.options import build_query
 from zabcheck.cli.report_writer import ReportWriter
+from zabcheck.input_limits import SWEEP_CHECKS
 
 if TYPE_CHECKING:
     import argparse
@@ -24,7 +27,7 @@ if TYPE_CHECKING:
 
 RANGE_OR_LIST = re.compile(r"[0-9]{1,9}(\.\.[0-9]{1,9}|(,[0-9]{1,9})+)")
 # A larger sweep is assumed to be a typo.
-MAX_QUERIES = 1000
+MAX_QUERIES = SWEEP_CHECKS.maximum
 # The ``dest`` of options that apply to one search only, and are therefore rejected in a sweep.
 SINGLE_SEARCH_OPTIONS = (
     "html",
@@ -78,9 +81,10 @@ def _expand_range(option: str, word: str) -> Sequence[str]:
 
 def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence[str]]) -> int:
     """Check each command line in turn, print a table of the results, and return the worst exit status."""
-    parsed_lines = [
-        parser.parse_and_load_model(line) for parser, line in zip(parsers, command_lines, strict=True)
-    ]
+    limits, parsed_lines = scan_limits(command_lines[0]), []
+    for parser, line in zip(parsers, command_lines, strict=True):
+        with enforce_limits(limits):
+            parsed_lines.append(parser.parse_and_load_model(line))
     first = parsed_lines[0][1]
     for name in SINGLE_SEARCH_OPTIONS:
         if getattr(first, name, None):
@@ -89,7 +93,10 @@ def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence
                 hint="give each bound a single value",
             )
     writer = ReportWriter(first, {})
-    queries = [(build_query(model, args), args) for model, args in parsed_lines]
+    queries = []
+    for model, args in parsed_lines:
+        with enforce_limits(limits):
+            queries.append((build_query(model, args), args))
     results = _run_queries(queries)
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.sweep import (

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+    from zabcheck.input_limits import InputLimit
+
 # Bytes read at a time.
 CHUNK_SIZE = 2**20
 
@@ -73,6 +75,19 @@ def source_from_file(path: Path) -> Source:
     except OSError as error:
         raise _make_unreadable_error(str(path), None, error) from error
     return _make_file_source(escape_unprintable(str(path)), path, size)
+
+
+def read_whole(source: Source, limit: InputLimit) -> bytes:
+    """Return the content of a file that must be decoded in memory. Raise `UnreadableError` past ``limit``."""
+    if source.size is None or source.size <= limit.maximum:
+        size = 0
+        with source.open() as stream:  # counts first, so that refusing a compressed file takes no memory
+            while size <= limit.maximum and (chunk := stream.read(CHUNK_SIZE)):
+                size += len(chunk)
+        if size <= limit.maximum:
+            with source.open() as stream:
+                return stream.read(size)
+    raise UnreadableError(source.name, None, limit.describe_excess("the file"))
 
 
 def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source]:

@@ -1,0 +1,160 @@
+"""Runs each phase of a check under the watchdog, and builds the result of a check that stopped in that phase."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.diagnostics import abbreviate_names
+from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.scope import list_main_bounds, list_options
+from zabcheck.checker.exploration.problem import Options, SearchStats, read_peak_memory
+from zabcheck.checker.exploration.verdicts import build_result
+from zabcheck.checker.exploration.watchdog import (
+    RESULT_GRACE,
+    enforce_limits,
+    poll_deadline,
+    raise_stop,
+    run_within_limits,
+)
+from zabcheck.checker.result import CheckResult, Progress, Remark, RemarkKind
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.checker.diagnostics import StopReason
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
+    from zabcheck.checker.exploration.problem import Problem, PropertyHit
+    from zabcheck.checker.exploration.query import Query
+
+# Seconds after the deadline by which a search must have stopped.
+SEARCH_GRACE = 0.75
+# A check stays below its memory limit, so it is preempted this many bytes, or at most 3 %, before the limit.
+MEMORY_HEADROOM = 8 << 20
+
+
+def compute_memory_share(options: Options) -> float:
+    """Return the fraction of the memory limit at which a check is preempted."""
+    return max(0.97, 1 - MEMORY_HEADROOM / (options.limits.memory or 1))
+
+
+def run_query_within_limits(query: Query, engine: str | None, run: Callable[[], CheckResult]) -> CheckResult:
+    """Return ``run()``, or a result without states if a limit is reached outside `search_within_limits`."""
+    started = time.monotonic()
+
+    def on_stop(reason: StopReason) -> CheckResult:
+        scope = query.varied_scope
+        return replace(
+            build_empty_result(query.model.name, query.options, engine, reason, time.monotonic() - started),
+            scope={f.name: getattr(scope, f.name) for f in list_options(type(scope))} | dict(query.files),
+            variants=query.variants,
+            bounds=list_main_bounds(scope),
+            chosen=query.chosen,
+            subject=query.subject,
+            remarks=query.remarks,
+        )
+
+    with enforce_limits(query.options.limits):
+        return run_within_limits(run, on_stop, memory_share=compute_memory_share(query.options))
+
+
+def build_empty_result(
+    model: str, options: Options | None, engine: str | None, reason: StopReason, seconds: float
+) -> CheckResult:
+    """Return the result of a check that stopped before its first state."""
+    options = options or Options()
+    return CheckResult(
+        model=model,
+        scope={},
+        variants=(),
+        engine=engine or "native",
+        workers=options.workers,
+        store=options.store,
+        verdict="incomplete",
+        reason=str(reason),
+        stop_reason=reason,
+        distinct_states=0,
+        generated_states=0,
+        depth=0,
+        states_by_depth=(),
+        transitions={},
+        properties={},
+        counterexample=None,
+        witness=None,
+        terminal_states=0,
+        deadlocks=0,
+        seconds=seconds,
+        peak_memory_bytes=read_peak_memory(),
+        bytes_per_state=0.0,
+        collision_bound=0.0,
+        subject=model,
+    )
+
+
+def search_within_limits(
+    problem: Problem, engine: str | None, search: Callable[[], SearchStats]
+) -> CheckResult:
+    """Run ``search`` and build its result. A preempted search has the counts of its last progress report."""
+    options, latest = problem.options, Progress()
+
+    def on_progress(progress: Progress) -> None:
+        nonlocal latest
+        latest = progress
+        if options.on_progress:
+            options.on_progress(progress)
+        poll_deadline()  # earlier than the problem's own, because it includes loading the model
+
+    def on_stop(reason: StopReason) -> SearchStats:
+        levels = [size for size in latest.states_by_depth if size]
+        return SearchStats(
+            engine or "native",
+            options.workers,
+            options.store,
+            levels,
+            latest.generated_states,
+            stop_reason=reason,
+        )
+
+    def search_and_build_result() -> CheckResult:
+        stats = run_within_limits(
+            search, on_stop, grace=SEARCH_GRACE, memory_share=share, caps_allocations=False
+        )
+        return _build_result_within_limits(problem, stats)
+
+    problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
+    # The outer region lets the partial result be built after an inner one was preempted.
+    return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25)
+
+
+def _build_result_within_limits(problem: Problem, stats: SearchStats) -> CheckResult:
+    """Build the result. If a limit is reached first, leave out the violations whose path was not rebuilt.
+
+    The native engine repeats the search to rebuild a path, which can take as long as the search did.
+    """
+    paths: dict[str, tuple[State, list[PathStep]]] = {}
+
+    def memoize_path(name: str, hit: PropertyHit) -> PropertyHit:
+        return replace(hit, build_path=lambda: paths.get(name) or paths.setdefault(name, hit.build_path()))
+
+    def on_stop(reason: StopReason) -> CheckResult:
+        properties, witness = problem.model.properties, problem.options.witness
+        dropped = [
+            name
+            for name in stats.hits
+            if name not in paths and (name == witness or properties[name].kind is not PropertyKind.GOAL)
+        ]
+        hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
+        result = build_result(problem, replace(stats, hits=hits, stop_reason=stats.stop_reason or reason))
+        if not dropped:
+            return result
+        text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"
+        warning = Remark(RemarkKind.WARNING, text)
+        return replace(
+            result, remarks=(str(warning), *result.remarks), typed_remarks=(warning, *result.typed_remarks)
+        )
+
+    stats.hits = {name: memoize_path(name, hit) for name, hit in stats.hits.items()}
+    return run_within_limits(
+        lambda: build_result(problem, stats), on_stop, grace=RESULT_GRACE, caps_allocations=False
+    )

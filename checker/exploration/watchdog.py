@@ -1,0 +1,338 @@
+"""Enforces the time limit, the memory limit and Ctrl-C on code that does not check them.
+
+`enforce_limits` starts the clock, and `run_within_limits` marks the code that may be preempted. Engines and the
+validator also poll, and stop at a point where their state is consistent. They get a grace period to do so; after
+that, the watchdog raises an exception at the current line, as Python does for Ctrl-C.
+
+In the main thread the exception comes from a signal handler, which also ends blocking calls and regular expression
+searches. Other threads receive an asynchronous exception at their next bytecode. Neither can end a call into C that
+ignores signals, so readers bound the size of such calls, and RLIMIT_DATA bounds a single allocation.
+"""
+
+from __future__ import annotations
+
+import _thread
+import math
+import os
+import resource
+import signal
+import sys
+import threading
+import traceback
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from time import monotonic  # by name, because checks of kazoo code replace `time.monotonic`
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+
+from zabcheck.checker.diagnostics import INTERRUPTED, StopCause, StopReason
+from zabcheck.checker.exploration.problem import Limits, StopSearch, read_current_memory
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from types import FrameType
+
+T = TypeVar("T")
+
+# Seconds between checks.
+TICK_INTERVAL = 0.01
+# Seconds after the deadline or Ctrl-C for code that polls to stop by itself.
+DEFAULT_GRACE = 0.5
+# The same for the phases that follow, which explain the result.
+RESULT_GRACE = 1.25
+# Seconds after a preemption before the next, in case the exception was caught.
+RETRY_INTERVAL = 0.25
+# A single allocation fails if it would take the process beyond this multiple of the memory limit.
+ALLOCATION_CAP = 1.2
+# Bytes that code may allocate even if the process is already at its limit, so that it can report that.
+MIN_WORKING_MEMORY = 16 << 20
+
+# SIGALRM belongs to the checks of kazoo code, and SIGPROF to profilers.
+_SIGNAL, _TIMER = signal.SIGVTALRM, signal.ITIMER_VIRTUAL
+
+
+class _Preempted(BaseException):
+    """Unwinds to the innermost `run_within_limits`. Not an `Exception`, so that error handlers let it pass."""
+
+
+@dataclass
+class _Region:
+    """A running call of `run_within_limits`."""
+
+    grace: float
+    # The resident set size, in bytes, above which the call is preempted.
+    memory_ceiling: float
+    reason: StopReason | None = None
+    # The monotonic time before which the call is not preempted.
+    not_before: float = 0.0
+
+
+class _Watchdog:
+    """Watches the thread that creates it."""
+
+    def __init__(self, limits: Limits, resources: ExitStack) -> None:
+        self.limits = limits
+        self.deadline = monotonic() + (math.inf if limits.seconds is None else limits.seconds)
+        self.is_interrupted = False
+        # None while the thread must not be preempted.
+        self.region: _Region | None = None
+        # Grace periods start here and not at the deadline, which may pass during a long call into C.
+        self.noticed_at: float | None = None
+        self.data_limit = resource.getrlimit(resource.RLIMIT_DATA)
+        self._thread_id = _thread.get_ident()
+        self._uses_signal = (
+            threading.current_thread() is threading.main_thread() and signal.getsignal(_SIGNAL) is not None
+        )
+        self._resources = resources
+        self._is_started = False
+        self._statm: int | None = None
+        if limits.memory is not None:
+            with suppress(OSError):
+                self._statm = os.open("/proc/self/statm", os.O_RDONLY)
+                resources.callback(os.close, self._statm)
+
+    def start(self) -> None:
+        """Start the timers, unless they are running. Closing the resources stops them."""
+        if self._is_started:
+            return
+        self._is_started = True
+        if self._uses_signal:
+            self._resources.callback(signal.signal, _SIGNAL, signal.signal(_SIGNAL, self._on_signal))
+            self._resources.callback(signal.signal, _SIGNAL, signal.SIG_IGN)  # discards a pending signal
+            previous = signal.setitimer(_TIMER, TICK_INTERVAL, TICK_INTERVAL)
+            self._resources.callback(signal.setitimer, _TIMER, *previous)
+        # The timer counts CPU time, so a blocked thread needs another one to wake it. `threading` is avoided because
+        # checks of kazoo code patch it.
+        stop, stopped = _thread.allocate_lock(), _thread.allocate_lock()
+        stop.acquire()
+        stopped.acquire()
+        with suppress(RuntimeError):  # no thread can be started
+            _thread.start_new_thread(self._monitor, (stop, stopped))
+            self._resources.callback(stopped.acquire)
+            self._resources.callback(stop.release)
+
+    def _monitor(self, stop: _thread.LockType, stopped: _thread.LockType) -> None:
+        try:
+            while not stop.acquire(timeout=TICK_INTERVAL * (10 if self._uses_signal else 1)):
+                with suppress(MemoryError):
+                    if not self._uses_signal:
+                        self._preempt_other_thread()
+                    elif self.region and self.stop_reason:
+                        signal.pthread_kill(self._thread_id, _SIGNAL)
+        finally:
+            stopped.release()
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """Ctrl-C or the time limit, once either applies."""
+        if self.is_interrupted:
+            return INTERRUPTED
+        return StopReason(StopCause.TIME_LIMIT, self.limits.seconds) if monotonic() >= self.deadline else None
+
+    def measure_memory(self) -> tuple[int, int | None]:
+        """Return the resident set size and, on Linux, the size that counts toward RLIMIT_DATA, in bytes."""
+        if self._statm is None:
+            return read_current_memory(), None
+        pages = os.pread(self._statm, 256, 0).split()
+        return int(pages[1]) * resource.getpagesize(), int(pages[5]) * resource.getpagesize()
+
+    def _should_preempt(self, frame: FrameType | None) -> bool:
+        """Return whether to raise `_Preempted` in ``frame`` now. If so, record the reason in the region."""
+        region, reason, now = self.region, self.stop_reason, monotonic()
+        if region is None or now < region.not_before:
+            return False
+        if reason and self.noticed_at is None:
+            self.noticed_at = now
+        if self.limits.memory is not None and self.measure_memory()[0] > region.memory_ceiling:
+            reason = StopReason(StopCause.MEMORY_LIMIT, self.limits.memory)
+        elif self.noticed_at is None or now < self.noticed_at + region.grace:
+            return False
+        if not _is_preemptible(frame):
+            return False
+        region.reason, region.not_before = reason, now + RETRY_INTERVAL
+        return True
+
+    def _on_signal(self, _number: int, frame: FrameType | None) -> None:
+        was_caught = self.region is not None and self.region.reason is not None
+        if was_caught and isinstance(sys.exception(), _Preempted):
+            return  # cleanup code is running
+        if self._should_preempt(frame):
+            if was_caught:
+                _raise_again_in_handler(frame)
+            raise _Preempted
+
+    def _preempt_other_thread(self) -> None:
+        import ctypes  # noqa: PLC0415 - slow to load, and not needed in the main thread
+
+        if self._should_preempt(sys._current_frames().get(self._thread_id)):  # noqa: SLF001 - documented
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(
+                ctypes.c_ulong(self._thread_id), ctypes.py_object(_Preempted)
+            )
+
+
+class _ThreadState(threading.local):
+    watchdog: _Watchdog | None = None
+
+
+_current = _ThreadState()
+
+
+def _iter_frames(frame: FrameType | None) -> Iterator[tuple[FrameType, str]]:
+    """Yield ``frame`` and its callers, each with the name of its module."""
+    while frame is not None:
+        yield frame, frame.f_globals.get("__name__", "")
+        frame = frame.f_back
+
+
+def _is_preemptible(frame: FrameType | None) -> bool:
+    """Return false in this module, and during the import of any of zabcheck's, which could not be imported again."""
+    return (frame is None or frame.f_globals is not globals()) and not any(
+        caller.f_code.co_name == "<module>" and module.startswith("zabcheck.")
+        for caller, module in _iter_frames(frame)
+    )
+
+
+def _raise_again_in_handler(frame: FrameType | None) -> None:
+    """Make the next line of user code raise `_Preempted` too, which escapes a loop around a bare ``except:``."""
+
+    def on_trace(_frame: FrameType, event: str, _argument: object) -> Any:
+        if event == "line":
+            raise _Preempted
+        return None if event == "call" else on_trace
+
+    for caller, module in _iter_frames(frame):
+        if caller.f_code is run_within_limits.__code__:
+            break
+        if module.partition(".")[0] not in {"zabcheck", *sys.stdlib_module_names}:
+            caller.f_trace = on_trace
+    sys.settrace(on_trace)
+
+
+@contextmanager
+def enforce_limits(limits: Limits | None) -> Iterator[None]:
+    """Start the clock for the calls of `run_within_limits` in the block.
+
+    A nested block with the same limits, or with none, keeps the outer deadline.
+    """
+    limits = Limits(seconds=limits.seconds, memory=limits.memory) if limits else Limits()
+    outer = _current.watchdog
+    if outer is not None and limits in (outer.limits, Limits()):
+        yield
+        return
+    with ExitStack() as resources:
+        resources.callback(setattr, _current, "watchdog", outer)
+        _current.watchdog = watchdog = _Watchdog(limits, resources)
+        if limits != Limits():
+            watchdog.start()
+        try:
+            yield
+        finally:
+            _current.watchdog = outer  # first, so that Ctrl-C cannot restart the timers
+
+
+def run_within_limits(
+    work: Callable[[], T],
+    on_stop: Callable[[StopReason], T],
+    *,
+    grace: float = DEFAULT_GRACE,
+    memory_share: float = 1.1,
+    caps_allocations: bool = True,
+) -> T:
+    """Return ``work()``, or ``on_stop(reason)`` if it is preempted, raises `StopSearch`, or exceeds the memory limit.
+
+    Args:
+        work: may be preempted at any line, so ``on_stop`` must not trust the objects that it modifies.
+        on_stop: runs after the local variables of ``work`` are freed.
+        grace: the seconds that ``work`` may continue after the deadline or Ctrl-C.
+        memory_share: the multiple of the memory limit at which ``work`` is preempted.
+        caps_allocations: false if ``work`` reserves address space that it does not use, such as thread stacks.
+    """
+    watchdog = _current.watchdog
+    if watchdog is None:
+        with enforce_limits(None):
+            return run_within_limits(work, on_stop, grace=grace)
+    limit, region = watchdog.limits.memory, _Region(grace, math.inf)
+    outer_region, outer_cap, tracer = (
+        watchdog.region,
+        resource.getrlimit(resource.RLIMIT_DATA),
+        sys.gettrace(),
+    )
+    try:
+        try:
+            if limit is not None:
+                resident, data = watchdog.measure_memory()
+                ceiling = memory_share * limit
+                region.memory_ceiling = ceiling if resident < ceiling else resident + MIN_WORKING_MEMORY
+                room = max(ALLOCATION_CAP * limit - resident, 2 * MIN_WORKING_MEMORY)
+                _cap_data_size(watchdog, data + int(room) if data and caps_allocations else None)
+            watchdog.region = region
+            return work()
+        finally:
+            watchdog.region = None
+            if limit is not None:
+                resource.setrlimit(resource.RLIMIT_DATA, outer_cap)
+            if region.reason and sys.gettrace() is not tracer:
+                sys.settrace(tracer)
+    except StopSearch as stop:
+        reason = stop.stop_reason
+    except (_Preempted, Exception) as error:
+        # Cleanup code may fail in the state that a preemption leaves.
+        if region.reason is None and (limit is None or not _is_caused_by_memory_error(error)):
+            raise
+        reason = region.reason or StopReason(StopCause.MEMORY_LIMIT, limit)
+        traceback.clear_frames(error.__traceback__)
+    finally:
+        if outer_region:
+            outer_region.not_before = monotonic() + RETRY_INTERVAL  # time to pass on a partial result
+        watchdog.region = outer_region
+    return on_stop(reason)
+
+
+def _cap_data_size(watchdog: _Watchdog, size: int | None) -> None:
+    """Lower RLIMIT_DATA to ``size``, or restore it for ``None``. A program with worker threads is never capped."""
+    soft, hard = watchdog.data_limit
+    is_alone = all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
+    if size is not None and is_alone and (soft == resource.RLIM_INFINITY or size < soft):
+        soft = min(size, sys.maxsize)
+    resource.setrlimit(resource.RLIMIT_DATA, (soft, hard))
+
+
+def _is_caused_by_memory_error(error: BaseException | None) -> bool:
+    while error is not None and not isinstance(error, MemoryError):
+        error = error.__cause__
+    return error is not None
+
+
+def raise_stop(reason: StopReason) -> NoReturn:
+    """Raise `StopSearch`. This is the ``on_stop`` of a caller that handles preemption like a polled limit."""
+    raise StopSearch(reason)
+
+
+def poll_deadline() -> None:
+    """Raise `StopSearch` if the deadline of the enclosing `enforce_limits` has passed, or after `request_stop`."""
+    if _current.watchdog and (reason := _current.watchdog.stop_reason):
+        raise StopSearch(reason)
+
+
+def request_stop() -> None:
+    """Stop the current thread's work as if its deadline had passed. May be called from a signal handler."""
+    if watchdog := _current.watchdog:
+        watchdog.is_interrupted = True
+        watchdog.start()
+
+
+@contextmanager
+def defer_preemption() -> Iterator[None]:
+    """Let the block finish whatever the limits, and do not count its duration toward a grace period."""
+    watchdog = _current.watchdog
+    if watchdog is None:
+        yield
+        return
+    region, watchdog.region, started = watchdog.region, None, monotonic()
+    try:
+        yield
+    finally:
+        if watchdog.noticed_at is not None:
+            watchdog.noticed_at += monotonic() - started
+        if region:
+            region.not_before = monotonic() + RETRY_INTERVAL
+        watchdog.region = region
