@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import IntegerParser
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.cli.arguments import CommandParser, add_option
@@ -18,7 +19,7 @@ from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
 from zabcheck.cli.limits import build_optional, with_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
-from zabcheck.cli.output import check_destination, write_file
+from zabcheck.cli.output import check_destination, defer_error, write_file
 
 if TYPE_CHECKING:
     import argparse
@@ -97,6 +98,9 @@ def _run_search(arguments: Sequence[str]) -> int:
             hint="give a file name; paths in the test are relative to that file",
         )
     result = search_and_report(args, query)
+    for note in result.search_notes:
+        if note.kind is NoteKind.CHECKPOINT_FAILED:
+            defer_error(UsageError(note.detail))
     if test_file is not None:
         write_test = partial(_write_regression_test, test_file, result, args, query)
         build_optional("the regression test", write_test, lambda: None)
