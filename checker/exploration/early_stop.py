@@ -93,9 +93,12 @@ def build_empty_result(
 
 
 def search_within_limits(
-    problem: Problem, engine: str | None, search: Callable[[], SearchStats]
+    problem: Problem,
+    engine: str | None,
+    search: Callable[[], SearchStats],
+    build: Callable[[SearchStats], CheckResult],
 ) -> CheckResult:
-    """Run ``search`` and build its result. A preempted search has the counts of its last progress report."""
+    """Run ``search`` and ``build`` its result. A preempted search has the counts of its last progress report."""
     options, latest = problem.options, Progress()
 
     def on_progress(progress: Progress) -> None:
@@ -120,14 +123,16 @@ def search_within_limits(
         stats = run_within_limits(
             search, on_stop, grace=SEARCH_GRACE, memory_share=share, caps_allocations=False
         )
-        return _build_result_within_limits(problem, stats)
+        return _build_result_within_limits(problem, stats, build)
 
     problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
     # The outer region lets the partial result be built after an inner one was preempted.
     return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25)
 
 
-def _build_result_within_limits(problem: Problem, stats: SearchStats) -> CheckResult:
+def _build_result_within_limits(
+    problem: Problem, stats: SearchStats, build: Callable[[SearchStats], CheckResult]
+) -> CheckResult:
     """Build the result. If a limit is reached first, leave out the violations whose path was not rebuilt.
 
     The native engine repeats the search to rebuild a path, which can take as long as the search did.
@@ -155,6 +160,4 @@ def _build_result_within_limits(problem: Problem, stats: SearchStats) -> CheckRe
         )
 
     stats.hits = {name: memoize_path(name, hit) for name, hit in stats.hits.items()}
-    return run_within_limits(
-        lambda: build_result(problem, stats), on_stop, grace=RESULT_GRACE, caps_allocations=False
-    )
+    return run_within_limits(lambda: build(stats), on_stop, grace=RESULT_GRACE, caps_allocations=False)
