@@ -9,6 +9,7 @@ import pytest
 
 from tests.traces.election_threads import ElectionSimulator, Vote
 from tests.traces.story import Story
+from zabcheck.traces.rules.logs import elections
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,6 +33,13 @@ def test_arbitrary_preemption_yields_no_findings(seed: int) -> None:
     check_counts = {result.property.name: result.checked for result in outcome.properties}
     assert check_counts["VoteOrder"]
     assert check_counts["DecisionSupport"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("max_states", [1, 2, 4])
+def test_replay_resumes_after_an_election_with_too_many_states(max_states, monkeypatch) -> None:
+    monkeypatch.setattr(elections, "MAX_POSSIBLE_STATES", max_states)
+    assert [finding for seed in range(10) for finding in simulate(seed).findings] == []
 
 
 @pytest.mark.slow

@@ -61,7 +61,8 @@ class ElectionReplay:
     states: list[PossibleElectionState] = field(default_factory=list)
     electable_leaders: set[int] = field(default_factory=set)  # on which the election may have ended by now
     pending_self_replies: int = 0  # one for each own vote that arrived in a later round
-    is_suspended: bool = False  # until the next election starts
+    is_suspended: bool = False  # until the election ends
+    has_too_many_states: bool = False  # the reason for the suspension; the log itself is complete
     skip_next_election: bool = False
 
 
@@ -117,7 +118,7 @@ class ElectionRule(Rule):
         replay.start_event, replay.states, replay.is_suspended, replay.just_decided = event, [], False, False
         replay.electable_leaders = set()
         replay.received = []
-        replay.pending_self_replies = 0
+        replay.pending_self_replies, replay.has_too_many_states = 0, False
         if event.server not in self.members.voters and not self.members.config_history:
             self._initialize_states(replay, event.server or 0, epoch=-1)
 
@@ -128,6 +129,8 @@ class ElectionRule(Rule):
             return
         if replay.is_suspended and event.my_state in (None, "looking"):
             replay.last_received = event  # may be processed in the next election, which is replayed again
+            if replay.has_too_many_states:
+                replay.received.append(event)
         if replay.is_suspended or replay.just_decided or event.my_state not in (None, "looking"):
             replay.last_between_elections, replay.just_decided = event, False
             return
@@ -150,7 +153,7 @@ class ElectionRule(Rule):
         """
         if replay.possible_rounds is None or event.round == 1 or event.round - 1 in replay.possible_rounds:
             replay.possible_rounds = frozenset({event.round - 1})
-        self._initialize_states(replay, event.server or 0, event.epoch, event.version)
+        self._initialize_states(replay, event.server or 0, int(event.epoch), event.version)
         if not replay.states:
             self._suspend(replay)
             return
@@ -184,7 +187,7 @@ class ElectionRule(Rule):
 
     def _check_and_deliver(self, replay: ElectionReplay, event: Notified) -> None:
         """Deliver a notification to the replay, or suspend the replay if it is an own vote that the model rejects."""
-        if _is_own_vote(event) and not self._check_own_vote(replay, event):
+        if _is_own_vote(event) and not replay.is_suspended and not self._check_own_vote(replay, event):
             self._suspend(replay)
             return
         self._deliver(replay, event)
@@ -200,6 +203,9 @@ class ElectionRule(Rule):
                 successors.setdefault(successor.make_key(), successor)
         replay.states = list(successors.values())
         if len(replay.states) > MAX_POSSIBLE_STATES:
+            replay.possible_rounds = frozenset(state.server.round for state in replay.states)
+            replay.previous_election_votes |= {vote for state in replay.states for vote in state.sent_votes}
+            replay.has_too_many_states = True
             self._suspend(replay)
             return
         replay.electable_leaders.update(
@@ -245,16 +251,23 @@ class ElectionRule(Rule):
             *replay.received_before_first_vote,
             *received,
         ]
-        if replay.is_suspended or (self.members.config_history and not states):
+        sent = [vote for state in states for vote in state.sent_votes]
+        if replay.has_too_many_states:
+            replay.possible_rounds = frozenset(
+                {*(replay.possible_rounds or ()), *map(decode_round, maybe_processed)}
+            )
+            sent += replay.previous_election_votes
+        elif replay.is_suspended or (self.members.config_history and not states):
             replay.possible_rounds = None
         elif start_event is not None and not states and replay.possible_rounds is not None:
             replay.possible_rounds = frozenset(
                 {*(round_ + 1 for round_ in replay.possible_rounds), *map(decode_round, maybe_processed)}
             )
-        sent = (vote for state in states for vote in state.sent_votes)
         replay.previous_election_votes = frozenset((*sent, *map(to_model_notification, maybe_processed)))
         replay.last_of_previous_election, replay.last_received = replay.last_received, None
-        replay.just_decided = True
+        replay.just_decided, replay.has_too_many_states = True, False
+        # Votes for the next election can precede its first log line, and must be buffered.
+        replay.is_suspended &= replay.skip_next_election
         replay.start_event, replay.states, replay.received, replay.last_between_elections = None, [], [], None
         replay.electable_leaders = set()
         replay.received_before_first_vote.clear()
