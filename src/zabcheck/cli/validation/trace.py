@@ -41,9 +41,8 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces.ingest.recording import open_recording
 
     announce_bundled(args.paths)
-    recording = open_recording(
-        args.paths, args.release, args.config, redaction=prepare_redaction(args), allow_bundled=True
-    )
+    redactor = prepare_redaction(args)
+    recording = open_recording(args.paths, args.release, args.config, redaction=redactor, allow_bundled=True)
     if output is None or args.show:
         timeline = replace(Timeline.from_recording(recording), all_logs=True)
         with open_stdout() as stream:
@@ -59,7 +58,8 @@ def run(arguments: Sequence[str]) -> int:
         with open_stream(output) as stream:
             count = jsonl.write(recording.export_events(), stream)
         if count is not None and not args.quiet:  # None after a broken pipe
-            print_stderr(f"zabcheck: note: wrote {count:,} events to {output.name}")
+            destination = f" to {output.name}" if redactor is None else ""
+            print_stderr(f"zabcheck: note: wrote {count:,} events{destination}")
     for note in () if args.quiet else recording.notes:
         print_stderr(f"zabcheck: note: {note}")
     return ExitStatus.HOLDS
