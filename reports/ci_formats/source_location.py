@@ -13,6 +13,8 @@ from zabcheck.reports.text.sanitize import sanitize_text
 _LOCATION_PATTERN = re.compile(
     r"(?P<file>.+?)(?::(?P<line>[1-9][0-9]*)|, frame [0-9]+| at byte [0-9]+)", re.DOTALL
 )
+# The start of a path that ``--redact`` has replaced.
+_PSEUDONYM_PATTERN = re.compile(r"(?:folder|file)-[0-9]+|(?:recording|standard input|-|zoo\.cfg|version-2)\Z")
 _COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst", ".lz4")
 _PACKAGE_ROOT = Path(__file__).parents[2]
 
@@ -50,6 +52,8 @@ def parse_location(text: str) -> tuple[Location, ...]:
 
 def relative_to_checkout(location: Location) -> Path:
     """Return the location's path relative to the checkout root, or its absolute path if it is outside."""
+    if _PSEUDONYM_PATTERN.match(location.file) and not location.file_exists:
+        return Path(sanitize_text(location.file))  # resolving it would reveal the working directory
     file = Path(os.path.realpath(sanitize_text(location.file)))
     root = _find_checkout_root()
     return file.relative_to(root) if file.is_relative_to(root) else file

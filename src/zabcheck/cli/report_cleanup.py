@@ -48,6 +48,8 @@ class RequestedReports:
         self._github = "--github" in arguments
         self.paths = paths = CommandPaths.scan(arguments, flags)
         self._input_name = paths.positionals[-1] if paths.positionals else "zabcheck.toml"
+        if "--redact" in arguments:
+            self._input_name = "recording"
         is_complete = bool(paths.positionals) or paths.command in COMMANDS_WITHOUT_INPUT
         # A mistyped option may have been given an input as its value.
         values = [value for option, value in paths.options if option not in VERDICT_REPORT_OPTIONS]

@@ -100,6 +100,7 @@ class ReportWriter:
         self._quiet, self._verbose = options.get("quiet", False), options.get("verbose", False)
         self._json = check_destination(args.json, "--json")
         self._ci = {name: check_destination(options.get(name), f"--{name}") for name in CI_FORMATS}
+        self._redact = options.get("redact", False)
         self._github = options.get("github", False)
         self._evidence = OutputDirectory(options["evidence"]) if options.get("evidence") else None
         if self._evidence:
@@ -211,7 +212,8 @@ class ReportWriter:
         for suffix, file in self._exports:
             if file and not (page and page.diagram):
                 effect = "was not written" if file.is_missing else "is unchanged"
-                print_stderr(f"zabcheck: note: there is no trace to export, so '{file.name}' {effect}")
+                name = f"the {suffix} file" if self._redact else f"'{file.name}'"
+                print_stderr(f"zabcheck: note: there is no trace to export, so {name} {effect}")
             elif file and suffix in EVENT_FORMATS:
                 from zabcheck.traces import jsonl
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Limits
     from zabcheck.cli.signals import InterruptHandler
     from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.live import LiveValidator
     from zabcheck.traces.results.outcome import Outcome
 
@@ -36,13 +37,14 @@ def follow_logs(
     limits: Limits,
     interrupts: InterruptHandler,
     emit: Callable[..., None],
+    redactor: Redactor | None = None,
 ) -> tuple[OpenRecording, Outcome]:
     """Pass status changes to ``emit`` until Ctrl-C, a limit or the end of standard input; return the final result."""
     from zabcheck.traces.live import LiveValidator
     from zabcheck.traces.validate import check_limits
 
     started_at = time.monotonic()
-    sources = _FollowedPaths(paths, release, config)
+    sources = _FollowedPaths(paths, release, config, redactor)
     validator = LiveValidator(sources.open())
     with interrupts:
         listener = interrupts.wrap_listener(lambda _: check_limits(limits, started_at))
@@ -54,7 +56,9 @@ def follow_logs(
 class _FollowedPaths:
     """The log files and directories being tailed. ``-`` stands for standard input."""
 
-    def __init__(self, paths: Sequence[str], release: str | None, config: str | None) -> None:
+    def __init__(
+        self, paths: Sequence[str], release: str | None, config: str | None, redactor: Redactor | None = None
+    ) -> None:
         from zabcheck.traces.readers.logs.tail import StdinSpool
 
         if "-" in paths and sys.stdin is None:
@@ -62,6 +66,7 @@ class _FollowedPaths:
         self._spool = StdinSpool(sys.stdin.buffer) if "-" in paths else None
         self._names = [self._spool.name if self._spool and path == "-" else path for path in paths]
         self._release_and_config = release, config
+        self._redactor = redactor
         self._files = self._scan_files()
         self._scanned_at = time.monotonic()
 
@@ -74,7 +79,7 @@ class _FollowedPaths:
                 self._spool.wait_until_idle(POLL_INTERVAL, MIN_VALIDATION_INTERVAL)
             is_complete = self.has_ended or self._spool is None
             with nullcontext() if is_complete else suppress(UsageError):
-                recording = open_recording(self._names, *self._release_and_config)
+                recording = open_recording(self._names, *self._release_and_config, redaction=self._redactor)
                 if recording.files.logs:
                     return recording
                 if is_complete:
