@@ -8,11 +8,11 @@ the state space and seeded random walks. It covers a small model completely.
 from __future__ import annotations
 
 import time
-from collections import Counter, deque
+from collections import Counter
 from contextlib import suppress
-from itertools import islice
+from heapq import heappop, heappush
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind, Transition
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 # The size of the sample, in the unit of `PlainComparison.work`. It does not depend on the machine or the engine.
-BASE_WORK = 500_000
-GENERATED_STATES_PER_WORK = 500
+BASE_WORK = 600_000
+GENERATED_STATES_PER_WORK = 200
 # Slow model functions end the sample early: after these CPU seconds or this share of the search, whichever is more.
 MAX_SECONDS = 0.4
 MAX_SHARE = 0.08
 
 MAX_ROOTS = 16
-# Walks try a transition before the others until it has been enabled this many times.
+# A function goes before the others until it has been compared this many times, not counting disabled steps.
 RARE_COUNT = 4
 
 # A user who sets these limits, or interrupts, expects the command to end at once.
@@ -82,19 +82,19 @@ def cross_check(
     return sampler.comparison.count
 
 
-class _Node:
+class _Node(NamedTuple):
     """A sampled state, and the evaluations in it that have not been compared yet."""
 
-    def __init__(self, pair: StatePair, tasks: Iterator[tuple[Declaration, Instance]]) -> None:
-        self.pair = pair
-        self.tasks = tasks
+    pair: StatePair
+    tasks: Iterator[tuple[Declaration, Instance]]
 
 
 class _Sampler:
     """Selects the evaluations to compare. The selection is deterministic; the time limit can only shorten it."""
 
     def __init__(self, problem: Problem, result: CheckResult, max_level: int | None) -> None:
-        self._deadline = time.thread_time() + max(MAX_SECONDS, MAX_SHARE * result.seconds)
+        self._seconds = max(MAX_SECONDS, MAX_SHARE * result.seconds)
+        self._deadline = time.thread_time() + self._seconds
         self._problem = problem
         self._result = result
         self._max_level = max_level
@@ -102,8 +102,10 @@ class _Sampler:
         self._random = Random(0)
         self._seen: set[tuple[State, tuple[Any, ...]]] = set()
         self._roots: list[StatePair] = []
-        self._open: deque[_Node] = deque()
-        self.enabled_counts = Counter[str]()
+        self._by_level: list[tuple[int, int, _Node]] = []  # a heap
+        self._starts: list[_Node] = []
+        # How often each transition was enabled and each property evaluated, by label.
+        self.counts = Counter[str]()
         model, selection = problem.model, problem.selection
         steps = ((model.transitions[instance.name], instance) for instance in selection.transitions)
         self._transitions = _group_instances((t, instance) for t, instance in steps if not t.is_constraint)
@@ -119,15 +121,18 @@ class _Sampler:
         """Pick evenly spaced initial states as roots, and return the start of each path with its steps."""
         problem, comparison = self._problem, self.comparison
         initial = problem.evaluator.initial
-        starts = [initial.index(root) for root, _ in paths if root in initial]
-        spaced = {(len(initial) - 1) * n // (MAX_ROOTS - 1) for n in range(MAX_ROOTS)}
+        indices = {(len(initial) - 1) * n // (MAX_ROOTS - 1) for n in range(MAX_ROOTS)}
+        indices.update(initial.index(root) for root, _ in paths if root in initial)
         pairs: dict[State, StatePair] = {}
+        cutoff = time.thread_time() + self._seconds / 4
 
         def copy_roots() -> None:
-            for index, root in enumerate(islice(problem.model.initial_states(problem.scope), len(initial))):
-                if index in spaced or index in starts:
-                    state = comparison.evaluator.schema.flatten(root)
-                    pairs[state] = StatePair(state, comparison.states.copy(root))
+            roots = zip(initial, problem.model.initial_states(problem.scope), strict=False)
+            for index, (state, root) in enumerate(roots):
+                if index in indices and not comparison.find_difference(root, state):
+                    pairs[state] = StatePair(state, comparison.states.copy(root).state)
+                if time.thread_time() > cutoff:
+                    return
 
         with suppress(CheckerError):
             call_model_function("the @model.initial function", copy_roots, "")
@@ -148,24 +153,39 @@ class _Sampler:
             self.comparison.compare_predicate(pair, prop, instance)
 
     def explore(self, budget: int) -> None:
-        """Spend a quarter of the budget breadth first, and the rest on walks from random unfinished states."""
-        comparison, start = self.comparison, self.comparison.work
+        """Spend a quarter of the budget breadth first and the rest on walks, interleaved in case time runs out."""
         for root in self._roots:
             self._add_node(root)
-        while self._open and comparison.work < start + budget // 4:
-            if not self._run_next_task(self._open[0])[0]:
-                self._open.popleft()
-        walk_length = max(self._max_level or self._result.depth, 2)
-        while self._open and comparison.work < start + budget:
-            self._open.rotate(self._random.randrange(len(self._open)))
-            node, length = self._open[0], 0
-            while length < walk_length and comparison.work < start + budget:
-                has_run, children = self._run_next_task(node)
-                if not has_run:
-                    self._open.remove(node)
-                    break
+        shallow, deep = self._search_breadth_first(), self._walk()
+        shallow_work = deep_work = 0
+        with suppress(StopIteration):  # no evaluation is left
+            while shallow_work + deep_work < budget:
+                start = self.comparison.work
+                if 3 * shallow_work <= deep_work:
+                    next(shallow)
+                    shallow_work += self.comparison.work - start
+                else:
+                    next(deep)
+                    deep_work += self.comparison.work - start
+
+    def _search_breadth_first(self) -> Iterator[None]:
+        """Yield after each evaluation in the unfinished state that is closest to a root."""
+        while self._by_level:
+            if self._run_next_task(self._by_level[0][2]) is None:
+                heappop(self._by_level)
+            yield
+
+    def _walk(self) -> Iterator[None]:
+        """Yield after each evaluation on walks that start in random unfinished states and enter only new states."""
+        while self._starts:
+            index = self._random.randrange(len(self._starts))
+            node, remaining = self._starts[index], self._max_level or self._result.depth
+            while remaining and (children := self._run_next_task(node)) is not None:
                 if children:
-                    node, length = self._random.choice(children), length + 1
+                    node, remaining = self._random.choice(children), remaining - 1
+                yield
+            if remaining and node is self._starts[index]:
+                del self._starts[index]
 
     def _add_node(self, pair: StatePair) -> _Node | None:
         """Queue a state unless it was seen with the same order of all dict keys."""
@@ -173,20 +193,22 @@ class _Sampler:
         if (pair.state, orders) in self._seen:
             return None
         self._seen.add((pair.state, orders))
-        self._open.append(_Node(pair, self._list_tasks(pair)))
-        return self._open[-1]
+        node = _Node(pair, self._list_tasks(pair))
+        heappush(self._by_level, (pair.level, len(self._seen), node))
+        self._starts.append(node)
+        return node
 
     def _list_tasks(self, pair: StatePair) -> Iterator[tuple[Declaration, Instance]]:
-        """Yield every evaluation in a state, in rounds of one instance per function. Rare transitions go first."""
+        """Yield every evaluation in a state, in rounds of one instance per function. Rare functions go first."""
         is_expanded = self._max_level is None or pair.level < self._max_level
         for constraint in self._problem.selection.constraints:
             instance = Instance(constraint.name, constraint.function, ())
             is_expanded = is_expanded and bool(self.comparison.compare_predicate(pair, constraint, instance))
-        transitions = sorted(
-            self._transitions if is_expanded else (),
-            key=lambda group: (self.enabled_counts[group[0].name] >= RARE_COUNT, self._random.random()),
+        functions = sorted(
+            self._predicates + (self._transitions if is_expanded else []),
+            key=lambda group: (self.counts[group[0].label] >= RARE_COUNT, self._random.random()),
         )
-        groups = [(*group, self._random.randrange(len(group[1]))) for group in self._predicates + transitions]
+        groups = [(*group, self._random.randrange(len(group[1]))) for group in functions]
         number = 0
         while groups:
             for declared, instances, offset in groups:
@@ -194,23 +216,24 @@ class _Sampler:
             number += 1
             groups = [group for group in groups if number < len(group[1])]
 
-    def _run_next_task(self, node: _Node) -> tuple[bool, list[_Node]]:
-        """Compare one evaluation in a state. Return whether one was left, and the new states that it led to."""
+    def _run_next_task(self, node: _Node) -> list[_Node] | None:
+        """Compare one evaluation in a state. Return the new states that it led to, or ``None`` if none was left."""
         if not (task := next(node.tasks, None)):
-            return False, []
+            return None
         declared, instance = task
         if not isinstance(declared, Transition):
             value = self.comparison.compare_predicate(node.pair, declared, instance)
+            self.counts[declared.label] += 1
             assert isinstance(declared, Property)  # noqa: S101 - narrows the type
             if value is _DECIDING_VALUES.get(declared.kind, NotImplemented):
                 self._require_found(node.pair, declared.name, instance)
-            return True, []
+            return []
         successors = self.comparison.compare_transition(node.pair, instance)
-        self.enabled_counts[declared.name] += bool(successors)
+        self.counts[declared.label] += bool(successors)
         for pair in successors:
             for name in sorted(self.comparison.list_failed(pair.state)):
                 self._require_found(pair, name, None)
-        return True, [child for pair in successors if (child := self._add_node(pair))]
+        return [child for pair in successors if (child := self._add_node(pair))]
 
     def _require_found(self, pair: StatePair, name: str, instance: Instance | None) -> None:
         """Reject the model if the search missed this violation or goal state, as unsound memoization would."""

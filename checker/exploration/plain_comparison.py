@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import traceback
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
 from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, Evaluator, PathStep, evaluate_property
-from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainStates
+from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainStates, Scratch
 from zabcheck.checker.result import format_step_name
 
 if TYPE_CHECKING:
@@ -24,13 +24,17 @@ if TYPE_CHECKING:
 MAX_RUNS = 32
 MAX_STEPS_SHOWN = 6
 # The cost of one call of a model function, in the unit of `PlainStates.work`.
-WORK_PER_CALL = 25
+WORK_PER_CALL = 80
 
 ORDER_REMEDY = "iterate over sorted(...), or keep the order in a tuple or a Channel"
 GENERAL_REMEDY = (
     "use only fields and operators such as == on the state: avoid `is`, type(), special methods such as __eq__, "
     "attributes that are not fields, and mutable globals"
 )
+
+
+# The copies of states that are in use at the same time.
+_Role = Literal["guarded", "before", "after"]
 
 
 class BudgetExhausted(Exception):  # noqa: N818 - not an error
@@ -85,6 +89,7 @@ class PlainComparison:
         self.selection = replace(problem.selection, clears_failed_assertions=True)
         self.evaluator = Evaluator(problem.model, problem.scope, self.selection, self._start_run)
         self.states = PlainStates(problem.scope, self._intern)
+        self._scratches: dict[_Role, Scratch] = {}
         self._step_checks = self.selection.assertions | {p.name for p, _ in self.selection.step_properties}
 
     @property
@@ -95,6 +100,14 @@ class PlainComparison:
     def _intern(self, value: Any) -> Any:
         """Return the checker's instance of ``value``. An ignored field may be assigned an invalid value."""
         return value if explain_invalid_value(value) else self.evaluator.schema.check_value(0, value)
+
+    def _get_copy(self, plain: Any, role: _Role = "before") -> Any:
+        """Return a copy of ``plain`` to evaluate on. Even a predicate can modify it, by reading a defaultdict."""
+        scratch = self._scratches.get(role)
+        if not (scratch and scratch.is_copy_of(plain)):
+            scratch = self._scratches[role] = self.states.copy(plain, is_guarded=role == "guarded")
+        self.states.work += scratch.size // 4
+        return scratch.state
 
     def _start_run(self) -> None:
         self._poll()
@@ -112,8 +125,7 @@ class PlainComparison:
         except CheckerError:
             return None
         try:
-            # Even a predicate can modify plain objects, by reading a defaultdict.
-            plain = _evaluate_plain(instance, self.states.copy(pair.plain))
+            plain = _evaluate_plain(instance, self._get_copy(pair.plain))
         except Exception as error:  # noqa: BLE001 - any error of the model's code
             return self._reject_error(pair, declared, instance, error)
         if plain != checked:
@@ -182,17 +194,21 @@ class PlainComparison:
             if number >= limit:
                 return outcomes, False
             self._poll()
-            after = self.states.copy_guarded(pair.plain)
+            role: _Role = "guarded"
+            after, substitutions = self._get_copy(pair.plain, role), self.states.substitutions
             failed = self._take_step(after, instance, context)
-            if not self.states.has_substituted:
+            if self.states.substitutions == substitutions:
                 # The guards changed nothing, so the step is safe on the exact classes, which type() can tell apart.
-                after = self.states.copy(pair.plain)
+                role = "before"
+                after = self._get_copy(pair.plain, role)
                 failed = self._take_step(after, instance, _PlainContext(context.taken))
             if failed is not None:
+                del self._scratches[role]
                 failed &= self.selection.assertions
                 for prop, step_instance in self.selection.step_properties:
                     self._calls += 2
-                    if not _evaluate_plain(step_instance, *map(self.states.copy, (pair.plain, after))):
+                    states = self._get_copy(pair.plain), self._get_copy(after, "after")
+                    if not _evaluate_plain(step_instance, *states):
                         failed.add(prop.name)
                 outcomes.append(_Outcome(after, frozenset(failed)))
         return outcomes, True
@@ -216,16 +232,17 @@ class PlainComparison:
 
     def _is_match(self, outcome: _Outcome, after: State) -> bool:
         self._poll()
-        return outcome.failed == self.list_failed(after) and not self._find_difference(outcome.plain, after)
+        return outcome.failed == self.list_failed(after) and not self.find_difference(outcome.plain, after)
 
-    def _find_difference(self, plain: Any, state: State) -> Difference | None:
+    def find_difference(self, plain: Any, state: State) -> Difference | None:
+        """Return the first place where a plain state differs from the checker's."""
         return self.states.find_difference(plain, self.evaluator.load_proxy(state))
 
     def _reject_successor(
         self, pair: StatePair, instance: Instance, outcome: _Outcome, after: State
     ) -> NoReturn:
         model = self.evaluator.model
-        if difference := self._find_difference(outcome.plain, after):
+        if difference := self.find_difference(outcome.plain, after):
             label, plain, checked = difference
             text = (
                 f"leaves '{label.removeprefix('.')}' {_describe_value(plain)} on plain Python objects, "

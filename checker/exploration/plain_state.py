@@ -7,17 +7,30 @@ on the copy, and compares the outcome with a proxy through attribute and item ac
 from __future__ import annotations
 
 import dataclasses
+import gc
+from collections import OrderedDict, defaultdict
 from collections.abc import Mapping
+from itertools import chain
+from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.dsl.primitives import Cell
-from zabcheck.checker.dsl.values import ATOMIC_TYPES, LEAF_TYPES, is_frozen_dataclass, is_same_value
+from zabcheck.checker.dsl.values import (
+    ATOMIC_TYPES,
+    LEAF_TYPES,
+    IdentityCache,
+    is_frozen_dataclass,
+    is_same_value,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 # Stands for a dict key that only one of two states has.
 MISSING: Any = object()
+
+# The cost of copying or comparing a dict, record or cell, in members.
+WORK_PER_NODE = 15
 
 
 class Difference(NamedTuple):
@@ -33,12 +46,38 @@ class _Layout(NamedTuple):
 
     members: tuple[str, ...]
     compared: tuple[str, ...]
+    slots: tuple[str, ...] = ()  # all fields, if the class may keep some of them outside __dict__
+
+
+class Scratch:
+    """A copy of a state that serves one evaluation after another until it is modified. Most evaluations only read."""
+
+    def __init__(self, source: Any, nodes: list[Any], slotted: list[Any]) -> None:
+        self.source = source
+        self.state = nodes[-1]
+        self._dicts = [node for node in nodes if isinstance(node, dict)]
+        self._dicts += [vars(node) for node in nodes if hasattr(node, "__dict__")]
+        self._slotted = slotted
+        self._contents = self._list_contents()
+        self.size = len(self._contents)
+
+    def _list_contents(self) -> list[Any]:
+        values = chain.from_iterable(map(dict.values, self._dicts))
+        slots = gc.get_referents(*self._slotted)
+        return [*map(len, self._dicts), *chain.from_iterable(self._dicts), *values, *slots]
+
+    def is_copy_of(self, source: Any) -> bool:
+        """Return whether this is an unmodified copy of ``source``."""
+        if source is not self.source:
+            return False
+        contents = self._list_contents()
+        return len(contents) == len(self._contents) and all(map(is_, contents, self._contents))
 
 
 class PlainStates:
     """Copies and compares the plain states of one model.
 
-    Two documented rules differ from Python, and `copy_guarded` applies both. Assignment copies a mutable object; on
+    Two documented rules differ from Python, and a *guarded* copy applies both. Assignment copies a mutable object; on
     unguarded objects, a step could instead modify a module-level template and corrupt the model. A frozenset has no
     defined order, so ``intern`` supplies the equal set over which the checker iterates.
     """
@@ -46,79 +85,76 @@ class PlainStates:
     def __init__(self, scope: object, intern: Callable[[Any], Any]) -> None:
         self._scope = scope
         self._intern = intern
-        self._layouts: dict[type, _Layout | None] = {}
+        self._layouts: dict[type, _Layout] = {}
+        self._value_classes: set[type] = set(ATOMIC_TYPES)
         self._guard_classes: dict[type, type] = {}
-        # The objects that the latest guarded state has contained, by id().
+        self._equal_values = IdentityCache()
+        # The objects that the latest guarded copy has contained, by id().
         self._attached: dict[int, object] = {}
-        # Whether a guard has replaced an assigned value since the latest `copy_guarded`.
-        self.has_substituted = False
+        # The number of assigned values that a guard has replaced.
+        self.substitutions = 0
         # The number of members copied or compared, as a machine-independent measure of cost.
         self.work = 0
 
-    def copy(self, state: Any) -> Any:
+    def copy(self, state: Any, *, is_guarded: bool = False) -> Scratch:
         """Return a copy of ``state`` that shares no mutable part with it, and has no object in two places."""
-        return self._copy_node(state, lambda cls: cls, self._copy_member)
+        nodes: list[Any] = []
 
-    def _copy_member(self, value: Any, _key: object) -> Any:
-        return self.copy(value) if self._is_mutable(value) else value
+        def copy_member(value: Any, _key: object) -> Any:
+            if not self._is_mutable(value):
+                return value
+            nodes.append(self._copy_node(value, copy_member, is_guarded=is_guarded))
+            return nodes[-1]
 
-    def copy_guarded(self, state: Any) -> Any:
-        """Return a copy of ``state`` made of subclasses that apply the documented rules on assignment."""
-        self._attached.clear()
-        self.has_substituted = False
-        return self._attach(state)
-
-    def _attach(self, node: Any) -> Any:
-        guarded = self._copy_node(
-            node, self._get_guard_class, lambda v, _: self._attach(v) if self._is_mutable(v) else v
-        )
-        self._attached[id(guarded)] = guarded
-        return guarded
+        copy_member(state, None)
+        if is_guarded:
+            self._attached = dict(zip(map(id, nodes), nodes, strict=True))
+        slotted = [node for node in nodes if (layout := self._layouts.get(node.__class__)) and layout.slots]
+        return Scratch(state, nodes, slotted)
 
     def _is_mutable(self, value: Any) -> bool:
         """Return whether ``value`` is a dict, record or cell of the state."""
         return value is not self._scope and (
-            isinstance(value, dict) or self._get_layout(value.__class__) is not None
+            isinstance(value, dict) or bool(self._get_layout(value.__class__))
         )
 
-    def _get_layout(self, cls: type) -> _Layout | None:
+    def _get_layout(self, cls: Any) -> _Layout | None:
         """Return the layout of a record or cell class; ``None`` for any other class."""
-        if cls not in self._layouts:
-            layout = None
+        if cls not in self._layouts and cls not in self._value_classes:
             if issubclass(cls, Cell):
-                layout = _Layout(("_value",), ("value",))
-            elif dataclasses.is_dataclass(cls) and not cls.__dataclass_params__.frozen:  # type: ignore[attr-defined]
-                names = tuple(f.name for f in dataclasses.fields(cls) if not f.metadata.get("constant"))
-                ignored = getattr(cls, "__ignored__", ())
-                layout = _Layout(names, tuple(name for name in names if name not in ignored))
-            self._layouts[cls] = layout
-        return self._layouts[cls]
+                self._layouts[cls] = _Layout(("_value",), ("value",))
+            elif dataclasses.is_dataclass(cls) and not cls.__dataclass_params__.frozen:
+                fields = dataclasses.fields(cls)
+                members = tuple(f.name for f in fields if not f.metadata.get("constant"))
+                compared = tuple(name for name in members if name not in getattr(cls, "__ignored__", ()))
+                has_slots = any(vars(base).get("__slots__") for base in cls.__mro__)
+                self._layouts[cls] = _Layout(members, compared, tuple(f.name for f in fields if has_slots))
+            elif not issubclass(cls, Mapping):
+                self._value_classes.add(cls)
+        return self._layouts.get(cls)
 
-    def _copy_node(
-        self, node: Any, pick_class: Callable[[type], type], copy_member: Callable[[Any, Any], Any]
-    ) -> Any:
-        """Copy one dict, record or cell without calling its constructor or its ``__setattr__``."""
-        cls = pick_class(node.__class__)
-        result: Any = dict.__new__(cls) if isinstance(node, dict) else object.__new__(cls)  # type: ignore[type-var]
+    def _copy_node(self, node: Any, copy_member: Callable[[Any, Any], Any], *, is_guarded: bool) -> Any:
+        """Copy one dict, record or cell without calling its constructor or its other methods."""
+        cls = self._get_guard_class(node.__class__) if is_guarded else node.__class__
+        is_dict, plain_classes = isinstance(node, dict), self._value_classes
+        result = (dict if is_dict else object).__new__(cls)
         if hasattr(node, "__dict__"):
             vars(result).update(vars(node))
-        if isinstance(node, dict):
-            if hasattr(node, "default_factory"):
+        if is_dict:
+            if isinstance(node, defaultdict):
                 result.default_factory = node.default_factory
-            # OrderedDict keeps a list of its keys, which dict.__setitem__ would not update.
-            store = next(c for c in cls.__mro__ if c.__module__ in ("builtins", "collections")).__setitem__  # type: ignore[attr-defined]
+            store = OrderedDict.__setitem__ if isinstance(node, OrderedDict) else dict.__setitem__
             for key, value in node.items():
-                store(result, key, value if type(value) in ATOMIC_TYPES else copy_member(value, key))
-            self.work += 4 + len(node)
+                store(result, key, value if type(value) in plain_classes else copy_member(value, key))
+            self.work += WORK_PER_NODE + len(node)
             return result
-        if hasattr(node.__class__, "__slots__") and not isinstance(node, Cell):
-            for f in dataclasses.fields(node):
-                object.__setattr__(result, f.name, getattr(node, f.name))
-        members = self._layouts[node.__class__].members if self._get_layout(node.__class__) else ()  # type: ignore[union-attr]
+        members, _, slots = self._layouts[node.__class__]
+        for name in slots:
+            object.__setattr__(result, name, getattr(node, name))
         for name in members:
-            if type(value := getattr(node, name)) not in ATOMIC_TYPES:
+            if type(value := getattr(node, name)) not in plain_classes:
                 object.__setattr__(result, name, copy_member(value, name))
-        self.work += 4 + len(members)
+        self.work += WORK_PER_NODE + len(members)
         return result
 
     def _substitute(self, value: Any, current: Any) -> Any:
@@ -128,17 +164,19 @@ class PlainStates:
         if isinstance(current, Cell) and isinstance(value, current.takes):
             value = current.__class__(value)
         if self._is_mutable(value):
-            self.has_substituted = True
+            self.substitutions += 1
+
             # A member that stays in its place is not copied, so references to it remain valid.
-            stored = self._copy_node(
-                value, self._get_guard_class, lambda v, key: self._substitute(v, _get_member(current, key))
-            )
+            def copy_member(member: Any, key: Any) -> Any:
+                return self._substitute(member, _get_member(current, key))
+
+            stored = self._copy_node(value, copy_member, is_guarded=True)
             self._attached[id(stored)] = stored
             return stored
         if (orders := list(_list_set_orders(value))) and orders != list(
             _list_set_orders(interned := self._intern(value))
         ):
-            self.has_substituted = True
+            self.substitutions += 1
             return interned
         return value
 
@@ -151,7 +189,7 @@ class PlainStates:
         return self._guard_classes[cls]
 
     def _make_record_guards(self, cls: Any) -> dict[str, Any]:
-        members = (self._get_layout(cls) or _Layout((), ())).members
+        members = self._layouts[cls].members
 
         def set_attribute(record: Any, name: str, value: Any) -> None:
             if name in members and id(record) in self._attached:
@@ -178,20 +216,23 @@ class PlainStates:
 
     def find_difference(self, plain: Any, checked: Any) -> Difference | None:
         """Return the first place where ``plain`` differs from the proxy ``checked``. Key order is not compared."""
-        self.work += 2
-        if plain is checked:
-            return None
-        if isinstance(plain, Mapping) and isinstance(checked, Mapping):
+        cls = plain.__class__
+        layout = self._get_layout(cls)
+        if cls not in self._value_classes and isinstance(plain, Mapping) and isinstance(checked, Mapping):
             keys = [*plain, *(key for key in checked if key not in plain)]
-            pairs = ((key, _get_member(plain, key), _get_member(checked, key)) for key in keys)
+            pairs = [(key, _get_member(plain, key), _get_member(checked, key)) for key in keys]
             template = "[{!r}]"
-        elif plain.__class__ is checked.__class__ and (layout := self._get_layout(plain.__class__)):
-            pairs = ((name, getattr(plain, name), getattr(checked, name)) for name in layout.compared)
+        elif layout and cls is checked.__class__:
+            pairs = [(name, getattr(plain, name), getattr(checked, name)) for name in layout.compared]
             template = "" if isinstance(plain, Cell) else ".{}"
+        elif is_same_value(plain, checked):
+            return self._equal_values.store((id(plain), id(checked)), None, plain, checked)
         else:
-            return None if is_same_value(plain, checked) else Difference("", plain, checked)
+            return Difference("", plain, checked)
+        self.work += WORK_PER_NODE + 3 * len(pairs)
         for key, left, right in pairs:
-            if difference := self.find_difference(left, right):
+            is_known = left is right or (id(left), id(right)) in self._equal_values
+            if not is_known and (difference := self.find_difference(left, right)):
                 return difference._replace(label=template.format(key) + difference.label)
         return None
 
@@ -205,7 +246,7 @@ class PlainStates:
             layout = None if isinstance(node, Cell) else self._get_layout(node.__class__)
             members = ((name, getattr(node, name)) for name in (layout.compared if layout else ()))
         for key, value in members:
-            if type(value) not in ATOMIC_TYPES and self._is_mutable(value):
+            if type(value) not in self._value_classes and self._is_mutable(value):
                 yield from self.list_dicts(value, (*path, key))
 
     def find_reordered_dict(self, plain: Any, checked: Any) -> Difference | None:
