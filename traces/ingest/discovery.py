@@ -262,7 +262,7 @@ def _assign_logs(
     by_server: dict[int, list[ServerLog]] = defaultdict(list)
     owners.learn_offset((log.location, log.sid) for log in logs if log.sid is not None)
     owned = [(log, _identify_log(log, owners)) for log in logs]
-    anonymous = _select_anonymous_logs(owned)
+    anonymous = set(_select_anonymous_logs(owned))
     if anonymous:
         files.anonymous_server = ANONYMOUS_ID
     for log, owner in owned:

@@ -7,17 +7,19 @@ Comment lines are skipped. The objects may also be saved as one JSON array.
 
 from __future__ import annotations
 
+import io
 import json
 import re
 from codecs import BOM_UTF8
 from collections import Counter
-from itertools import chain
+from itertools import chain, count
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.input_limits import HISTORY_ARRAY_SIZE, JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
 from zabcheck.traces.track import Track
@@ -25,9 +27,9 @@ from zabcheck.traces.track import Track
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-MAX_LINE_BYTES = 1 << 24
+MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
 # An array is decoded in memory, whereas lines are streamed.
-MAX_ARRAY_BYTES = 1 << 28
+MAX_ARRAY_BYTES = HISTORY_ARRAY_SIZE.maximum
 ARRAY_HINT = "write one JSON object per line"
 COMMENT_PREFIXES = (b"#", b"//")
 ARRAY_START_PATTERN = re.compile(rb"\[\s*\{")
@@ -94,9 +96,23 @@ def _skip_comments(lines: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
             yield number, text
 
 
+def _read_bounded_lines(stream: io.IOBase, name: str) -> Iterator[bytes]:
+    """Yield the lines of a file, and refuse a long one before it is in memory. A line may hold a whole array."""
+    for number in count(1):
+        line = stream.readline(MAX_LINE_BYTES + 1)
+        if not line:
+            return
+        if len(line) > MAX_LINE_BYTES:
+            if not line.removeprefix(BOM_UTF8).lstrip().startswith(b"["):
+                raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
+            if not line.endswith(b"\n"):
+                line += stream.readline(MAX_ARRAY_BYTES)
+        yield line
+
+
 def _split_entries(lines: Iterable[bytes], name: str) -> Iterator[tuple[str, int, bytes]]:
     """Yield the unit (``line`` or ``entry``), the number and the JSON text of each entry."""
-    numbered = _skip_comments(lines)
+    numbered = _skip_comments(_read_bounded_lines(lines, name) if isinstance(lines, io.IOBase) else lines)
     if (first := next(numbered, None)) is None:
         return
     if not first[1].startswith(b"["):
@@ -106,8 +122,9 @@ def _split_entries(lines: Iterable[bytes], name: str) -> Iterator[tuple[str, int
     for _, line in chain([first], numbered):
         text += line
         if len(text) > MAX_ARRAY_BYTES:
-            reason = f"the JSON array is longer than {MAX_ARRAY_BYTES:,} bytes"
-            raise UnreadableError(name, None, reason, hint=ARRAY_HINT)
+            raise UnreadableError(
+                name, None, HISTORY_ARRAY_SIZE.describe_excess("the array"), hint=ARRAY_HINT
+            )
     try:
         entries = msgspec.json.decode(text, type=list[msgspec.Raw])
     except (msgspec.MsgspecError, RecursionError) as error:
@@ -124,7 +141,7 @@ def read_client_history(
     for unit, number, line in _split_entries(lines, name):
         position = f"{unit} {number}"
         if len(line) > MAX_LINE_BYTES:
-            raise UnreadableError(name, position, f"the {unit} is longer than {MAX_LINE_BYTES:,} bytes")
+            raise UnreadableError(name, position, JSON_LINE_LENGTH.describe_excess(f"the {unit}"))
         try:
             fields = _DECODER.decode(line)
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes

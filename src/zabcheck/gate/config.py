@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import tomllib
+from collections import Counter
 from dataclasses import dataclass, field
 from shlex import quote
 from typing import TYPE_CHECKING, Any
@@ -12,6 +13,7 @@ from zabcheck import __version__
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
+from zabcheck.input_limits import GATE_FILE_SIZE, GATE_NESTING
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -20,6 +22,10 @@ COMMANDS = ("check", "validate")
 EVIDENCE_KEY = "evidence"  # the top-level key that names the evidence directory
 TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
+# Only locates a value that is known to be nested too deeply.
+DEEP_LINE_PATTERN = re.compile(r"(?:[\[{][^\[\]{}]{0,40}){8}")
+_KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
+LONG_KEY_PATTERN = re.compile(rf"(?:^|[\[{{,])(?:{_KEY_PART}\.){{{GATE_NESTING.maximum}}}", re.MULTILINE)
 
 EXAMPLE = f"""\
 # `zabcheck gate` runs each table below and compares the result with `expect`.
@@ -90,8 +96,18 @@ class GateFile:
 def read_gate_file(path: Path) -> GateFile:
     """Read and validate a gate file. Every problem raises a `UsageError`, with a line number if the file exists."""
     try:
-        text = path.read_text(encoding="utf-8-sig")
+        text = _read_text(path)
         content = tomllib.loads(text)
+        if _is_too_deep(content):
+            raise RecursionError  # as `tomllib` does for deeper values
+    except RecursionError:
+        line_number = next(
+            (n for n, line in enumerate(text.splitlines(), 1) if DEEP_LINE_PATTERN.search(line)), 1
+        )
+        raise UsageError(
+            f"{path}:{line_number}: {GATE_NESTING.describe_excess('a value')}",
+            hint="an option takes a value, a list of values, or a list of lists",
+        ) from None
     except FileNotFoundError:
         command = (
             "zabcheck gate --init"
@@ -108,6 +124,8 @@ def read_gate_file(path: Path) -> GateFile:
         raise UsageError(f"{path}:1: cannot read the gate file: {error.strerror}") from None
     except UnicodeDecodeError:
         raise UsageError(f"{path}:1: the gate file is not UTF-8 text") from None
+    except ValueError:  # from `int`, which limits the number of digits
+        raise UsageError(f"{path}:1: invalid TOML: a number is too long") from None
     try:
         GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
     except FormatVersionError as error:
@@ -148,6 +166,25 @@ def read_gate_file(path: Path) -> GateFile:
     return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence)
 
 
+def _read_text(path: Path) -> str:
+    """Read a gate file, which may be a pipe or a device, up to its size limit."""
+    with path.open(encoding="utf-8-sig") as file:
+        text = file.read(GATE_FILE_SIZE.maximum + 1)
+    if len(text) > GATE_FILE_SIZE.maximum:
+        raise UsageError(
+            f"{path}:1: {GATE_FILE_SIZE.describe_excess('the file')}", hint="split it into several gate files"
+        )
+    if LONG_KEY_PATTERN.search(text):  # `tomllib` takes quadratic time and memory for a dotted key
+        raise UsageError(f"{path}:1: {GATE_NESTING.describe_excess('a dotted key')}")
+    return text
+
+
+def _is_too_deep(value: object, depth: int = 0) -> bool:
+    """Return whether ``value``, which is inside ``depth`` lists and tables, is past the limit on nesting."""
+    items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return depth > GATE_NESTING.maximum or any(_is_too_deep(item, depth + 1) for item in items)
+
+
 def _find_line(name: str, text: str) -> int:
     """Return the number of the first line that starts with the key or table ``name``, or 1."""
     pattern = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
@@ -158,10 +195,12 @@ def _locate_tables(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]
     """Map each table, by name and occurrence, to its line and the lines of its keys. `tomllib` reports neither."""
     table_lines: dict[tuple[str, int], tuple[int, dict[str, int]]] = {}
     key_lines: dict[str, int] = {}
+    occurrences = Counter[str]()
     for number, line in enumerate(text.splitlines(), 1):
         if header := TABLE_HEADER_PATTERN.match(line):
             key_lines = {}
-            table_lines[header[1], sum(name == header[1] for name, _ in table_lines)] = number, key_lines
+            table_lines[header[1], occurrences[header[1]]] = number, key_lines
+            occurrences[header[1]] += 1
         elif key := KEY_PATTERN.match(line):
             key_lines.setdefault(key[1], number)
     return table_lines

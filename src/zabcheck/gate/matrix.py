@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import glob
 import itertools
+import math
 import re
-from contextlib import chdir
+from contextlib import chdir, suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -24,6 +25,7 @@ from zabcheck.gate.options import (
     has_json_type,
     is_repeatable,
 )
+from zabcheck.input_limits import GATE_CHECKS
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
 
 if TYPE_CHECKING:
@@ -63,10 +65,33 @@ class GateCheck:
 
 def expand_tables(tables: Iterable[GateTable], memory: int) -> list[GateCheck]:
     """Return all checks in file order. Raise `UsageError` for invalid options or a limit above ``memory`` bytes."""
+    tables = list(tables)
+    _require_bounded_matrix(tables)
     checks = [check for table in tables for check in _expand_table(table, memory)]
     redacted = dict.fromkeys(check.command[1] for check in checks if "--redact" in check.command)
     aliases = {recording: f"recording-{number}" for number, recording in enumerate(redacted, 1)}
     return [replace(check, alias=aliases.get(check.command[1], "")) for check in checks]
+
+
+def _require_bounded_matrix(tables: Iterable[GateTable]) -> None:
+    """Count the checks without building them, and raise `UsageError` at the table that passes the limit."""
+    total = 0
+    for table in tables:
+        subject_key, count = SUBJECT_KEYS[table.command], 0
+        with suppress(KeyError, UsageError):  # reported, in file order, when the table is expanded
+            options = (key for key in table.values if key not in (subject_key, "expect"))
+            combinations = math.prod(len(_list_values(table, key)) for key in options)
+            for _ in _expand_subjects(table, subject_key):
+                count += combinations
+                if count > GATE_CHECKS.maximum:
+                    break
+        total += count
+        if total > GATE_CHECKS.maximum:
+            raise table.make_error(
+                None,
+                GATE_CHECKS.describe_excess("with this table, the file"),
+                "each combination of list values is one check; use shorter lists or several gate files",
+            )
 
 
 def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:

@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
+from zabcheck.input_limits import LOG_LINE_LENGTH
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, LineFields, extract_origin, infer_layout
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.layout import LogLayout
 
 # The rest of a longer line is skipped, which bounds memory use.
-MAX_LINE_BYTES = 1 << 16
+MAX_LINE_BYTES = LOG_LINE_LENGTH.maximum
 
 # Stack trace lines kept per log line. The first two name the exception and where it was thrown.
 MAX_CONTINUATION_LINES = 6

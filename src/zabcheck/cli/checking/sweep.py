@@ -57,7 +57,7 @@ def expand_ranges(parser: CommandParser, arguments: Sequence[str]) -> list[list[
         combinations *= len(values)
     if combinations > MAX_QUERIES:
         raise UsageError(
-            f"the bounds have {combinations:,} combinations, but at most {MAX_QUERIES:,} are allowed",
+            SWEEP_CHECKS.describe_excess(f"a sweep of {combinations:,} combinations"),
             hint="use shorter ranges or lists",
         )
     return [list(arguments)] if combinations == 1 else [list(chosen) for chosen in product(*choices)]
@@ -74,7 +74,7 @@ def _expand_range(option: str, word: str) -> Sequence[str]:
         raise UsageError(f"{option}: the range {word} is empty", hint=f"use {last}..{first}")
     if int(last) - int(first) >= MAX_QUERIES:
         raise UsageError(
-            f"{option}: the range {word} has more than {MAX_QUERIES:,} values", hint="use a shorter range"
+            SWEEP_CHECKS.describe_excess(f"{option}: the range {word}"), hint="use a shorter range"
         )
     return [str(number) for number in range(int(first), int(last) + 1)]
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, BinaryIO
 
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.input_limits import DECOMPRESSED_SIZE
 
 # Compressed bytes read at a time. A checkpoint retains the unconsumed part of a chunk.
 CHUNK_SIZE = 2**15
@@ -22,14 +23,26 @@ CHUNK_SIZE = 2**15
 MAX_CHECKPOINTS = 128
 
 
+# (uncompressed offset, compressed offset, unconsumed input, decompressor)
+Checkpoint = tuple[int, int, bytes, Any]
+
+
+def describe_excess_expansion(limit: int) -> str:
+    """Return the error message for a file that expands to more than ``limit`` bytes."""
+    excess = DECOMPRESSED_SIZE._replace(maximum=limit).describe_excess("the file")
+    return f"{excess}; if you trust the file, unpack it manually"
+
+
 @dataclass
 class GzipIndex:
     """The decompression checkpoints of one gzip file, shared by all of its readers."""
 
     # Minimum number of uncompressed bytes between checkpoints.
     spacing: int = 2**22
-    # (uncompressed offset, compressed offset, unconsumed input, decompressor), in ascending order.
-    checkpoints: list[tuple[int, int, bytes, Any]] = field(default_factory=list)
+    # In ascending order.
+    checkpoints: list[Checkpoint] = field(default_factory=list)
+    # The target of the latest seek. With it, opening the members of an archive in order takes linear time.
+    latest: Checkpoint = (0, 0, b"", None)
 
     def maybe_add_checkpoint(self, reader: SeekableGzipReader) -> None:
         """Add a checkpoint at the reader's position if it is at least ``spacing`` past the last one.
@@ -37,9 +50,7 @@ class GzipIndex:
         Beyond `MAX_CHECKPOINTS`, every other checkpoint is dropped and the spacing doubles.
         """
         if reader.position >= (self.checkpoints[-1][0] if self.checkpoints else 0) + self.spacing:
-            self.checkpoints.append(
-                (reader.position, reader.compressed.tell(), reader.pending, reader.decompressor.copy())
-            )
+            self.checkpoints.append(reader.save_checkpoint())
             if len(self.checkpoints) > MAX_CHECKPOINTS:
                 del self.checkpoints[::2]
                 self.spacing *= 2
@@ -64,6 +75,15 @@ class SeekableGzipReader(io.RawIOBase):
         self.pending = b""
         self.decompressor: Any = None
 
+    def save_checkpoint(self) -> Checkpoint:
+        """Return a copy of the decompression state."""
+        return (
+            self.position,
+            self.compressed.tell(),
+            self.pending,
+            self.decompressor and self.decompressor.copy(),
+        )
+
     def readable(self) -> bool:
         return True
 
@@ -80,7 +100,7 @@ class SeekableGzipReader(io.RawIOBase):
             offset += self.position
         elif whence != os.SEEK_SET:
             raise io.UnsupportedOperation("seek from the end")
-        checkpoints = self.index.checkpoints if self.index else []
+        checkpoints = [*self.index.checkpoints, self.index.latest] if self.index else []
         position, compressed_offset, pending, decompressor = max(
             (checkpoint for checkpoint in checkpoints if checkpoint[0] <= offset),
             default=(0, 0, b"", None),
@@ -95,6 +115,8 @@ class SeekableGzipReader(io.RawIOBase):
             )
         while self.position < offset and self._decompress(min(offset - self.position, 2**18)):
             pass
+        if self.index:
+            self.index.latest = self.save_checkpoint()
         return self.position
 
     def readinto(self, buffer: Any) -> int:
@@ -122,10 +144,7 @@ class SeekableGzipReader(io.RawIOBase):
             self.pending = self.decompressor.unconsumed_tail or self.decompressor.unused_data
             self.position += len(data)
             if self.position > self.limit:
-                reason = (
-                    f"decompressed size exceeds {self.limit} bytes; if you trust the file, unpack it manually"
-                )
-                raise UnreadableError(self.name, None, reason)
+                raise UnreadableError(self.name, None, describe_excess_expansion(self.limit))
             if self.index is not None:
                 self.index.maybe_add_checkpoint(self)
             if data:

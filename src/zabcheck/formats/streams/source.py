@@ -6,6 +6,7 @@ sizes are limited to guard against decompression bombs.
 
 from __future__ import annotations
 
+import errno
 import io
 import os
 import stat
@@ -14,10 +15,18 @@ import zipfile
 import zlib
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, BinaryIO, Protocol
+from functools import partial
+from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, cast
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.seekable_gzip import GzipIndex, SeekableGzipReader
+from zabcheck.formats.streams.seekable_gzip import GzipIndex, SeekableGzipReader, describe_excess_expansion
+from zabcheck.input_limits import (
+    ARCHIVE_MEMBERS,
+    COMPRESSION_RATIO,
+    DECOMPRESSED_SIZE,
+    MEMBER_NAME_LENGTH,
+    UNCHECKED_EXPANSION,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -28,14 +37,10 @@ if TYPE_CHECKING:
 # Bytes read at a time.
 CHUNK_SIZE = 2**20
 
-# In bytes, per file.
-MAX_DECOMPRESSED_SIZE = 2**38
-
-# The ratio applies only above MIN_DECOMPRESSION_LIMIT bytes of output. Preallocated transaction logs are 64 MiB of
-# mostly zeros, so ratios of 1000 are normal for small archives.
-MAX_COMPRESSION_RATIO = 200
-
-MIN_DECOMPRESSION_LIMIT = 2**33
+MAX_DECOMPRESSED_SIZE = DECOMPRESSED_SIZE.maximum
+MAX_COMPRESSION_RATIO = COMPRESSION_RATIO.maximum
+MIN_DECOMPRESSION_LIMIT = UNCHECKED_EXPANSION.maximum
+UNPACK_HINT = "unpack the logs and data directories, and pass those"
 
 # Limit on a tar long-name or pax header, in bytes, because tarfile reads it into memory.
 MAX_TAR_NAME_SIZE = 2**20
@@ -157,13 +162,17 @@ def _make_file_source(name: str, path: Path, size: int) -> Source:
 
 
 def _open_regular_file(name: str, path: Path) -> BinaryIO:
+    return _guard_stream(name, _open_unbuffered(name, path), None)
+
+
+def _open_unbuffered(name: str, path: Path) -> BinaryIO:
     """Open a regular file without blocking, in case it was replaced by a pipe after the directory walk."""
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
         if not stat.S_ISREG(os.fstat(fd).st_mode):
             os.close(fd)
             raise UnreadableError(name, None, "not a regular file")
-        return _guard_stream(name, os.fdopen(fd, "rb", buffering=0), None)
+        return os.fdopen(fd, "rb", buffering=0)
     except (OSError, ValueError) as error:
         raise _make_unreadable_error(name, None, error) from error
 
@@ -180,34 +189,75 @@ def compute_decompression_limit(size: int) -> int:
     return min(MAX_DECOMPRESSED_SIZE, max(MIN_DECOMPRESSION_LIMIT, MAX_COMPRESSION_RATIO * size))
 
 
+class _ArchiveLimitError(UnreadableError):
+    """An archive is past a limit, so none of its members is read."""
+
+    def __init__(self, name: str, limit: InputLimit, subject: str = "the archive") -> None:
+        super().__init__(name, None, limit.describe_excess(subject), hint=UNPACK_HINT)
+
+
+def _make_member_name(archive: str, member: str) -> str:
+    if len(member) > MEMBER_NAME_LENGTH.maximum:
+        raise _ArchiveLimitError(archive, MEMBER_NAME_LENGTH, "a name")
+    return f"{archive}/{escape_unprintable(member)}"
+
+
 def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
     """Yield a source for each regular file in a tar archive. The members of a gzipped archive share one index."""
     index = None if name.lower().endswith(".tar") else GzipIndex()
 
-    def make_opener(member: str, info: tarfile.TarInfo, *, is_gzipped: bool) -> Callable[[], BinaryIO]:
-        """Return the ``open`` function for an archive member's `Source`."""
-
-        def open_member() -> BinaryIO:
-            """Reopen the archive and return a guarded stream of this member."""
+    def open_member(member: str, info: tarfile.TarInfo) -> BinaryIO:
+        if info.issparse():
             tar = _open_tar(name, path, size, index)
-            content = tar.extractfile(info)
-            if content is None:
-                raise AssertionError(info)
-            stream = _guard_stream(member, content, size, tar)
-            return _open_gzip(member, stream, info.size) if is_gzipped else stream
-
-        return open_member
-
-    with _open_tar(name, path, size, index) as tar:
-        for info in _iter_tar_members(name, tar):
-            if info.isreg():
-                member = f"{name}/{escape_unprintable(info.name)}"
-                is_gzipped = member.lower().endswith(".gz")
-                yield Source(
-                    member,
-                    None if is_gzipped else info.size,
-                    make_opener(member, info, is_gzipped=is_gzipped),
+            stream = _guard_stream(member, cast("BinaryIO", tar.extractfile(info)), size, tar)
+        else:
+            file = archive = _open_regular_file(name, path)
+            if index is not None:  # unbuffered, because reading ahead would decompress the next members too
+                archive = cast(
+                    "BinaryIO", SeekableGzipReader(name, file, compute_decompression_limit(size), index)
                 )
+            stream = _guard_stream(member, _TarMember(archive, info), size, file)
+        return _open_gzip(member, stream, info.size) if member.lower().endswith(".gz") else stream
+
+    sources = []
+    try:
+        with _open_tar(name, path, size, index) as tar:
+            for count, info in enumerate(_iter_tar_members(name, tar), 1):
+                if count > ARCHIVE_MEMBERS.maximum:
+                    raise _ArchiveLimitError(name, ARCHIVE_MEMBERS)
+                if info.isreg():
+                    member = _make_member_name(name, info.name)
+                    member_size = None if member.lower().endswith(".gz") else info.size
+                    sources.append(Source(member, member_size, partial(open_member, member, info)))
+    except UnreadableError as error:
+        if not isinstance(error, _ArchiveLimitError):
+            yield from sources  # the members before the damage
+        raise
+    yield from sources
+
+
+class _TarMember:
+    """Reads one member of a tar archive at its known offset, without parsing any header again."""
+
+    def __init__(self, archive: BinaryIO, info: tarfile.TarInfo) -> None:
+        self._archive = archive
+        self._start: int | None = info.offset_data
+        self._remaining = info.size
+
+    def read(self, size: int) -> bytes:
+        if not self._remaining:
+            return b""
+        if self._start is not None:
+            self._archive.seek(self._start)
+            self._start = None
+        data = self._archive.read(min(size, self._remaining))
+        if not data:
+            raise tarfile.ReadError("unexpected end of data")
+        self._remaining -= len(data)
+        return data
+
+    def close(self) -> None:
+        self._archive.close()
 
 
 class _BoundedTarInfo(tarfile.TarInfo):
@@ -217,7 +267,7 @@ class _BoundedTarInfo(tarfile.TarInfo):
     def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _BoundedTarInfo:
         info = super().frombuf(buf, encoding, errors)
         if info.type in b"gxXLK" and info.size > MAX_TAR_NAME_SIZE:
-            raise tarfile.ReadError(f"member name too long ({info.size} bytes)")
+            raise tarfile.ReadError(MEMBER_NAME_LENGTH.describe_excess("a name"))
         return info
 
 
@@ -260,57 +310,85 @@ def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInf
 
 
 def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
-    """Yield a source for each regular file in a zip archive."""
+    """Yield a source for each regular file in a zip archive, whose directory is parsed only once."""
 
-    def make_opener(member: str, info: zipfile.ZipInfo) -> Callable[[], BinaryIO]:
-        """Return the ``open`` function for an archive member's `Source`."""
+    def open_member(member: str, info: zipfile.ZipInfo) -> BinaryIO:
+        if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+            reason = f"unsupported zip compression method {info.compress_type}; use deflate"
+            raise UnreadableError(member, None, reason)
+        if info.file_size > (limit := compute_decompression_limit(info.compress_size)):
+            raise UnreadableError(member, None, describe_excess_expansion(limit))
+        try:
+            stream = _guard_stream(member, archive.open(info), info.compress_size)
+        except (zipfile.BadZipFile, *CORRUPTION_ERRORS) as error:
+            raise _make_unreadable_error(member, None, error) from error
+        return _open_gzip(member, stream, info.file_size) if member.lower().endswith(".gz") else stream
 
-        def open_member() -> BinaryIO:
-            """Reopen the archive and return a guarded stream of this member."""
-            if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-                raise UnreadableError(
-                    member, None, f"unsupported zip compression method {info.compress_type}; use deflate"
-                )
-            archive = _open_zip(name, path)
-            try:
-                content = archive.open(info)
-            except (zipfile.BadZipFile, *CORRUPTION_ERRORS) as error:
-                archive.close()
-                raise _make_unreadable_error(member, None, error) from error
-            stream = _guard_stream(member, content, info.compress_size, archive)
-            return _open_gzip(member, stream, info.file_size) if member.lower().endswith(".gz") else stream
-
-        return open_member
-
-    with _open_zip(name, path) as archive:
-        infos = archive.infolist()
-    for info in infos:
-        mode = info.external_attr >> 16
-        if not info.is_dir() and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode)):
-            member = f"{name}/{escape_unprintable(info.filename)}"
-            size = None if member.lower().endswith(".gz") else info.file_size
-            yield Source(member, size, make_opener(member, info))
-
-
-class _OwningZipFile(zipfile.ZipFile):
-    """A zip archive that closes its underlying stream when closed."""
-
-    def __init__(self, stream: BinaryIO) -> None:
-        self.owned_stream = stream
-        super().__init__(stream)
-
-    def close(self) -> None:
-        super().close()
-        self.owned_stream.close()
-
-
-def _open_zip(name: str, path: Path) -> _OwningZipFile:
-    stream = _open_regular_file(name, path)
     try:
-        return _OwningZipFile(stream)
+        archive = _BoundedZipFile(cast("BinaryIO", _ReopenedFile(name, path)))
+    except _TooManyMembersError:
+        raise _ArchiveLimitError(name, ARCHIVE_MEMBERS) from None
     except (zipfile.BadZipFile, *CORRUPTION_ERRORS) as error:
-        stream.close()
         raise _make_unreadable_error(name, None, error) from error
+    # Members can share their compressed data, so the limit on each does not bound the total.
+    if sum(info.file_size for info in archive.infolist()) > DECOMPRESSED_SIZE.maximum:
+        raise _ArchiveLimitError(name, DECOMPRESSED_SIZE)
+    sources = []
+    for info in archive.infolist():
+        mode = info.external_attr >> 16
+        if not info.filename.endswith("/") and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode)):
+            member = _make_member_name(name, info.filename)
+            size = None if member.lower().endswith(".gz") else info.file_size
+            sources.append(Source(member, size, partial(open_member, member, info)))
+    yield from sources
+
+
+class _TooManyMembersError(Exception):
+    """A zip directory has more entries than `ARCHIVE_MEMBERS`."""
+
+
+class _BoundedMemberList(list[zipfile.ZipInfo]):
+    def append(self, info: zipfile.ZipInfo) -> None:
+        if len(self) >= ARCHIVE_MEMBERS.maximum:
+            raise _TooManyMembersError
+        super().append(info)
+
+
+class _BoundedZipFile(zipfile.ZipFile):
+    """A zip archive that counts its members while it parses them, because the declared count may be false."""
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        super().__setattr__(name, _BoundedMemberList(value) if name == "filelist" else value)
+
+
+class _ReopenedFile(io.RawIOBase):
+    """A seekable file that is opened for each read, so that a parsed archive holds no file descriptor."""
+
+    def __init__(self, name: str, path: Path) -> None:
+        self._open = partial(_open_unbuffered, name, path)
+        self._position = 0
+
+    def seekable(self) -> bool:
+        return True
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        if whence == os.SEEK_END:
+            with self._open() as file:
+                offset += file.seek(0, os.SEEK_END)
+        elif whence == os.SEEK_CUR:
+            offset += self._position
+        if offset < 0:
+            raise OSError(errno.EINVAL, os.strerror(errno.EINVAL))
+        self._position = offset
+        return offset
+
+    def read(self, size: int = -1) -> bytes:
+        with self._open() as file:
+            # A corrupt archive may declare any size.
+            available = max(0, os.fstat(file.fileno()).st_size - self._position)
+            data = os.pread(file.fileno(), available if size < 0 else min(size, available), self._position)
+        self._position += len(data)
+        return data
 
 
 class _Closable(Protocol):
@@ -319,10 +397,6 @@ class _Closable(Protocol):
 
 class _Readable(_Closable, Protocol):
     def read(self, size: int, /) -> bytes | None: ...
-
-    def seek(self, offset: int, whence: int, /) -> int: ...
-
-    def seekable(self) -> bool: ...
 
 
 class _GuardedReader(io.RawIOBase):
@@ -341,11 +415,11 @@ class _GuardedReader(io.RawIOBase):
         return True
 
     def seekable(self) -> bool:
-        return self.limit is None and self.inner.seekable()
+        return self.limit is None and cast("BinaryIO", self.inner).seekable()
 
     def seek(self, offset: int, whence: int = 0) -> int:
         with self._translate_errors():
-            self.position = self.inner.seek(offset, whence)
+            self.position = cast("BinaryIO", self.inner).seek(offset, whence)
         return self.position
 
     def readinto(self, buffer: Any) -> int:
@@ -354,10 +428,7 @@ class _GuardedReader(io.RawIOBase):
             data = self.inner.read(len(target)) or b""
         self.position += len(data)
         if self.limit is not None and self.position > self.limit:
-            reason = (
-                f"decompressed size exceeds {self.limit} bytes; if you trust the file, unpack it manually"
-            )
-            raise UnreadableError(self.name, None, reason)
+            raise UnreadableError(self.name, None, describe_excess_expansion(self.limit))
         target[: len(data)] = data
         return len(data)
 
@@ -392,6 +463,8 @@ def _guard_stream(
 
 def escape_unprintable(name: str) -> str:
     """Escape control characters and other unprintable characters, so that ``name`` is safe to print."""
+    if name.isprintable():
+        return name
     return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in name)
 
 
