@@ -20,6 +20,7 @@ from zabcheck.traces.diagnosis.root_cause import add_finding_events
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Notified, Started
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
+from zabcheck.traces.ingest.redaction import redact_stream
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.parser import ServerLogParser
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
@@ -124,9 +125,8 @@ class LiveValidator:
     def poll_events(self) -> Iterator[Base]:
         """Yield new events after passing each to the rules. The first call reads the whole backlog."""
         self._is_reading_backlog = self._max_lines == math.inf
-        for event in merge_by_wall_clock(
-            [log.read_new_events(self._max_lines) for log in self._logs.values()]
-        ):
+        events = merge_by_wall_clock([log.read_new_events(self._max_lines) for log in self._logs.values()])
+        for event in redact_stream(self.recording, events):
             self._update_peers(event)
             self._validator.feed((event,))
             yield event
@@ -168,7 +168,7 @@ class LiveValidator:
     def finish(self) -> Outcome:
         """Close the logs and return the final outcome."""
         for log in self._logs.values():
-            self._validator.feed(log.close())
+            self._validator.feed(redact_stream(self.recording, log.close()))
         outcome = add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
         return run_within_limits(lambda: add_resync_advice(outcome, self.recording), lambda _: outcome)
 

@@ -141,7 +141,7 @@ def prepare_redaction(args: argparse.Namespace) -> Redactor | None:
 
     names = Redactor()
     names.register_paths(args.paths)
-    args.query_words = [names.redact_text(word) for word in args.query_words]
+    args.query_words = [*args.query_words[:2], *names.redact_arguments(args.query_words[2:])]
     return names
 
 

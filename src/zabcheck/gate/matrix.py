@@ -27,6 +27,7 @@ from zabcheck.gate.options import (
 )
 from zabcheck.input_limits import GATE_CHECKS
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.traces.ingest.redaction import Redactor
 
 if TYPE_CHECKING:
     import argparse
@@ -50,8 +51,8 @@ class GateCheck:
     @property
     def display_arguments(self) -> tuple[str, ...]:
         """The arguments for reports, with a redacted recording's path replaced by its alias."""
-        command, subject, *rest = self.command
-        return (command, self.alias or subject, *rest)
+        command, _, *rest = self.command
+        return (command, self.alias, *Redactor().redact_arguments(rest)) if self.alias else self.command
 
     @property
     def title(self) -> str:
@@ -158,8 +159,9 @@ def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
             continue
         matched = sorted(glob.glob(value, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
         if not matched:
+            pattern = "the pattern" if table.values.get("redact") else f"'{value}'"
             raise table.make_error(
-                key, f"no path matches '{value}'", "patterns are relative to the gate file"
+                key, f"no path matches {pattern}", "patterns are relative to the gate file"
             )
         yield from matched
 
