@@ -1,7 +1,8 @@
 """Turns the paths that a user gives into one recording.
 
 `inputs` expands folders, archives and pipes to files. `discovery` classifies the files and assigns them to servers,
-`duplicate_ids` detects servers that share an id, and `deduplication` selects one source for each track. `recording`
+`duplicate_ids` detects servers that share an id, and `deduplication` selects one source for each track.
+`config_files` and `member_inference` determine the ensemble, and `log_events` parses a rotated log. `recording`
 combines these into an `OpenRecording`, and `redaction` replaces identifying data in it. An *event file* is a
 recording that is already stored as events (JSON Lines).
 

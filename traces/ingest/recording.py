@@ -11,10 +11,9 @@ from __future__ import annotations
 
 import heapq
 import re
-from dataclasses import dataclass, field, replace
-from itertools import chain, islice, pairwise
+from dataclasses import dataclass, field
+from itertools import chain, pairwise
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from msgspec import structs
@@ -22,10 +21,6 @@ from msgspec import structs
 from zabcheck.checker import UsageError
 from zabcheck.checker.exploration.watchdog import poll_deadline, run_within_limits
 from zabcheck.formats.config import zoo_cfg
-from zabcheck.formats.config.config_string import to_model_configuration
-from zabcheck.formats.config.dynamic_files import NEXT_SUFFIX
-from zabcheck.formats.config.java_properties import MAX_FILE_SIZE
-from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import ITF_FILE_SIZE
 from zabcheck.model.formatting import join_with_and
@@ -34,35 +29,31 @@ from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_k
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import (
     Configured,
-    LearnerCame,
-    Left,
     Lock,
-    Notified,
-    PhaseEntered,
     Record,
     Recording,
-    RoleTaken,
-    Unreached,
 )
 from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
+from zabcheck.traces.ingest.config_files import (
+    build_config_events,
+    find_membership_conflict,
+    read_config_files,
+    select_latest_ensembles,
+)
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import DiscoveredFiles, discover_files, read_prefix
-from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id
 from zabcheck.traces.ingest.inputs import expand_inputs
+from zabcheck.traces.ingest.log_events import read_rotated_log
+from zabcheck.traces.ingest.member_inference import EXPORTER_NAME, infer_members
 from zabcheck.traces.ingest.removed_servers import drop_configs_of_removed_servers
 from zabcheck.traces.membership.config_events import (
     build_config_history,
-    decode_quorums,
-    encode_configuration,
     encode_membership,
 )
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
-from zabcheck.traces.readers.logs import parser
-from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
 from zabcheck.traces.readers.pcap import parser as wire
-from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -74,15 +65,11 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.readers.logs.files import ServerLog
-    from zabcheck.traces.readers.logs.lines import LogLine
+    from zabcheck.traces.results.incident import ConflictKind
 
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
-# Without a zoo.cfg, the members are inferred from this many leading events of each log.
-MEMBER_SEARCH_EVENTS = 2000
-EXPORTER_NAME = "zabcheck trace"
 
 
 @dataclass(frozen=True)
@@ -198,7 +185,7 @@ class OpenRecording:
             sources = rotation_groups[sorted(rotation_groups)[index]]
             if output := self.files.jvm_outputs.get(sid):
                 sources = [*sources, output]
-            streams.append(_read_rotated_log(sources, Track(format_log_track(sid, index + 1), sid)))
+            streams.append(read_rotated_log(sources, Track(format_log_track(sid, index + 1), sid)))
         return streams
 
     def read_captures(self) -> Iterator[Base]:
@@ -265,14 +252,14 @@ def open_recording(
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
     configs = (
-        _read_config_files(files.configurations, read_errors)
+        read_config_files(files.configurations, read_errors)
         if configuration is None
         else [zoo_cfg.read_ensemble(Path(configuration))]
     )
-    config_events = _build_config_events(configs)
-    ensembles = _select_latest_ensembles(drop_configs_of_removed_servers(configs, files))
+    config_events = build_config_events(configs)
+    ensembles = select_latest_ensembles(drop_configs_of_removed_servers(configs, files))
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
-    conflict_kind, conflict = _find_membership_conflict(ensembles, files)
+    conflict_kind, conflict = find_membership_conflict(ensembles, files)
     notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
     if files.unrecognized:
         relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
@@ -286,7 +273,9 @@ def open_recording(
     ]
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)
-    membership = _infer_members(files, header, ensemble, release, notes)
+    membership = infer_members(
+        files, header, ensemble, _resolve_release(files, header, release, notes), notes
+    )
     if history := build_config_history(
         config_events, (event.version for event in config_events if event.committed), membership
     ):
@@ -350,83 +339,17 @@ def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_error
     )
 
 
-def _find_membership_conflict(
-    ensembles: Sequence[EnsembleConfig], files: DiscoveredFiles
-) -> tuple[ConflictKind, str] | tuple[None, None]:
-    """Return the kind and description of the first disagreement on the membership, if there is one."""
-    if len(ensembles) > 1:
-        configs = join_with_and(
-            f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
-        )
-        return ConflictKind.DIFFERENT_CONFIGS, f"{configs} list different ensembles"
-    if files.duplicate_ids:
-        sid, locations = next(iter(files.duplicate_ids.items()))
-        return ConflictKind.DUPLICATE_ID, describe_duplicate_id(sid, locations)
-    return None, None
+def _read_header(source: Source) -> Recording | None:
+    """Return the header of an event file, or ``None`` if it has none."""
+    with source.open() as stream:
+        first = next(jsonl.read(stream, source.name), None)
+    return first if isinstance(first, Recording) else None
 
 
-def _build_config_events(configs: Sequence[EnsembleConfig]) -> tuple[Configured, ...]:
-    """Return one `Configured` event per versioned configuration. Those in ``.next`` files are not committed."""
-    track = Track("configurations")
-    unique = {
-        (config.version, not config.files[-1].endswith(NEXT_SUFFIX)): config
-        for config in configs
-        if config.version
-    }
-    return tuple(
-        track.create_event(
-            Configured, "", **encode_configuration(to_model_configuration(config), committed=is_committed)
-        )
-        for (_, is_committed), config in sorted(unique.items())
-    )
-
-
-def _select_latest_ensembles(configs: Sequence[EnsembleConfig]) -> list[EnsembleConfig]:
-    """Return the distinct committed configurations with the highest version. More than one is a conflict."""
-    configs = [config for config in configs if not config.files[-1].endswith(NEXT_SUFFIX)]
-    latest = max((config.version for config in configs), default=0)
-    configs = [config for config in configs if config.version == latest]
-    return [
-        config
-        for index, config in enumerate(configs)
-        if all(config.quorums != other.quorums for other in configs[:index])
-    ]
-
-
-def _read_config_files(sources: Sequence[Source], read_errors: list[str]) -> list[EnsembleConfig]:
-    """Parse configuration files, appending failures to ``read_errors``.
-
-    Files inside archives are extracted first, because a zoo.cfg may refer to a dynamic file next to it.
-    """
-    configs = []
-    with TemporaryDirectory() as folder:
-        paths = {source.name: Path(source.name) for source in sources}
-        for source in sources:
-            if not paths[source.name].is_file():
-                path = paths[source.name] = Path(folder) / source.name.lstrip("/").replace("..", "__")
-                path.parent.mkdir(parents=True, exist_ok=True)
-                with source.open() as stream:
-                    path.write_bytes(stream.read(MAX_FILE_SIZE + 1))  # the parser refuses a longer file
-        for name, path in paths.items():
-            try:
-                configs.append(replace(zoo_cfg.read_ensemble(path), files=(name,)))
-            except UsageError as error:
-                read_errors.append(str(error).replace(str(path), name))
-    return configs
-
-
-def _infer_members(
-    files: DiscoveredFiles,
-    header: Recording | None,
-    ensemble: EnsembleConfig | None,
-    release: str | None,
-    notes: list[str],
-) -> RecordedEnsemble:
-    """Determine the voters, observers and release, and append any assumptions to ``notes``.
-
-    Members come from the configuration, else from the header of an event file, else from the servers that appear in
-    the evidence.
-    """
+def _resolve_release(
+    files: DiscoveredFiles, header: Recording | None, release: str | None, notes: list[str]
+) -> str | None:
+    """Return the given release, else that of the logs or the header, and append any assumption to ``notes``."""
     release_name = release or _detect_release(files) or (header.release if header else None)
     if release_name is not None:
         try:
@@ -436,89 +359,7 @@ def _infer_members(
                 raise
             release_name, remark = None, f"release {release_name} is unknown; assuming {DEFAULT_RELEASE}"
         notes += [remark] if remark else []
-    if ensemble is not None:
-        voters = frozenset(s.sid for s in ensemble.voters)
-        observers = frozenset(s.sid for s in ensemble.observers)
-        members = build_recorded_ensemble(voters, observers, ensemble.quorums, release_name)
-        return replace(members, may_use_oracle=ensemble.has_oracle)
-    if header is not None and header.model is not None:
-        return build_recorded_ensemble(
-            frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=release_name
-        )
-    if header is not None and header.voters:
-        members = build_recorded_ensemble(
-            frozenset(header.voters), frozenset(header.observers), decode_quorums(header), release_name
-        )
-        return replace(members, may_use_oracle=len(header.voters) == 2 and header.made_by == EXPORTER_NAME)
-    peers, observers = _find_logged_members(files)
-    sids = frozenset({*files.logs, *files.disks, *files.server_reports, *peers})
-    if len(sids) > 1:
-        sids -= {files.anonymous_server}
-    if sids <= observers:
-        observers = frozenset()  # an ensemble needs a voter
-    voters = (sids - observers) or _find_client_servers(files)
-    if not voters and files.histories and not files.captures:
-        # Client histories alone suffice: the client properties do not depend on the membership.
-        return build_recorded_ensemble(frozenset(), release=release_name)
-    if not voters:
-        raise UsageError(
-            "cannot determine the voters, because the recording has no zoo.cfg",
-            hint="pass one with --config FILE",
-        )
-    problem = "no zoo.cfg could be used" if files.configurations else "no zoo.cfg was found"
-    assumed = f"the voters {', '.join(map(str, sorted(voters)))}"
-    if observers:
-        assumed += f" and the observer{'s' * (len(observers) > 1)} {', '.join(map(str, sorted(observers)))}"
-    if files.anonymous_server is None and len(voters) > 1:
-        notes.append(f"{problem}; assuming {assumed}")
-    members = build_recorded_ensemble(voters, observers, None, release_name)
-    return replace(members, may_use_oracle=len(voters) == 2)
-
-
-def _read_header(source: Source) -> Recording | None:
-    """Return the header of an event file, or ``None`` if it has none."""
-    with source.open() as stream:
-        first = next(jsonl.read(stream, source.name), None)
-    return first if isinstance(first, Recording) else None
-
-
-def _find_logged_members(files: DiscoveredFiles) -> tuple[frozenset[int], frozenset[int]]:
-    """Return the peers that appear early in any log, and the observers.
-
-    A server's latest role in its own log takes precedence over a leader's view of it.
-    """
-    peers: set[int] = set()
-    observing_by_leader: dict[int, bool] = {}
-    observing_by_own_log: dict[int, bool] = {}
-    for sid, rotation_groups in files.logs.items():
-        for sources in rotation_groups.values():
-            for event in islice(_read_rotated_log(sources, Track("", None)), MEMBER_SEARCH_EVENTS):
-                if isinstance(event, Notified):
-                    peers.add(event.sender)
-                elif isinstance(event, Unreached) and event.to is not None:
-                    peers.add(event.to)
-                elif isinstance(event, LearnerCame):
-                    observing_by_leader[event.learner] = event.observer
-                elif isinstance(event, (RoleTaken, PhaseEntered, Left)) and event.role not in (
-                    None,
-                    "looking",
-                ):
-                    observing_by_own_log[sid] = event.role == "observing"
-    observing = observing_by_leader | observing_by_own_log
-    return frozenset(peers), frozenset(sid for sid in observing if observing[sid])
-
-
-def _find_client_servers(files: DiscoveredFiles) -> frozenset[int]:
-    """Return the ids of the servers that clients connected to. Empty if the recording has a capture."""
-    sids: set[int] = set()
-    for source in files.histories if not files.captures else ():
-        with source.open() as stream:
-            sids.update(
-                e.server
-                for e in client_history.read_client_history(stream, source.name)
-                if e.server is not None
-            )
-    return frozenset(sids)
+    return release_name
 
 
 def _detect_release(files: DiscoveredFiles) -> str | None:
@@ -530,22 +371,6 @@ def _detect_release(files: DiscoveredFiles) -> str | None:
         if match := RELEASE_PATTERN.search(read_prefix(source, RELEASE_SEARCH_BYTES)):
             versions.add(match[1].decode())
     return max(versions, key=version_key, default=None)
-
-
-def _read_rotated_log(sources: list[ServerLog], track: Track) -> Iterator[Base]:
-    """Parse the files of one log, which are sorted oldest first, into events."""
-    return parser.parse_server_log(_read_lines_and_gaps(sources), track)
-
-
-def _read_lines_and_gaps(sources: list[ServerLog]) -> Iterator[LogLine | UnreadableError]:
-    """Yield the lines of the files, with an error for each missing range of files and each failure to read."""
-    for index, source in enumerate(sources):
-        if index and (missing := list_missing_files(sources[index - 1].name, source.name)):
-            yield UnreadableError(missing[0], None, "the file is missing")
-        try:
-            yield from source.read_lines(LOGGER_CLASSES)
-        except UnreadableError as error:
-            yield error
 
 
 def _group_disk_images(

@@ -251,7 +251,7 @@ def test_control_characters_in_names_are_escaped(tmp_path: Path) -> None:
 
 def mask_sizes(error: object) -> str:
     """Mask offsets and sizes, which depend on the version of zlib."""
-    return re.sub(r"(?<= )\d+\b", "N", str(error))
+    return re.sub(r"(?<=at byte )\d+|[\d,]+ (?:bytes|KiB)(?=\))", "N", str(error))
 
 
 @pytest.mark.slow

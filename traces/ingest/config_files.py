@@ -1,0 +1,96 @@
+"""Reads the configuration files of a recording, and selects the ensemble that they describe."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import UsageError
+from zabcheck.formats.config import zoo_cfg
+from zabcheck.formats.config.config_string import to_model_configuration
+from zabcheck.formats.config.dynamic_files import NEXT_SUFFIX
+from zabcheck.formats.config.java_properties import MAX_FILE_SIZE
+from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.event import (
+    Configured,
+)
+from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id
+from zabcheck.traces.membership.config_events import (
+    encode_configuration,
+)
+from zabcheck.traces.results.incident import ConflictKind
+from zabcheck.traces.track import Track
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from zabcheck.formats.config.ensemble import EnsembleConfig
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+
+
+def read_config_files(sources: Sequence[Source], read_errors: list[str]) -> list[EnsembleConfig]:
+    """Parse configuration files, appending failures to ``read_errors``.
+
+    Files inside archives are extracted first, because a zoo.cfg may refer to a dynamic file next to it.
+    """
+    configs = []
+    with TemporaryDirectory() as folder:
+        paths = {source.name: Path(source.name) for source in sources}
+        for source in sources:
+            if not paths[source.name].is_file():
+                path = paths[source.name] = Path(folder) / source.name.lstrip("/").replace("..", "__")
+                path.parent.mkdir(parents=True, exist_ok=True)
+                with source.open() as stream:
+                    path.write_bytes(stream.read(MAX_FILE_SIZE + 1))  # the parser refuses a longer file
+        for name, path in paths.items():
+            try:
+                configs.append(replace(zoo_cfg.read_ensemble(path), files=(name,)))
+            except UsageError as error:
+                read_errors.append(str(error).replace(str(path), name))
+    return configs
+
+
+def build_config_events(configs: Sequence[EnsembleConfig]) -> tuple[Configured, ...]:
+    """Return one `Configured` event per versioned configuration. Those in ``.next`` files are not committed."""
+    track = Track("configurations")
+    unique = {
+        (config.version, not config.files[-1].endswith(NEXT_SUFFIX)): config
+        for config in configs
+        if config.version
+    }
+    return tuple(
+        track.create_event(
+            Configured, "", **encode_configuration(to_model_configuration(config), committed=is_committed)
+        )
+        for (_, is_committed), config in sorted(unique.items())
+    )
+
+
+def select_latest_ensembles(configs: Sequence[EnsembleConfig]) -> list[EnsembleConfig]:
+    """Return the distinct committed configurations with the highest version. More than one is a conflict."""
+    configs = [config for config in configs if not config.files[-1].endswith(NEXT_SUFFIX)]
+    latest = max((config.version for config in configs), default=0)
+    configs = [config for config in configs if config.version == latest]
+    return [
+        config
+        for index, config in enumerate(configs)
+        if all(config.quorums != other.quorums for other in configs[:index])
+    ]
+
+
+def find_membership_conflict(
+    ensembles: Sequence[EnsembleConfig], files: DiscoveredFiles
+) -> tuple[ConflictKind, str] | tuple[None, None]:
+    """Return the kind and description of the first disagreement on the membership, if there is one."""
+    if len(ensembles) > 1:
+        configs = join_with_and(
+            f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
+        )
+        return ConflictKind.DIFFERENT_CONFIGS, f"{configs} list different ensembles"
+    if files.duplicate_ids:
+        sid, locations = next(iter(files.duplicate_ids.items()))
+        return ConflictKind.DUPLICATE_ID, describe_duplicate_id(sid, locations)
+    return None, None

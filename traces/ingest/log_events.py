@@ -1,0 +1,34 @@
+"""Parses the rotated files of one server log as a single event stream."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.readers.logs import parser
+from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
+from zabcheck.traces.readers.logs.rotation import list_missing_files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.readers.logs.files import ServerLog
+    from zabcheck.traces.readers.logs.lines import LogLine
+    from zabcheck.traces.track import Track
+
+
+def read_rotated_log(sources: list[ServerLog], track: Track) -> Iterator[Base]:
+    """Parse the files of one log, which are sorted oldest first, into events."""
+    return parser.parse_server_log(_read_lines_and_gaps(sources), track)
+
+
+def _read_lines_and_gaps(sources: list[ServerLog]) -> Iterator[LogLine | UnreadableError]:
+    """Yield the lines of the files, with an error for each missing range of files and each failure to read."""
+    for index, source in enumerate(sources):
+        if index and (missing := list_missing_files(sources[index - 1].name, source.name)):
+            yield UnreadableError(missing[0], None, "the file is missing")
+        try:
+            yield from source.read_lines(LOGGER_CLASSES)
+        except UnreadableError as error:
+            yield error
