@@ -6,6 +6,7 @@ of them may be compressed. In the wrong order, a process would appear to stop be
 
 from __future__ import annotations
 
+import math
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -73,10 +74,17 @@ def chain_successive_logs(groups: Mapping[str, list[ServerLog]]) -> dict[str, li
     starts = {name: next(_read_times(files), None) for name, files in ordered.items()}
     chains = {name: ordered[name] for name, start in starts.items() if start is None}
     timed: dict[str, list[ServerLog]] = {}
+    # The latest timestamp read so far from each chain. It saves reading every chain again for each group.
+    latest: dict[str, float] = {}
+
+    def ends_before(name: str, start: float) -> bool:
+        if latest.get(name, -math.inf) < start:
+            times = _read_times(timed[name][-1:])
+            latest[name] = next((time for time in times if time >= start), -math.inf)
+        return latest[name] < start
+
     for start, name in sorted((start, name) for name, start in starts.items() if start is not None):
-        earlier = next(
-            (other for other in timed if all(time < start for time in _read_times(timed[other][-1:]))), None
-        )
+        earlier = next((other for other in timed if ends_before(other, start)), None)
         timed[name] = (timed.pop(earlier) if earlier is not None else []) + ordered[name]
     return chains | timed
 
