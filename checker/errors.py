@@ -7,10 +7,12 @@ of the model; each message gives the problem, its location and a remedy.
 from __future__ import annotations
 
 import os
+import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+    from types import FrameType
     from typing import Any
 
 # Frames below this directory are skipped when an error is attributed to a source line.
@@ -87,19 +89,19 @@ def parse_error_output(lines: Sequence[str]) -> CheckerError:
 
 def locate_function(function: Callable[..., Any]) -> str:
     """Return ``file:line`` of a function's definition, or its qualified name if it is not written in Python."""
-    code = getattr(function, "__code__", None)
-    return (
-        f"{code.co_filename}:{code.co_firstlineno}"
-        if code
-        else f"{function.__module__}.{function.__qualname__}"
-    )
+    while not hasattr(function, "__code__") and hasattr(function, "func"):  # a functools.partial
+        function = function.func
+    if code := getattr(function, "__code__", None):
+        return f"{code.co_filename}:{code.co_firstlineno}"
+    if not hasattr(function, "__qualname__") and callable(function):
+        return locate_function(type(function).__call__)
+    owner = getattr(function, "__module__", None) or "builtins"
+    return f"{owner}.{getattr(function, '__qualname__', function)}"
 
 
 def locate_caller() -> str:
     """Return ``file:line`` of the innermost caller outside the checker."""
-    import traceback  # noqa: PLC0415 - needed only on errors
-
-    for frame in reversed(traceback.extract_stack()):
-        if not frame.filename.startswith(CHECKER_DIR):
-            return f"{frame.filename}:{frame.lineno}"
-    return "model"
+    frame: FrameType | None = sys._getframe()  # noqa: SLF001 - cheaper than extracting a traceback
+    while frame and frame.f_code.co_filename.startswith(CHECKER_DIR):
+        frame = frame.f_back
+    return f"{frame.f_code.co_filename}:{frame.f_lineno}" if frame else "model"

@@ -44,6 +44,12 @@ class LivenessGraph(Protocol):
         Call `find_violation` first.
         """
 
+    def add_possible_loops(self) -> tuple[LivenessGraph, str] | None:
+        """Return a copy with self-loops for steps that may change only ignored fields, and one of those fields.
+
+        Return ``None`` if there is no such step.
+        """
+
     def list_edges(self, state: int) -> list[tuple[int, int]]:
         """Return ``(instance index, target state)`` for each outgoing edge."""
 

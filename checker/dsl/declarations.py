@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, TypeVar
 
+from zabcheck.checker.dsl.iterators import iterate_domain
 from zabcheck.checker.dsl.scope import find_unmet
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import locate_function
@@ -53,8 +54,12 @@ class Instance:
     @property
     def named_arguments(self) -> dict[str, Any]:
         """The bound arguments by parameter name, without the leading state parameters."""
-        skipped = len(inspect.signature(self.function).parameters) - len(self.arguments)
-        names = list(inspect.signature(self.function).parameters)[skipped:]
+        parameters = inspect.signature(self.function).parameters.values()
+        positional = [p for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.POSITIONAL_OR_KEYWORD)]
+        # Parameters with defaults, as in `def step(s, node, limit=limit)`, are bound last.
+        end = max(sum(p.default is p.empty for p in positional), len(self.arguments) + 1)
+        names = [p.name for p in positional[end - len(self.arguments) : end]]
+        names += (f"argument{number + 1}" for number in range(len(names), len(self.arguments)))
         return dict(zip(names, self.arguments, strict=True))
 
 
@@ -84,7 +89,7 @@ class Declaration:
 
     def instantiate(self, scope: object) -> list[Instance]:
         """Return one instance per member of the domain. A member that is not a tuple is the only argument."""
-        domain = [()] if self.over is None else self.over(scope)
+        domain = [()] if self.over is None else iterate_domain(self.over, scope, self.label, self.where)
         return [
             Instance(self.name, self.function, Exact(item if isinstance(item, tuple) else (item,)))
             for item in domain

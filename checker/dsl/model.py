@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import copy
 import inspect
+from dataclasses import is_dataclass
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import (
     LIVENESS_KINDS,
     Declaration,
@@ -23,10 +26,16 @@ from zabcheck.checker.dsl.declarations import (
     Variant,
     ViolationContext,
 )
-from zabcheck.checker.dsl.primitives import Assertion
+from zabcheck.checker.dsl.iterators import require_no_shared_iterator
+from zabcheck.checker.dsl.primitives import Assertion, declared_assertions
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
+from zabcheck.checker.dsl.registration import (
+    require_ordinary_function,
+    require_property_keywords,
+    require_repeatable,
+)
 from zabcheck.checker.dsl.scope import list_options
-from zabcheck.checker.errors import ContractError
+from zabcheck.checker.errors import ContractError, locate_caller, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
@@ -55,6 +64,18 @@ C = TypeVar("C")  # the scope class
 P = TypeVar("P")  # the scope class of a preset
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
+
+
+def _get_name(function: object) -> str:
+    """Return the default name of a declared function; raise `ContractError` if it has none."""
+    name: str | None = getattr(function, "__name__", None)
+    if name is None:
+        raise ContractError(
+            f"the declared {type(function).__name__} object has no name",
+            where=locate_caller(),
+            remedy="pass name=, or declare an ordinary function",
+        )
+    return name
 
 
 class Model(Generic[C]):
@@ -94,6 +115,12 @@ class Model(Generic[C]):
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
+        # The functions of the declarations that may be made only once, by description.
+        self._unique: dict[str, Callable[..., Any]] = {}
+        # file:line of the decorators that were created and not applied to a function.
+        self._unapplied: dict[Callable[..., Any], str] = {}
+        # For a preset: the model that it copied, and the properties that this model had at the time.
+        self._copied: tuple[Model[Any], frozenset[str]] | None = None
 
     def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
         """Return a model with the same transitions and the defaults of ``scope``, a subclass of this model's scope.
@@ -103,11 +130,12 @@ class Model(Generic[C]):
         preset: Model[Any] = copy.copy(self)
         preset.name, preset.sentence, preset.scope = name, sentence, scope
         preset.properties, preset.variants = dict(self.properties), dict(self.variants)
+        preset._unique, preset._unapplied, preset._copied = {}, {}, (self, frozenset(self.properties))
         return preset
 
     def initial(self, function: F) -> F:
         """Register the function that maps a scope to the initial state, or to several initial states."""
-        self._initial = function
+        self._initial = self._declare_once("@model.initial", function)
         return function
 
     def identities(self, function: F) -> F:
@@ -122,14 +150,15 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
+            self._declare_once("@model.called", function)
             self._describe_subject, self.options_in_subject = function, frozenset(option_names)
             return function
 
-        return register
+        return self._expect_use(register)
 
     def runs(self, function: F) -> F:
         """Register the predicate ``(state, actor)`` that is true while the actor is running. Diagrams use it."""
-        self._is_running = function
+        self._is_running = self._declare_once("@model.runs", function)
         return function
 
     def follow(
@@ -153,24 +182,25 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
+            self._declare_once("@model.follow", function)
             self.lifecycle_spec = LifecycleSpec(what, function, among, status, meaning)
             return function
 
-        return register
+        return self._expect_use(register)
 
     def flawless(self, function: F) -> F:
         """Register the function that removes all known bugs from a scope: the baseline for counterexamples."""
-        self._remove_bugs = function
+        self._remove_bugs = self._declare_once("@model.flawless", function)
         return function
 
     def remarks(self, function: F) -> F:
         """Register the function that maps a scope and the violation, or ``None``, to caveats on the verdict."""
-        self._remarks = function
+        self._remarks = self._declare_once("@model.remarks", function)
         return function
 
     def pass_remarks(self, function: F) -> F:
         """Register the function that maps a scope and the selected properties (empty for all) to remarks on a pass."""
-        self._pass_remarks = function
+        self._pass_remarks = self._declare_once("@model.pass_remarks", function)
         return function
 
     def transition(
@@ -191,7 +221,7 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            transition = Transition(name or function.__name__, function, over, fault, fair, environment)
+            transition = Transition(name or _get_name(function), function, over, fault, fair, environment)
             if fair not in (True, False, "strongly"):
                 raise ContractError(
                     f"{transition.label} has the invalid setting fair={fair!r}",
@@ -201,15 +231,20 @@ class Model(Generic[C]):
             self._register(self.transitions, transition)
             return function
 
-        return register
+        return self._expect_use(register)
 
     def _declare_property(
-        self, kind: PropertyKind, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
+        self,
+        kind: PropertyKind,
+        when: Callable[..., Any] | None = None,
+        /,
+        **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
         """Return a decorator that registers a predicate as a property of this kind."""
+        require_property_keywords(about, is_liveness=kind in LIVENESS_KINDS)
 
         def register(function: F) -> F:
-            name = about.get("name") or function.__name__
+            name = about.get("name") or _get_name(function)
             text, source = self.glossary.entries.get(name, NO_ENTRY)[:2]
             declared = Property(
                 name,
@@ -227,7 +262,7 @@ class Model(Generic[C]):
             self._register(self.properties, declared)
             return function
 
-        return register
+        return self._expect_use(register)
 
     def invariant(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``."""
@@ -313,7 +348,7 @@ class Model(Generic[C]):
                 self._register(self.properties, prop)
             return mapping
 
-        return register
+        return self._expect_use(register)
 
     def final(self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
@@ -329,6 +364,7 @@ class Model(Generic[C]):
         if not sentence:
             sentence, source, _ = self.glossary.entries[name]
         assertion = Assertion(name, sentence, source)
+        declared_assertions.add(name)
         caller = inspect.currentframe()
         caller = caller and caller.f_back
         declared = Property(
@@ -351,7 +387,7 @@ class Model(Generic[C]):
         is the number of those states.
         """
         declared = Transition(
-            function.__name__, function, None, fault=True, fair=False, environment=True, is_constraint=True
+            _get_name(function), function, None, fault=True, fair=False, environment=True, is_constraint=True
         )
         self._register(self.transitions, declared)
         return function
@@ -370,12 +406,13 @@ class Model(Generic[C]):
         """Register a named variant: a function that transforms a scope so that the model behaves differently."""
 
         def register(function: Callable[[C], C]) -> Callable[[C], C]:
+            self._declare_once(f"variant '{name}'", function)
             self.variants[name] = Variant(
                 name, sentence, function, caught_by, source, affects, needs or {}, harmless
             )
             return function
 
-        return register
+        return self._expect_use(register)
 
     def _register(self, table: dict[str, Any], declaration: Declaration) -> None:
         """Add a declaration to ``table``; raise `ContractError` if its name is taken."""
@@ -385,7 +422,56 @@ class Model(Generic[C]):
                 where=declaration.where,
                 remedy="rename or remove one of the declarations",
             )
+        require_ordinary_function(declaration)
         table[declaration.name] = declaration
+
+    def _declare_once(self, subject: str, function: F) -> F:
+        """Return ``function``; raise `ContractError` if it would replace another that was declared as ``subject``."""
+        if (first := self._unique.setdefault(subject, function)) != function:
+            several = "return or yield all initial states from one function"
+            raise ContractError(
+                f"{subject} is declared twice; the first is at {locate_function(first)}",
+                where=locate_function(function),
+                remedy=several if subject == "@model.initial" else "remove or merge one of the declarations",
+            )
+        return function
+
+    def _expect_use(self, register: Callable[[F], F]) -> Callable[[F], F]:
+        """Return a decorator that calls ``register``, and that `require_complete` reports if it is never applied."""
+
+        def decorate(function: F) -> F:
+            self._unapplied.pop(decorate, None)
+            return register(function)
+
+        self._unapplied[decorate] = locate_caller()
+        return decorate
+
+    def require_complete(self) -> None:
+        """Raise `ContractError` if a search would miss a declaration, or would exhaust an iterator."""
+        for where in self._unapplied.values():
+            raise ContractError(
+                "this decorator is not applied to a function",
+                where=where,
+                remedy="put @ before the decorator",
+            )
+        for declaration in (*self.transitions.values(), *self.properties.values()):
+            require_repeatable(declaration)
+        if self._initial:
+            require_no_shared_iterator(self._initial, "the @model.initial function", self.initial_location)
+        if self._copied and not is_shipped_module(self.scope.__module__):
+            original, inherited = self._copied
+            for prop in original.properties.values():
+                if prop.name not in inherited and prop.name not in self.properties:
+                    raise ContractError(
+                        f"{prop.label} is declared after the preset '{self.name}' was made, so the preset lacks it",
+                        where=prop.where,
+                        remedy="call make_preset() after the last declaration",
+                    )
+
+    @property
+    def initial_location(self) -> str:
+        """``file:line`` of the function that gives the initial states, or the model's name if there is none."""
+        return locate_function(self._initial) if self._initial else f"model '{self.name}'"
 
     def initial_states(self, scope: C) -> Iterator[Any]:
         """Yield the initial states of ``scope`` lazily; raise `ContractError` without a state or a transition."""
@@ -404,7 +490,7 @@ class Model(Generic[C]):
         if first is self:
             raise ContractError(
                 "the @model.initial function produced no state",
-                where=where,
+                where=self.initial_location,
                 remedy="return a state, or return or yield at least one",
             )
         if not self.transitions:
@@ -413,14 +499,26 @@ class Model(Generic[C]):
                 where=where,
                 remedy="decorate at least one function with @model.transition()",
             )
-        yield first
-        yield from states
+        for state in chain((first,), states):
+            if state is None:
+                raise ContractError(
+                    "the @model.initial function produced None",
+                    where=self.initial_location,
+                    remedy="return or yield a state on every path through the function",
+                )
+            yield state
 
     def varied(self, scope: C, variants: Iterable[str]) -> C:
         """Return ``scope`` with the named variants applied in order."""
         for name in variants:
             require_known(name, self.variants, "variant", f"model '{self.name}'")
             scope = self.variants[name].apply(scope)
+            if not is_dataclass(scope):
+                raise ContractError(
+                    f"variant '{name}' returned {scope!r}, which is not a scope",
+                    where=locate_function(self.variants[name].apply),
+                    remedy="return dataclasses.replace(scope, ...)",
+                )
         return scope
 
     def property_name(self, name: str) -> str:

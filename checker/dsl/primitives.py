@@ -8,11 +8,17 @@ of a real server. There a cell simply holds its value, and a failed assertion ra
 from __future__ import annotations
 
 import dataclasses
+import sys
 from collections.abc import MutableSet
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast
 
+from zabcheck.checker.dsl.class_keys import find_classes, has_virtual_members, list_base_keys, list_kind_keys
+from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.dsl.conditions import because as because  # noqa: PLC0414 - re-exported
+from zabcheck.checker.dsl.conditions import check_argument
 from zabcheck.checker.dsl.values import encode_canonical
+from zabcheck.checker.errors import ContractError, locate_caller
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -61,7 +67,7 @@ def _mark_fields(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[
         declared = {f.name for f in dataclasses.fields(cls)}  # type: ignore[arg-type]
         if unknown := [name for name in names if name not in declared]:
             raise TypeError(f"@{mark} names '{unknown[0]}', which is not a field of {cls.__name__}")
-        setattr(cls, f"__{mark}__", frozenset(names))
+        setattr(cls, f"__{mark}__", frozenset(names).union(vars(cls).get(f"__{mark}__", ())))
         return cls
 
     return declare
@@ -97,8 +103,11 @@ def set_step_context(context: StepContext | None) -> StepContext | None:
 
 def require(condition: object) -> None:
     """State a guard: when ``condition`` is false, the transition is not enabled."""
-    if not condition:
-        raise NotEnabled
+    if condition is not True:
+        if condition is not False:
+            check_argument(condition, "require")
+        if not condition:
+            raise NotEnabled
 
 
 def require_bound(condition: object) -> None:
@@ -106,6 +115,8 @@ def require_bound(condition: object) -> None:
 
     A run on which this guard disables a step is no liveness violation. State it after the transition's other guards.
     """
+    if not isinstance(condition, bool):
+        check_argument(condition, "require_bound")
     if not condition:
         raise BoundReached
 
@@ -117,7 +128,7 @@ def choose(options: Iterable[T]) -> T:
         candidates = options
     else:
         candidates = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
-    require(candidates)
+    require(bool(candidates))
     if _step_context is None:
         raise RuntimeError("choose() is only allowed in a transition that the checker runs")
     return candidates[_step_context.choose(len(candidates))]
@@ -169,6 +180,9 @@ def try_step(transition: Callable[..., None], state: object, *arguments: object)
 # Names of the assertions evaluated in the current step, passed or failed. An engine clears it before each step.
 checked_assertions: set[str] = set()
 
+# The labels of the ignored fields that the latest step wrote. True if the write changes any value, as `+= 1` does.
+ignored_writes: dict[str, bool] = {}
+
 
 # Non-empty while narration is captured. A list, so that importing modules see changes.
 _narration_enabled: list[bool] = []
@@ -179,14 +193,16 @@ _narration: list[str] = []
 
 @contextmanager
 def preserve_step_records() -> Iterator[None]:
-    """Save and restore the current step's checked assertions and narration, so that another model's steps can run."""
-    names, sentences = set(checked_assertions), list(_narration)
+    """Save and restore the current step's records, such as its narration, so that another model's steps can run."""
+    names, sentences, writes = set(checked_assertions), list(_narration), dict(ignored_writes)
     try:
         yield
     finally:
         checked_assertions.clear()
         checked_assertions.update(names)
         _narration[:] = sentences
+        ignored_writes.clear()
+        ignored_writes.update(writes)
 
 
 def narrate(sentence: Callable[[], str]) -> None:
@@ -220,6 +236,10 @@ def capture_assertion_detail(name: str, run_step: Callable[[], object]) -> str:
     return _assertion_details.get(name, "")
 
 
+# The names passed to Model.assertion. Failures of other assertions would go unreported.
+declared_assertions: set[str] = set()
+
+
 class Assertion:
     """A named property that is checked in the middle of a step ("during-action check").
 
@@ -231,25 +251,25 @@ class Assertion:
         self.name = name
         self.sentence = sentence
         self.source = source
+        self._needs_declaration = not is_shipped_module(sys._getframe(1).f_globals.get("__name__", ""))  # noqa: SLF001 - the documented way to reach the caller
 
-    def check(self, condition: object, found: Callable[[], str] | None = None) -> None:
+    def check(self, condition: object, found: Callable[[], str] | str | None = None) -> None:
         """Assert ``condition``. ``found`` describes a failure, and is called only when a trace is built."""
         checked_assertions.add(self.name)
+        if not isinstance(condition, bool):
+            check_argument(condition, "check")
         if not condition:
             if _narration_enabled:
-                _assertion_details[self.name] = found() if found else ""
+                _assertion_details[self.name] = found() if callable(found) else found or ""
             if _step_context is None:
                 raise AssertionError(f"{self.name}: {self.sentence}")
+            if self._needs_declaration and self.name not in declared_assertions:
+                raise ContractError(
+                    f"the assertion '{self.name}' failed, but no model declares it",
+                    where=locate_caller(),
+                    remedy="create the assertion with model.assertion(name, description)",
+                )
             _step_context.fail(self.name)
-
-
-class because(str):  # noqa: N801 - reads as a word in `return because(...)`
-    """A false result that carries its reason. A property returns ``because("...")`` instead of ``False``."""
-
-    __slots__ = ()
-
-    def __bool__(self) -> bool:
-        return False
 
 
 class Cell(Generic[T]):
@@ -322,8 +342,9 @@ def _tail(items: tuple[T, ...]) -> tuple[T, ...]:
     return items[1:]
 
 
-def _head_class_name(items: tuple[Any, ...]) -> str | None:
-    return type(items[0]).__name__ if items else None
+def _head_class_name(items: tuple[Any, ...]) -> tuple[str, ...] | None:
+    """Return the keys of the next message's class and of its bases."""
+    return list_base_keys(items[0].__class__) if items else None
 
 
 def append(items: tuple[T, ...], item: T) -> tuple[T, ...]:
@@ -363,7 +384,7 @@ class Channel(Cell[tuple[T, ...]]):
     def receive(self) -> T:
         """Remove and return the next message; disable the step if the channel is empty."""
         message = self.head
-        require(message is not None)
+        require(message is not None or not self.is_empty)
         self.apply(_tail)
         return message  # type: ignore[return-value]
 
@@ -373,12 +394,16 @@ class Channel(Cell[tuple[T, ...]]):
         return self.view(_head_class_name) is None
 
     def next_is(self, *kinds: type[object]) -> bool:
-        """Return whether the next message has one of these classes. The step depends only on its class."""
-        kind = self.view(_head_class_name)
-        return any(kind == wanted.__name__ for wanted in kinds)
+        """Return whether the next message is an instance of one of ``kinds``. The step depends only on its class."""
+        wanted, bases = list_kind_keys(kinds), self.view(_head_class_name)
+        if bases is None:
+            return False
+        return any(key in bases for key in wanted) or (
+            has_virtual_members(wanted) and isinstance(self.head, find_classes(wanted))
+        )
 
     def take(self, kind: type[R]) -> R:
-        """Remove and return the next message if its class is ``kind``; otherwise disable the step."""
+        """Remove and return the next message if it is an instance of ``kind``; otherwise disable the step."""
         require(self.next_is(kind))
         return cast("R", self.receive())
 
@@ -412,12 +437,15 @@ def _remove_member(items: frozenset[T], item: T) -> frozenset[T]:
     return items - {item}
 
 
-def _filter_members(items: frozenset[T], kind: str, having: tuple[tuple[str, Any], ...]) -> frozenset[T]:
-    """Return the members whose class is named ``kind`` and whose attributes have the given values."""
+def _filter_members(
+    items: frozenset[T], class_keys: tuple[str, ...], having: tuple[tuple[str, Any], ...]
+) -> frozenset[T]:
+    """Return the members that are instances of one of the classes and whose attributes have the given values."""
+    kinds = find_classes(class_keys)
     return frozenset(
         item
         for item in items
-        if type(item).__name__ == kind and all(getattr(item, name) == wanted for name, wanted in having)
+        if isinstance(item, kinds) and all(getattr(item, name) == wanted for name, wanted in having)
     )
 
 
@@ -441,8 +469,8 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
         return self.view(_contains, item)
 
     def of(self, kind: type[R], /, **having: object) -> tuple[R, ...]:
-        """Return the members of class ``kind`` with the given attribute values. The step depends only on those."""
-        members = self.view(_filter_members, kind.__name__, tuple(having.items()))
+        """Return the instances of ``kind`` with the given attribute values. The step depends only on those."""
+        members = self.view(_filter_members, list_kind_keys(kind), tuple(having.items()))
         return cast("tuple[R, ...]", tuple(_sort_members(members)))
 
     def add(self, item: T) -> None:

@@ -13,16 +13,23 @@ from dataclasses import dataclass, field
 from types import FunctionType, GeneratorType
 from typing import TYPE_CHECKING, Any, ClassVar
 from weakref import WeakSet
+from zlib import crc32
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.live_variables import compute_live_variables
 from zabcheck.checker.dsl.values import Exact, explain_invalid_value, get_stable_class_name
-from zabcheck.checker.errors import ContractError
+from zabcheck.checker.errors import ContractError, locate_caller
+from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator
+    from types import CodeType, FrameType
 
 # A process that needs more answers to reach a state is assumed to have infinitely many states.
 MAX_ANSWERS = 400
+
+# Attributes of built-in exceptions and containers that are stored outside ``__dict__``.
+BUILTIN_ATTRIBUTES = ("__cause__", "__context__", "filename", "filename2", "default_factory")
 
 
 @dataclass(frozen=True)
@@ -70,6 +77,12 @@ class Process:
         self.function = function
         self._validate_request = fault_of
         self._errors = {error.__name__: error for error in errors}
+        if len(self._errors) < len(set(errors)):
+            raise ContractError(
+                "two errors of the process have the same name, so an answer cannot select one",
+                where=locate_caller(),
+                remedy="rename one of the exception classes",
+            )
         self._memoized_steps: dict[Exact, Task] = {}
         self._instances.add(self)
 
@@ -88,10 +101,36 @@ class Process:
         key = Exact((task.request, task.place, answer, arguments))
         successor = self._memoized_steps.get(key)
         if successor is None:
+            self._require_deliverable(task, answer)
             successor = self._memoized_steps[key] = self._replay(
                 arguments, (*task.answers, answer), task.request
             )
         return successor
+
+    @property
+    def _name(self) -> str:
+        return getattr(getattr(self.function, "func", self.function), "__name__", "process")
+
+    def _require_deliverable(self, task: Task, answer: Answer) -> None:
+        """Raise `ContractError` if the task has ended, or the answer names an error that the process does not list."""
+        if task.ended:
+            raise ContractError(
+                f"process '{self._name}' is resumed after it has ended",
+                where=locate_caller(),
+                remedy="guard the step with require(not task.ended)",
+            )
+        if answer.error and answer.error not in self._errors:
+            if isinstance(answer.error, str):
+                remedy = format_suggestion(answer.error, self._errors) or (
+                    "list the exception class, as in Process(function, (Timeout,))"
+                )
+            else:
+                remedy = 'give the name of the exception class, as in Answer(error="Timeout")'
+            raise ContractError(
+                f"process '{self._name}' does not list the error {answer.error!r}",
+                where=locate_caller(),
+                remedy=remedy,
+            )
 
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
         """Run a fresh generator through ``answers``; the last answer must be to the request ``expected``."""
@@ -108,7 +147,7 @@ class Process:
             for remaining, answer in zip(range(len(answers), 0, -1), answers, strict=True):
                 if remaining == 1 and request != expected:
                     raise ContractError(
-                        f"process '{self.function.__name__}' is not deterministic: after the same answers, it "
+                        f"process '{self._name}' is not deterministic: after the same answers, it "
                         f"yielded {expected!r} and then {request!r}",
                         where=_locate_yield(generator),
                         remedy="do not use clocks, random numbers or mutable variables outside the generator",
@@ -121,13 +160,13 @@ class Process:
             return Task(None, type(error).__name__)
         if problem := self._validate_request(request):
             raise ContractError(
-                f"process '{self.function.__name__}' yielded the invalid request {request!r}",
+                f"process '{self._name}' yielded the invalid request {request!r}",
                 where=_locate_yield(generator),
                 remedy=problem,
             )
         if len(answers) > MAX_ANSWERS:
             raise ContractError(
-                f"process '{self.function.__name__}' still reaches new states after {MAX_ANSWERS} answers",
+                f"process '{self._name}' still reaches new states after {MAX_ANSWERS} answers",
                 where=_locate_yield(generator),
                 remedy="bound its counters and collections, so that the state space is finite",
             )
@@ -171,7 +210,8 @@ class _SnapshotBuilder:
     def freeze(self, obj: Any) -> Any:
         """Return the immutable snapshot of ``obj``. Fingerprints include it, so its format must not change."""
         if isinstance(obj, GeneratorType):
-            return ("at", obj.__qualname__, *map(self.freeze, _list_live_state(obj)))
+            name = obj.__qualname__ + _identify_code(obj.gi_code, obj.gi_frame)
+            return ("at", name, *map(self.freeze, _list_live_state(obj)))
         if isinstance(obj, type):
             return get_stable_class_name(obj)
         if isinstance(obj, tuple) and type(obj) is tuple:
@@ -184,19 +224,19 @@ class _SnapshotBuilder:
         self._keep_alive.append(obj)
         if isinstance(obj, FunctionType):
             closure = [gc.get_referents(cell) for cell in obj.__closure__ or ()]
-            return (
-                f"{obj.__module__}.{obj.__qualname__}",
-                *map(self.freeze, (obj.__defaults__, *closure)),
-            )
+            name = f"{obj.__module__}.{obj.__qualname__}{_identify_code(obj.__code__, obj)}"
+            extras = filter(None, (obj.__kwdefaults__, vars(obj)))
+            return (name, *map(self.freeze, (obj.__defaults__, *closure, *extras)))
         name = type(obj).__qualname__
         if isinstance(obj, list):
-            return (name, *map(self.freeze, obj))
+            return (name, *map(self.freeze, obj), *self._freeze_attributes(obj))
         if isinstance(obj, set):
-            return (name, frozenset(map(self.freeze, obj)))
+            return (name, frozenset(map(self.freeze, obj)), *self._freeze_attributes(obj))
         if isinstance(obj, dict):
-            return (name, *((self.freeze(key), self.freeze(value)) for key, value in obj.items()))
+            items = ((self.freeze(key), self.freeze(value)) for key, value in obj.items())
+            return (name, *items, *self._freeze_attributes(obj))
         if isinstance(obj, BaseException):
-            return (name, *map(self.freeze, obj.args))
+            return (name, *map(self.freeze, obj.args), *self._freeze_attributes(obj))
         try:
             parts = obj.__reduce_ex__(2)
         except TypeError:
@@ -206,6 +246,26 @@ class _SnapshotBuilder:
                 remedy="across a yield, keep only plain data such as numbers, strings, tuples, lists, sets and dicts",
             ) from None
         return (name, *map(self.freeze, parts[1:] if isinstance(parts, tuple) else (parts,)))
+
+    def _freeze_attributes(self, obj: Any) -> tuple[Any, ...]:
+        """Return the state of a container or exception other than its items or ``args``; empty if it has none."""
+        cls = type(obj)
+        attributes = {
+            name: value for name in BUILTIN_ATTRIBUTES if (value := getattr(obj, name, None)) is not None
+        }
+        if stored := object.__getstate__(obj):
+            attributes["stored"] = stored
+        if cls.__module__ != "builtins" and not is_shipped_module(cls.__module__):
+            attributes["module"] = cls.__module__
+        return (("attributes", self.freeze(attributes)),) if attributes else ()
+
+
+def _identify_code(code: CodeType, owner: FunctionType | FrameType | None) -> str:
+    """Return a suffix that distinguishes users' lambdas and local functions that have the same qualified name."""
+    namespace = getattr(owner, "__globals__", None) or getattr(owner, "f_globals", {})
+    if "<" not in code.co_qualname or is_shipped_module(namespace.get("__name__", "")):
+        return ""
+    return f"@{crc32(repr(list(code.co_positions())).encode())}"
 
 
 def _list_live_state(generator: Any) -> list[object]:

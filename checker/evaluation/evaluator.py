@@ -12,6 +12,7 @@ from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
+from zabcheck.checker.dsl.conditions import because, check_result
 from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind, Transition
 from zabcheck.checker.dsl.primitives import (
     BoundReached,
@@ -19,6 +20,7 @@ from zabcheck.checker.dsl.primitives import (
     _add_member,
     _narration,
     checked_assertions,
+    ignored_writes,
     require,
     set_step_context,
 )
@@ -26,7 +28,7 @@ from zabcheck.checker.dsl.values import Exact, make_unique_renderer
 from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError, locate_caller
 from zabcheck.checker.evaluation import ignored_fields
 from zabcheck.checker.evaluation.state_schema import StateSchema
-from zabcheck.checker.suggestions import format_suggestion
+from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -206,6 +208,8 @@ def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: boo
         public_names = [name for name in dir(error.obj) if not name.startswith("_")]
         if suggestion := format_suggestion(error.name, public_names):
             return suggestion
+    if suggestion := suggest_keyword(error):
+        return suggestion
     has_wrong_signature = isinstance(error, TypeError) and not was_entered
     if isinstance(declaration, _Callback):
         return declaration.usage if has_wrong_signature else "fix the function"
@@ -225,13 +229,11 @@ def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> ob
             result = instance.function(*states, *instance.arguments)
         except NotEnabled:
             return False
-    if result is None:
-        raise ContractError(
-            f"{prop.label} returned None",
-            where=prop.where,
-            remedy="return True, False or because(...) on every path through the function",
-        )
-    return result
+        if result is True or result is False:
+            return result
+        check_result(result, instance.function, prop.label, lambda: prop.where)
+        # A cell reads the state when it is tested, so its truth is decided here.
+        return result if isinstance(result, because) else bool(result)
 
 
 def find_false_constraint(constraints: tuple[Transition, ...], state: Any) -> Transition | None:
@@ -248,6 +250,7 @@ def run_transition(
 
     ``before`` is a read-only proxy of the same state. If a constraint is false, only its self-loop is enabled.
     """
+    ignored_writes.clear()
     false_constraint = find_false_constraint(constraints, before)
     require(false_constraint is (transition if transition.is_constraint else None))
     if false_constraint is None:
@@ -307,7 +310,7 @@ class Evaluator:
         self.poll = poll
         # Names of the assertions that enabled steps have evaluated.
         self.checked_assertions: set[str] = set()
-        where, subject = f"model '{model.name}'", "the @model.initial function"
+        where, subject = model.initial_location, "the @model.initial function"
         roots = model.initial_states(scope)
         root = call_model_function(subject, lambda: next(roots), where)
         self.schema = StateSchema(root, scope, where, ignores=ignores)

@@ -8,16 +8,28 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
-from zabcheck.checker.dsl.primitives import _narration_enabled
+from zabcheck.checker.dsl.primitives import _narration_enabled, append, ignored_writes
 from zabcheck.checker.errors import ContractError, locate_caller
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from zabcheck.checker.dsl.declarations import Transition
     from zabcheck.checker.dsl.primitives import StateAccessor
 
 # Ignored values that the current function has read and not yet written back. Any left at its end are an error.
 pending_reads: list[IgnoredValue] = []
+
+
+def affects_fairness(transition: Transition, choices: tuple[int, ...]) -> bool:
+    """Return whether the latest step, if it changed only ignored fields, must be kept as a self-loop.
+
+    Such a step satisfies its instance's fairness, unlike a stuttering step. Dropping it is harmless only under weak
+    fairness and without a choice: the instance is then disabled in that state, which satisfies its fairness too.
+    """
+    if not ignored_writes or transition.fault or not transition.fair:
+        return False
+    return bool(choices) or transition.fair == "strongly"
 
 
 class IgnoredValue:
@@ -25,6 +37,7 @@ class IgnoredValue:
 
     def __init__(self, label: str) -> None:
         self._label, self._where = label, locate_caller()
+        self.is_changed = False
 
     def reject_use(self, *_: object) -> NoReturn:
         """Raise `ContractError` at the line that read the ignored field."""
@@ -35,10 +48,14 @@ class IgnoredValue:
             remedy="only assign the field or update it with +=, -= or |=, or remove it from @ignored",
         )
 
-    def __add__(self, _other: object) -> Self:
+    def __add__(self, other: object) -> Self:
+        self.is_changed = not self.is_changed and isinstance(other, int | str | bytes | tuple) and bool(other)
         return self
 
-    __sub__ = __or__ = __add__
+    def __or__(self, _other: object) -> Self:
+        return self
+
+    __sub__ = __add__
     __bool__ = __eq__ = __hash__ = __str__ = reject_use
 
 
@@ -59,6 +76,7 @@ class IgnoringAccessor:
         """Set a field's value; discard a write to an ignored field."""
         if index in self._labels:
             pending_reads[:] = [other for other in pending_reads if other is not value]
+            self._record_write(index, is_change=isinstance(value, IgnoredValue) and value.is_changed)
         else:
             self._accessor.write(index, value)
 
@@ -70,8 +88,14 @@ class IgnoringAccessor:
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
         """Apply an operation to a field, unless the field is ignored."""
-        if index not in self._labels:
+        if index in self._labels:
+            self._record_write(index, is_change=function is append)
+        else:
             self._accessor.apply(index, function, args)
+
+    def _record_write(self, index: int, *, is_change: bool) -> None:
+        """Add a field to `ignored_writes`. A second write may undo the first."""
+        ignored_writes[self._labels[index]] = is_change and self._labels[index] not in ignored_writes
 
     def snapshot(self) -> StateAccessor:
         return IgnoringAccessor(self._accessor.snapshot(), self._labels)

@@ -7,11 +7,12 @@ Model functions are deterministic, so a result depends only on the values read. 
 from __future__ import annotations
 
 from copy import copy
-from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.values import Exact
-from zabcheck.checker.errors import ContractError, locate_function
+from zabcheck.checker.errors import locate_function
+from zabcheck.checker.evaluation.operation_names import OperationNames
+from zabcheck.checker.evaluation.operation_names import get_operation_name as get_operation_name  # noqa: PLC0414 - has an old name here
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,6 +35,7 @@ class ValueInterner:
 
     def __init__(self, schema: StateSchema) -> None:
         self.schema = schema
+        self.operation_names = OperationNames()
         # values[slot][value id] is the value.
         self.values: list[list[Any]] = [[] for _ in schema.fields]
         self._value_ids: list[dict[Exact, int]] = [{} for _ in schema.fields]
@@ -66,7 +68,7 @@ class ValueInterner:
         self, index: int, function: Callable[..., Any], args: Exact, value_id: int
     ) -> tuple[int, int]:
         """Return a projection's slot, and the id of its result when field ``index`` holds the value ``value_id``."""
-        key = (index, get_operation_name(function), args)
+        key = (index, self.operation_names[function], args)
         slot = self._projection_slots.get(key)
         if slot is None:
             slot = self._add_view(*key)
@@ -99,19 +101,6 @@ class ValueInterner:
                 index, self.schema.call_operation(function, value, args, where), locate_function(function)
             )
         return value
-
-
-@cache
-def get_operation_name(function: Callable[..., Any]) -> str:
-    """Return the name under which a projection or operation is memoized; reject lambdas and local functions."""
-    name = f"{function.__module__}:{function.__qualname__}"
-    if "<" in name:
-        raise ContractError(
-            f"view() and apply() cannot take the lambda or local function '{function.__qualname__}'",
-            where=locate_function(function),
-            remedy="pass a module-level function, because results are memoized under the function's name",
-        )
-    return name
 
 
 class TrackingAccessor:

@@ -17,9 +17,9 @@ from zabcheck.checker.dsl.declarations import (
 )
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.dsl.values import encode_canonical, explain_invalid_value
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.evaluator import call_model_function, find_false_constraint
-from zabcheck.checker.suggestions import require_known
+from zabcheck.checker.suggestions import format_suggestion, require_known
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -54,6 +54,17 @@ class Selection:
     constraints: tuple[Transition, ...] = ()
     # Set if the search continues after a violation, so that successors do not inherit failed assertions.
     clears_failed_assertions: bool = False
+    declared: frozenset[str] = frozenset()  # the labels of all declarations, selected or not
+
+    def require_current(self, model: Model[Any]) -> None:
+        """Raise `ContractError` if ``model`` has gained a declaration since this selection was built."""
+        for declaration in (*model.transitions.values(), *model.properties.values()):
+            if declaration.label not in self.declared:
+                raise ContractError(
+                    f"{declaration.label} is declared while the model is being checked",
+                    where=declaration.where,
+                    remedy="move the declaration out of the model's functions, to the top level of the file",
+                )
 
     @property
     def instances(self) -> tuple[Instance, ...]:
@@ -101,6 +112,8 @@ def build_selection(
 
     ``excluded`` returns why the search cannot decide a property, or ``""``. Naming such a property is a `UsageError`.
     """
+    model.require_complete()
+    declared = frozenset(d.label for d in (*model.transitions.values(), *model.properties.values()))
     names = tuple(map(model.property_name, names))
     for name in names:
         require_known(name, model.properties, "property", f"model '{model.name}'")
@@ -147,7 +160,7 @@ def build_selection(
             predicates.append((condition, Instance(prop.name, prop.when, instance.arguments)))
         liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal))
     return Selection(
-        transitions=tuple(i for t in model.transitions.values() for i in instantiate(t)),
+        transitions=tuple(i for t in list(model.transitions.values()) for i in instantiate(t)),
         predicates=tuple(predicates),
         liveness_instances=tuple(liveness_instances),
         step_properties=instantiate_properties(PropertyKind.STEP),
@@ -155,6 +168,7 @@ def build_selection(
         checked=checked,
         unchecked=unchecked,
         constraints=constraints,
+        declared=declared,
     )
 
 
@@ -170,5 +184,12 @@ def _weaken_goal(constraints: tuple[Transition, ...], goal: Callable[..., Any]) 
 
 def _describe_unmet_needs(prop: Property, scope: object) -> str:
     """Return ``needs --option value`` for the options that ``prop`` needs and ``scope`` lacks, or ``""``."""
+    for name in prop.needs:
+        if not hasattr(scope, name):
+            raise ContractError(
+                f"{prop.label} needs the unknown scope option '{name}'",
+                where=prop.where,
+                remedy=format_suggestion(name, dir(scope)) or "name a field of the scope in needs=",
+            )
     unmet = find_unmet(scope, prop.needs)
     return f"needs {format_flags(unmet)}" if unmet else ""

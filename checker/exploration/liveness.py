@@ -1,6 +1,6 @@
 """Liveness checking on the complete state graph, after an exhaustive search.
 
-The graph's edges are the non-fault steps, without self-loops. Each engine stores and decomposes the graph in its own
+The graph's edges are the non-fault steps, without stuttering. Each engine stores and decomposes the graph in its own
 way. This module selects the counterexample, so both engines report the same one.
 
 A state in which `require_bound` disables a step counts as a goal: the real system would continue from there, so a run
@@ -16,6 +16,7 @@ from zabcheck.checker.counterexample.builder import LivenessViolation, ReplayErr
 from zabcheck.checker.counterexample.lasso import Fairness, Lasso, collect_fairness, find_fair_lasso
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.primitives import ignored_writes
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats, StopSearch
 
@@ -64,13 +65,20 @@ def _find_violation(stats: SearchStats, graph: LivenessGraph, liveness: Liveness
 def _explain_undecided(
     problem: Problem, stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance
 ) -> StopReason | None:
-    """Return why ``liveness`` is undecided, if a constraint cuts off a run that might still reach the goal."""
+    """Return why ``liveness`` is undecided, if it depends on an ignored field or on runs beyond a constraint."""
+    name = liveness.prop.name
+    if name in stats.hits:
+        return None
+    if liveness.prop.kind is PropertyKind.EVENTUALLY and (extended := graph.add_possible_loops()):
+        graph, field = extended
+        if _find_violation(stats, graph, liveness) is not None:
+            return StopReason(StopCause.IGNORED_FIELD, properties=(name,), detail=field)
     constraints = problem.count_constraint_hits(stats.fired)
-    if not constraints or liveness.strict_goal is None or liveness.prop.name in stats.hits:
+    if not constraints or liveness.strict_goal is None:
         return None
     if _find_violation(stats, graph, replace(liveness, goal=liveness.strict_goal)) is None:
         return None
-    return StopReason(StopCause.CONSTRAINT, properties=(liveness.prop.name,), constraints=tuple(constraints))
+    return StopReason(StopCause.CONSTRAINT, properties=(name,), constraints=tuple(constraints))
 
 
 def _build_hit(problem: Problem, graph: LivenessGraph, liveness: LivenessInstance, state: int) -> PropertyHit:
@@ -111,7 +119,15 @@ def _resolve_choices(problem: Problem, graph: LivenessGraph, state: int, lasso: 
     for number, target in lasso.steps:
         instance, after = problem.selection.transitions[number], graph.get_state(target)
         successors = problem.evaluator.successors(before, instance)
-        choices = next((choices for choices, successor in successors if successor == after), None)
+        # A self-loop stands for a step that changes an ignored field.
+        choices = next(
+            (
+                choices
+                for choices, successor in successors
+                if successor == after and (after != before or any(ignored_writes.values()))
+            ),
+            None,
+        )
         if choices is None:
             raise ReplayError(f"{instance} does not lead to the state recorded in the liveness graph")
         steps.append(PathStep(instance, choices))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import copy
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -9,6 +10,8 @@ import networkx as nx
 
 from zabcheck.checker.counterexample.lasso import collect_fairness
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.primitives import ignored_writes
+from zabcheck.checker.evaluation import ignored_fields
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -36,20 +39,38 @@ class InterpretedGraph:
         self._non_fault_instances = [(n, i) for n, i in instances if not transitions[i.name].fault]
         self._fairness = collect_fairness(self._problem.model, self._problem.selection)
         numbers = {state: number for number, state in enumerate(self._states)}
+        # (state, instance) -> an ignored field that a self-loop writes, perhaps without changing it.
+        self._possible_loops: dict[tuple[int, int], str] = {}
         self._edges = [self._expand(state, numbers) for state in self._states]
         self.is_triggered = False
         self.can_avoid_goal: Callable[[int], bool] = bool
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
     def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
-        """Return the outgoing edges of a state, without faults and self-loops."""
+        """Return the outgoing edges of a state, without faults and stuttering steps."""
         self._search.poll()
-        return [
-            (number, numbers[after])
-            for number, instance in self._non_fault_instances
-            for _, after in self._problem.evaluator.successors(state, instance)
-            if after != state
-        ]
+        edges, transitions = [], self._problem.model.transitions
+        for number, instance in self._non_fault_instances:
+            for choices, after in self._problem.evaluator.successors(state, instance):
+                if after != state:
+                    edges.append((number, numbers[after]))
+                elif ignored_fields.affects_fairness(transitions[instance.name], choices):
+                    if any(ignored_writes.values()):
+                        edges.append((number, numbers[state]))
+                    else:
+                        self._possible_loops[numbers[state], number] = next(iter(ignored_writes))
+        return edges
+
+    def add_possible_loops(self) -> tuple[InterpretedGraph, str] | None:
+        """Return a copy in which every write to an ignored field is a change; see `LivenessGraph`."""
+        if not self._possible_loops:
+            return None
+        edges = [list(outgoing) for outgoing in self._edges]
+        for state, number in self._possible_loops:
+            edges[state].append((number, state))
+        graph = copy(self)
+        graph._edges = edges  # noqa: SLF001 - same class
+        return graph, next(iter(self._possible_loops.values()))
 
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return the first state that violates ``liveness``, or ``None``; see `LivenessGraph.find_violation`."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.counterexample.replay import build_violation_context
 from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
 from zabcheck.checker.dsl.scope import list_main_bounds, list_options
@@ -36,14 +37,22 @@ EXEMPT_AT_BOUND = "liveness is not checked on paths that reach a bound"
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     """Return the result of a finished search, replaying its counterexamples and witness."""
     selection, hits = problem.selection, stats.hits
+    selection.require_current(problem.model)
+    explicit = {*problem.options.properties, problem.options.witness}
+    unreached = [
+        p.name
+        for p in selection.checked
+        if p.kind is PropertyKind.GOAL and p.name in explicit and p.name not in hits
+    ]
+    if (constraints := tuple(problem.count_constraint_hits(stats.fired))) and not _is_partial(stats, problem):
+        # The goals may lie beyond the constraints.
+        for goal in unreached:
+            stats.undecided_reasons[goal] = StopReason(StopCause.CONSTRAINT, None, (goal,), constraints)
     violated = [p for p in selection.checked if p.kind is not PropertyKind.GOAL and p.name in hits]
     vacuity_reasons = {} if _is_partial(stats, problem) else find_vacuous(problem, stats)
     reason = stats.stop_reason or next(_list_undecided_reasons(problem, stats, vacuity_reasons), None)
     verdict: Verdict = "violated" if violated else "incomplete" if reason else "holds"
-    explicit = {*problem.options.properties, problem.options.witness}
-    if verdict == "holds" and any(
-        p.kind is PropertyKind.GOAL and p.name in explicit and p.name not in hits for p in selection.checked
-    ):
+    if verdict == "holds" and unreached:
         verdict = "violated"
     cut = sum(problem.count_constraint_hits(stats.fired).values())
     violated.sort(key=lambda p: (p.kind in LIVENESS_KINDS, hits[p.name].depth))
@@ -66,6 +75,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     remarks = (
         *(remark for remark in on_pass if not isinstance(remark, Suggestion)),
         *_describe_unchecked(problem, verdict),
+        *_describe_empty_domains(problem),
         *_describe_low_coverage(problem, stats, vacuity_reasons),
         *group_by_reason(RemarkKind.NOT_COVERED, exempt),
         *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
@@ -143,6 +153,17 @@ def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[Remark, ...
         name: reason for name, reason in unchecked.items() if properties[name].kind is not PropertyKind.GOAL
     }
     return group_by_reason(RemarkKind.NOT_COVERED, reasons, "not checked")
+
+
+def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:
+    """Return a warning on users' transitions without instances. Shipped models disable features this way."""
+    instantiated = {instance.name for instance in problem.selection.transitions}
+    reasons = {
+        t.name: "no instances, because over= is empty"
+        for t in problem.model.transitions.values()
+        if t.name not in instantiated and not is_shipped_module(getattr(t.function, "__module__", None) or "")
+    }
+    return group_by_reason(RemarkKind.WARNING, reasons)
 
 
 def _describe_low_coverage(

@@ -22,6 +22,7 @@ from zabcheck.checker.diagnostics import (
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
+from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.liveness import check_liveness
 from zabcheck.checker.exploration.problem import (
     POLL_INTERVAL,
@@ -114,7 +115,7 @@ class NativeSearch:
                 self.stop_reason = stop.stop_reason
                 self._collect_hits(len(self.level_sizes))
             stats = self._build_stats()
-            check_liveness(self.problem, stats, lambda: NativeGraph(self))
+            self._check_liveness(stats)
             self._save_or_discard_progress(stats)
             stats.search_notes[:0] = self._checkpoint_notes
             with suppress(StopSearch):
@@ -122,6 +123,26 @@ class NativeSearch:
         if self.level_sizes:
             self.session.save_cache(sum(self.level_sizes))
         return stats
+
+    def _check_liveness(self, stats: SearchStats) -> None:
+        """Decide the liveness properties. The core's graph has no self-loops, so use the interpreter if they matter."""
+        problem = self.problem
+        uses_fairness = any(p.kind is PropertyKind.EVENTUALLY for p in problem.selection.checked)
+        if (
+            not (uses_fairness and self.builder.may_hide_steps)
+            or self.stop_reason
+            or problem.should_stop(stats.hits)
+        ):
+            check_liveness(problem, stats, lambda: NativeGraph(self))
+            return
+        reference = InterpretedSearch(problem).run()
+        names = [liveness.prop.name for liveness in problem.selection.liveness_instances]
+        stats.hits |= {name: hit for name, hit in reference.hits.items() if name in names}
+        stats.triggered, stats.bounded = reference.triggered, reference.bounded
+        stop_reason = reference.stop_reason
+        stats.undecided_reasons = (
+            dict.fromkeys(names, stop_reason) if stop_reason else reference.undecided_reasons
+        )
 
     def _save_or_discard_progress(self, stats: SearchStats) -> None:
         """Checkpoint a stopped search if requested. Otherwise keep the automatic checkpoint only after an interrupt."""

@@ -104,6 +104,9 @@ class NativeGraph:
             self._has_marked_bounds = True
         return bool(paths)
 
+    def add_possible_loops(self) -> None:
+        """Return ``None``: the interpreter decides liveness if steps that change only ignored fields matter."""
+
     def list_edges(self, state: int) -> list[tuple[int, int]]:
         """Return the outgoing edges of a state as (transition instance, target state)."""
         self._search.problem.poll()

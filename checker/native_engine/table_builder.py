@@ -27,6 +27,7 @@ from zabcheck.checker.dsl.primitives import (
     set_step_context,
 )
 from zabcheck.checker.errors import ContractError
+from zabcheck.checker.evaluation import ignored_fields
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
     ReadOnlyAccessor,
@@ -38,7 +39,6 @@ from zabcheck.checker.evaluation.read_tracking import (
     PreStateAccessor,
     TrackingAccessor,
     ValueInterner,
-    get_operation_name,
 )
 from zabcheck.checker.evaluation.symmetry import (
     InternedPermutation,
@@ -48,7 +48,7 @@ from zabcheck.checker.evaluation.symmetry import (
 
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
-    from zabcheck.checker.dsl.declarations import Declaration, Instance
+    from zabcheck.checker.dsl.declarations import Declaration, Instance, Transition
     from zabcheck.checker.dsl.values import Exact, Id
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
@@ -113,6 +113,8 @@ class TableBuilder(ValueInterner):
         self.satisfied_trees: set[int] = set()
         # Paths on which `require_bound` disabled a transition other than a fault.
         self.bound_paths: set[Path] = set()
+        # Set if a step that changes only ignored fields may affect fairness; see ignored_fields.affects_fairness.
+        self.may_hide_steps = False
         self._mappings = mappings
         self._symmetric_images = [
             InternedPermutation(self, self.selection, mapping)
@@ -164,9 +166,11 @@ class TableBuilder(ValueInterner):
             getattr(self, f"_add_{tag}")(*arguments)
 
     def inherit_counters(self, previous_builder: TableBuilder) -> None:
-        """Take over the counters and recheck samples of the builder whose journal this one replays."""
+        """Take over the counters, names and recheck samples of the builder whose journal this one replays."""
         self.evaluations = previous_builder.evaluations
         self.miss_count = previous_builder.miss_count
+        self.operation_names = previous_builder.operation_names
+        self.may_hide_steps = previous_builder.may_hide_steps
         self._recheck_samples = previous_builder._recheck_samples
 
     def intern_state(self, state: Exact) -> StateIds:
@@ -363,7 +367,7 @@ class TableBuilder(ValueInterner):
         """Return the model's field that a slot reads, directly or through a part or a projection."""
         return self.partitions.owner[self.projections[slot][0] if slot in self.projections else slot]
 
-    def _intern_leaf(self, ids: StateIds, declared: Declaration) -> int:
+    def _intern_leaf(self, ids: StateIds, declared: Transition) -> int:
         """Return the id of the leaf that holds the writes of the step just taken."""
         tracker = self._tracker
         writes, changes = [], set()
@@ -381,12 +385,15 @@ class TableBuilder(ValueInterner):
                 changes.add((index, value_id))
             writes.append(write)
         self._last_changes.add(frozenset(changes))
+        if ignored_fields.affects_fairness(declared, self._choices.taken):
+            # A write to a field that the step did not read may leave other states unchanged.
+            self.may_hide_steps |= tracker.fully_read.isdisjoint(index for index, _ in changes)
         leaf = self._leaves.get(tuple(writes))
         return self._add_leaf(*writes) if leaf is None else leaf
 
     def _intern_effect(self, index: int, chain: list[Operation], value_id: int, declared: Declaration) -> int:
         """Return the lookup table of a chain of operations, after ensuring that it has an entry for ``value_id``."""
-        name = (index, tuple((get_operation_name(function), args) for function, args in chain))
+        name = (index, tuple((self.operation_names[function], args) for function, args in chain))
         table = self._effect_tables.get(name)
         if table is None:
             table = self._add_effect(*name)

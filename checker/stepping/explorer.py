@@ -14,9 +14,9 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_trace, diff_states, render_state
-from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.dsl.primitives import NotEnabled
+from zabcheck.checker.dsl.declarations import Instance, PropertyKind
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.evaluator import evaluate_property
 from zabcheck.checker.exploration.problem import Limits, Options, Problem, StopSearch
 from zabcheck.checker.run import run_search
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, StepNotEnabled, Stepper, Successor
@@ -166,10 +166,7 @@ def _negate_goal(prop: Property) -> Property:
     """Return an invariant that negates a goal, so that the search ends at the first state that reaches the goal."""
 
     def never(*arguments: Any) -> bool:
-        try:
-            return not prop.function(*arguments)
-        except NotEnabled:  # a false guard makes the goal false
-            return True
+        return not evaluate_property(prop, Instance(prop.name, prop.function, ()), *arguments)
 
     return dataclasses.replace(
         prop, function=never, kind=PropertyKind.INVARIANT, when=None, explicit_sentence=prop.sentence

@@ -436,8 +436,9 @@ def add_counter(model: Model[Scope]) -> None:
 
 
 def make_model(add_error: Any) -> Model[Scope]:
-    model = Model("broken", "a model with a fault", Scope)
-    model.initial(lambda scope: State())
+    base = Model("broken", "a model with a fault", Scope)
+    base.initial(lambda scope: State())
+    model = base.make_preset(base.name, base.sentence, Scope)  # a preset may declare its own initial states
     add_error(model)
     return model
 
@@ -508,8 +509,8 @@ def test_rejects_invalid_initial_states(golden: Any, fault: str, engine: str) ->
     model = make_model(add_counter)
     model.initial(lambda scope: states)
     error = expect_contract_error(model, engine)
-    golden(error)
-    assert error.where == "model 'broken'"
+    golden(mask_line_numbers(error))
+    assert error.where.startswith(f"{__file__}:")
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -521,7 +522,7 @@ def test_rejects_a_guard_in_the_initial_state(golden: Any, engine: str) -> None:
         require(scope.most > 5)
         return State()
 
-    golden(expect_contract_error(model, engine))
+    golden(mask_line_numbers(expect_contract_error(model, engine)))
 
 
 def test_rejects_a_model_without_an_initial_state(golden: Any) -> None:
@@ -684,5 +685,5 @@ def test_an_initial_function_without_a_parameter_is_reported_with_its_signature(
     model = make_model(add_counter)
     model.initial(lambda: State(value=0))
     error = expect_contract_error(model, "interpreted")
-    assert error.where == "model 'broken'"
+    assert error.where.startswith(f"{__file__}:")
     golden(error.remedy)

@@ -134,7 +134,10 @@ class SteppedClient:
 
     def resume_recipe(self, response: Answer) -> None:
         """Resume the recipe with ``response`` and run it up to its next non-local request."""
-        self.task = self._run_local_requests(self._process.resume(self.task, response, self.name))
+        if response.error and response.error not in (error.__name__ for error in requests.ERRORS):
+            self.task = Task(None, response.error)  # a timeout, which no recipe handles
+        else:
+            self.task = self._run_local_requests(self._process.resume(self.task, response, self.name))
 
     def _run_local_requests(self, task: Task) -> Task:
         """Execute the requests that need no server (claims and session lookups), and return the resulting task."""
