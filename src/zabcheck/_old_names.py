@@ -2058,10 +2058,18 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.traces.redaction": (
         "zabcheck.traces.ingest.redaction",
         (
-            "DOMAIN=QUALIFIED_HOSTNAME ENDING=FILE_SUFFIX_PATTERN FIELDS=FIELD_REDACTORS HEX=IPV6_GROUP "
-            "IP=IP_ADDRESS NUMBERED=SEQUENTIAL_NODE_PATTERN NUMBERS=SENSITIVE_NUMERIC_FIELDS Names=Redactor "
-            "OWN=STANDARD_FILE_PATTERN PLACE=POSITION_SUFFIX_PATTERN Redacted=RedactedRecording "
-            "SYSTEM=SYSTEM_NODES TEXT=SENSITIVE_TEXT_PATTERN UNQUALIFIED=HOSTNAME_IN_ERROR "
+            "DOMAIN=zabcheck.traces.ingest.redaction.free_text:QUALIFIED_HOSTNAME "
+            "ENDING=zabcheck.traces.ingest.redaction.pseudonyms:FILE_SUFFIX_PATTERN "
+            "FIELDS=zabcheck.traces.ingest.redaction.redactor:FIELD_REDACTORS "
+            "HEX=zabcheck.traces.ingest.redaction.free_text:IPV6_GROUP "
+            "IP=zabcheck.traces.ingest.redaction.free_text:IP_ADDRESS "
+            "NUMBERED=zabcheck.traces.ingest.redaction.pseudonyms:SEQUENTIAL_NODE_PATTERN "
+            "NUMBERS=zabcheck.traces.ingest.redaction.redactor:SENSITIVE_NUMERIC_FIELDS "
+            "OWN=zabcheck.traces.ingest.redaction.pseudonyms:STANDARD_FILE_PATTERN "
+            "PLACE=zabcheck.traces.ingest.redaction.pseudonyms:POSITION_SUFFIX_PATTERN "
+            "SYSTEM=zabcheck.traces.ingest.redaction.pseudonyms:SYSTEM_NODES "
+            "TEXT=zabcheck.traces.ingest.redaction.free_text:SEPARATOR_PATTERN "
+            "Names=Redactor Redacted=RedactedRecording "
             "redacted=redact_recording redacted_message=redact_error_message"
         ),
     ),
