@@ -11,6 +11,7 @@ from base64 import b64encode
 from hashlib import sha1
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients import ip_scheme
@@ -18,6 +19,7 @@ from zabcheck.implementation.clients import ip_scheme
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from zabcheck.formats.jute import JuteReader
     from zabcheck.implementation.clients.opcodes import Permission
 
 # A client's authenticated (scheme, id) pairs.
@@ -26,6 +28,23 @@ Identities = tuple[tuple[str, str], ...]
 ANYONE = ("world", "anyone")
 # Java's ``:.*``, in which the dot matches no line terminator.
 _PASSWORD_HASH = re.compile(":[^\n\r\x85\u2028\u2029]*")
+
+
+class _NullId(str):
+    """The null id of an ACL entry in a request. kazoo sends an empty id as null."""
+
+    __slots__ = ()
+
+
+def read_requested_acl(reader: JuteReader) -> tuple[Acl, ...]:
+    """Read the ACL of a request, marking null ids for `fixup_acl`."""
+    count = reader.read_vector_length()
+    return tuple(Acl(reader.read_int(), reader.read_string(), _read_id(reader)) for _ in range(count))
+
+
+def _read_id(reader: JuteReader) -> str:
+    data = reader.read_buffer()
+    return _NullId() if data is None else data.decode("utf-8", "replace")
 
 
 def authenticate(scheme: str, secret: bytes | None, super_digest: str = "", address: str = "") -> Identities:
@@ -74,7 +93,8 @@ def check_acl(acl: Iterable[Acl], permissions: Permission, identities: Identitie
 def fixup_acl(acl: Iterable[Acl], identities: Identities, *, accepts_ipv6: bool = True) -> tuple[Acl, ...]:
     """Validate a client-supplied ACL, remove duplicates and expand ``auth`` to the client's digest identities.
 
-    Raises `KeeperError` (``INVALID_ACL``) if the ACL is empty or has an invalid entry.
+    Raises `KeeperError` (``INVALID_ACL``) if the ACL is empty or has an invalid entry. A null id of a known scheme
+    raises `UnreadableError`, because ZooKeeper reports its ``NullPointerException`` as a marshalling error.
     """
     entries: list[Acl] = []
     for entry in dict.fromkeys(acl):
@@ -85,6 +105,8 @@ def fixup_acl(acl: Iterable[Acl], identities: Identities, *, accepts_ipv6: bool 
             if not expanded:
                 raise KeeperError(ErrorCode.INVALID_ACL)
             entries += expanded
+        elif isinstance(entry.identity, _NullId) and entry.scheme in ("world", "digest", "ip"):
+            raise UnreadableError("a request", None, "an ACL entry has a null id")
         elif (entry.scheme, entry.identity) == ANYONE or _is_valid_identity(
             entry.scheme, entry.identity, accepts_ipv6=accepts_ipv6
         ):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import CheckVersionTxn, SetAclTxn, SetDataTxn
+from zabcheck.implementation.clients.acl import read_requested_acl
 from zabcheck.implementation.clients.opcodes import CREATE_OPCODES, CreateMode, OpCode
 from zabcheck.implementation.clients.paths import read_path
 
@@ -74,12 +75,18 @@ MULTI_READ_OPCODES = frozenset({OpCode.GET_DATA, OpCode.GET_CHILDREN})
 
 
 def _read_create(reader: JuteReader) -> CreateRequest:
-    return CreateRequest(read_path(reader), reader.read_buffer(), reader.read_acl(), reader.read_int())
+    return CreateRequest(
+        read_path(reader), reader.read_buffer(), read_requested_acl(reader), reader.read_int()
+    )
 
 
 def _read_create_ttl(reader: JuteReader) -> CreateRequest:
     return CreateRequest(
-        read_path(reader), reader.read_buffer(), reader.read_acl(), reader.read_int(), reader.read_long()
+        read_path(reader),
+        reader.read_buffer(),
+        read_requested_acl(reader),
+        reader.read_int(),
+        reader.read_long(),
     )
 
 
@@ -101,7 +108,9 @@ _READERS: dict[int, Callable[[JuteReader], Operation]] = {
     OpCode.DELETE: _read_path_and_version,
     OpCode.CHECK: _read_path_and_version,
     OpCode.SET_DATA: lambda reader: SetDataTxn(read_path(reader), reader.read_buffer(), reader.read_int()),
-    OpCode.SET_ACL: lambda reader: SetAclTxn(read_path(reader), reader.read_acl(), reader.read_int()),
+    OpCode.SET_ACL: lambda reader: SetAclTxn(
+        read_path(reader), read_requested_acl(reader), reader.read_int()
+    ),
     OpCode.DELETE_CONTAINER: lambda reader: CheckVersionTxn(read_path(reader), -1),
     OpCode.GET_DATA: _read_path_and_watch,
     OpCode.GET_CHILDREN: _read_path_and_watch,

@@ -7,11 +7,13 @@ import subprocess
 import sys
 import time
 from contextlib import suppress
+from itertools import product
 from random import Random
 from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.implementation import acl_ids
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from tests.implementation.raw_client import RawClient
 from tests.real.ensemble import TIMEOUT, Ensemble, installed
@@ -22,6 +24,7 @@ from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.opcodes import OpCode
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
 pytestmark = pytest.mark.servers
@@ -147,6 +150,28 @@ class RequestGenerator:
         )
 
 
+def list_access_requests() -> Iterator[tuple[int, bytes]]:
+    """Yield requests that set and use each kind of ACL id, and authenticate in each way."""
+    ids = [*acl_ids.list_ids(acl_ids.VALID), *acl_ids.list_ids(acl_ids.INVALID), ("auth", "x")]
+    ids += [("ip", network) for network in acl_ids.IPV6]
+    null_ids = [(scheme, None) for scheme in ("digest", "ip", "world", "auth", "sasl", None)]
+    for number, fields in enumerate([*ids, *null_ids]):
+        path = jute.encode_string(f"/acl{number}")
+        entry = b"".join(jute.NULL if text is None else jute.encode_string(text) for text in fields)
+        readable = jute.encode_int(1) + jute.encode_string("world") + jute.encode_string("anyone")
+        acl = jute.encode_vector([jute.encode_int(2) + entry, readable])
+        yield OpCode.CREATE, path + jute.NULL + acl + jute.encode_int(0)
+        yield OpCode.SET_DATA, set_data(f"/acl{number}", b"")
+        yield OpCode.GET_ACL, path
+        yield OpCode.MULTI, multi((OpCode.CREATE, path + jute.NULL + acl + jute.encode_int(0)))
+    secrets = (None, b"", b"x", b":", b"u:", b"u:a:b", "é:é".encode(), b"u:\xff")
+    for number, (scheme, secret) in enumerate(product(("ip", "digest", "world", "sasl", "IP", ""), secrets)):
+        yield OpCode.AUTH, jute.encode_int(0) + jute.encode_string(scheme) + jute.encode_buffer(secret)
+        yield OpCode.WHO_AM_I, b""
+        yield OpCode.CREATE, create(f"/auth{number}", acl=(Acl(31, "auth", ""),))
+        yield OpCode.GET_ACL, jute.encode_string(f"/auth{number}")
+
+
 class Client:
     """A client that starts a new session whenever its connection is closed."""
 
@@ -178,7 +203,9 @@ class Client:
             for number, session in enumerate(self.sessions):
                 frame = frame.replace(session, b"session%d" % number)
             frame = TIMES.sub(b"TIME", frame)
-            frames.append(bytes(sorted(frame)) if kind in UNORDERED_OPCODES else frame)
+            # ZooKeeper expands the `auth` scheme in the order of a hash set.
+            is_unordered = kind in UNORDERED_OPCODES or (kind == OpCode.GET_ACL and b"/auth" in body)
+            frames.append(bytes(sorted(frame)) if is_unordered else frame)
         self.connection.socket.close()
         self.connect()
         return [*frames, b""]
@@ -200,8 +227,9 @@ def test_random_requests_get_same_responses(tmp_path: Path, release: str) -> Non
         real.start(1)
         clients = Client(ours.clients[1]), Client(real.clients[1])
         requests = RequestGenerator(seed=1)
-        for xid in range(1, REQUESTS):
-            kind, body = requests()
+        for xid, (kind, body) in enumerate(
+            [*list_access_requests(), *(requests() for _ in range(REQUESTS))], 1
+        ):
             mine, theirs = (client.ask(xid, kind, body) for client in clients)
             if (
                 release == "3.8.0"

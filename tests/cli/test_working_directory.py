@@ -1,0 +1,65 @@
+"""No process imports a module from the working directory or the gate file's directory, except the user's model."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.cli.conftest import COUNTER, ROOT
+from tests.traces import outages
+from zabcheck.child_process import build_environment
+from zabcheck.implementation.local.ensemble import LocalEnsemble
+from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
+
+MODULES = ("argparse", "json", "rich", "msgspec", "jinja2", "platformdirs")
+
+
+@pytest.fixture
+def data(tmp_path, monkeypatch):
+    """A directory of modules that shadow zabcheck's imports and fail when they run."""
+    folder = tmp_path / "data"
+    folder.mkdir()
+    outages.write("healthy", folder).rename(folder / "logs")
+    for name in MODULES:
+        (folder / f"{name}.py").write_text("raise SystemExit('a planted module ran')\n", encoding="ascii")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "src"))
+    return folder
+
+
+def test_gate_imports_only_the_model_and_its_helpers(zabcheck, data, model_file, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", os.pathsep.join(["", ".", str(ROOT / "src")]))
+    (data / "models").mkdir()
+    (data / "helper.py").touch()
+    model_file(f"import helper\n{COUNTER}", "data/models/mine.py")
+    tables = '[[validate]]\nexpect = "conforms"\nrecordings = "logs"\n'
+    tables += '[[check]]\nexpect = "holds"\nmodel = "models/mine.py"\n'
+    (data / "gate.toml").write_text(tables, encoding="ascii")
+    outcome = zabcheck("gate", "data/gate.toml", "--jobs", 1)
+    assert outcome.status == 0, outcome
+
+
+def test_python_m_ignores_the_working_directory(data):
+    command = [sys.executable, "-m", "zabcheck", "validate", "logs"]
+    assert subprocess.run(command, cwd=data, capture_output=True, check=False).returncode == 0
+
+
+@pytest.mark.servers
+def test_ensemble_ignores_the_working_directory(data, monkeypatch):
+    (data / "zabcheck.py").write_bytes((data / "json.py").read_bytes())
+    monkeypatch.chdir(data)
+    ensemble = LocalEnsemble(EnsembleLayout(Path("ensemble"), 2, client_port=free_ports(2)[0], direct=True))
+    try:
+        ensemble.start(1)
+        ensemble.require_started(1)
+        assert ensemble.state(1).process == "running"
+    finally:
+        ensemble.stop()
+
+
+def test_search_path_of_a_subprocess_is_absolute(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTHONPATH", os.pathsep.join(["", "lib", "/opt/lib", ""]))
+    assert build_environment()["PYTHONPATH"].split(os.pathsep) == [str(tmp_path / "lib"), "/opt/lib"]
