@@ -21,7 +21,11 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.bundled import SYNTHETIC_MARKER
-from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id, find_duplicate_ids
+from zabcheck.traces.ingest.duplicate_ids import (
+    describe_duplicate_id,
+    find_duplicate_ids,
+    find_running_duplicates,
+)
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, FolderOwners, get_basename, get_dirname
 from zabcheck.traces.readers.client_history import is_client_history
 from zabcheck.traces.readers.four_letter_words import is_server_report
@@ -178,9 +182,6 @@ def _assign_reports(
 ) -> None:
     """Assign each ``srvr`` or ``mntr`` output to a server, by the file's name or else by its folder."""
     owned = [(source, owners.find_report_owner(source.name)) for source in reports]
-    log_folders = {
-        sid: {log.location for logs in groups.values() for log in logs} for sid, groups in files.logs.items()
-    }
     identified = {*files.logs, *files.disks, *(sid for _, sid in owned)} - {None, files.anonymous_server}
     unowned = [source for source, sid in owned if sid is None]
     if len({get_dirname(source.name) for source in unowned}) == 1 and not identified:
@@ -194,9 +195,9 @@ def _assign_reports(
         else:
             files.server_reports.setdefault(owner, []).append(source)
     for sid, sources in files.server_reports.items():
-        # Only a running server answers, so each of these folders is a running server's.
-        homes = sorted({get_dirname(source.name) for source in sources} & log_folders.get(sid, set()))
-        if len(homes) > 1 and sid not in files.duplicate_ids:
+        logs = (log for group in files.logs.get(sid, {}).values() for log in group)
+        homes = find_running_duplicates({get_dirname(source.name) for source in sources}, logs)
+        if homes and sid not in files.duplicate_ids:
             files.duplicate_ids[sid] = homes
             read_errors.append(describe_duplicate_id(sid, homes))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from itertools import chain, combinations, islice
+from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
@@ -16,6 +17,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.files import ServerLog
 
 MAX_COMPARED_LINES = 100_000
+# Less than 1, because a collector may drop lines. Two processes with one id log many equal lines by coincidence.
+MIN_SHARED_FRACTION = 0.9
 
 
 class LogTimeSpan(NamedTuple):
@@ -31,7 +34,7 @@ class LogTimeSpan(NamedTuple):
 
 def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
     """Return the combined time span of the logs."""
-    first, last, starts = float("inf"), float("-inf"), set()
+    first, last, starts = inf, -inf, set()
     for log in logs:
         for line in log.read_lines():
             if line.wall is not None:
@@ -53,13 +56,43 @@ def _are_concurrent_processes(logs: Sequence[list[ServerLog]], spans: Sequence[L
         return not one.starts & other.starts
     first, last = max(one.first, other.first), min(one.last, other.last)
 
-    def read_overlap(files: list[ServerLog]) -> Iterator[str]:
+    def read_overlap(files: list[ServerLog], end: float) -> Iterator[tuple[int, str]]:
         lines = chain.from_iterable(log.read_lines() for log in files)
-        return (f"{int(line.wall)} {line.text}" for line in lines if line.wall and first <= line.wall <= last)
+        return ((int(line.wall), line.text) for line in lines if line.wall and first <= line.wall <= end)
 
     # Sample the log that starts later, since it has at least one line in the overlap.
     later, earlier = logs if one.first > other.first else reversed(logs)
-    return set(islice(read_overlap(later), MAX_COMPARED_LINES)).isdisjoint(read_overlap(earlier))
+    sample = list(islice(read_overlap(later, last), MAX_COMPARED_LINES))
+    if len(sample) == MAX_COMPARED_LINES:
+        last = sample[-1][0]
+    distinct, shared, matched, total = set(sample), set(), 0, 0
+    for line in read_overlap(earlier, last):
+        total += 1
+        if line in distinct:
+            shared.add(line)
+            matched += 1
+    return not shared or max(len(shared) / len(distinct), matched / total) < MIN_SHARED_FRACTION
+
+
+def find_running_duplicates(report_folders: set[str], logs: Iterable[ServerLog]) -> list[str]:
+    """Return the folders that ``srvr`` or ``mntr`` output shows to be different servers, given one id's files.
+
+    Only a running server answers. Its id is therefore also in use if a log elsewhere starts after its own log ends.
+    """
+    by_folder: dict[str, list[ServerLog]] = defaultdict(list)
+    for log in logs:
+        by_folder[log.location].append(log)
+    running = sorted(report_folders & by_folder.keys())
+    if len(running) != 1 or len(by_folder) == 1:
+        return running if len(running) > 1 else []
+    (home,) = running
+    end = measure_time_span(by_folder[home]).last
+    later = [
+        folder
+        for folder, folder_logs in by_folder.items()
+        if not f"{folder}/".startswith(f"{home}/") and -inf < end < measure_time_span(folder_logs).first < inf
+    ]
+    return sorted([home, *later]) if later else []
 
 
 def find_duplicate_ids(

@@ -108,6 +108,26 @@ def test_overlapping_excerpts_of_one_id_must_share_lines(
     assert list(open_recording([str(tmp_path)]).files.duplicate_ids) == duplicates
 
 
+def test_two_processes_with_one_id_may_share_some_lines(tmp_path: Path) -> None:
+    logs = {"a": ServerLog(2), "b": ServerLog(2)}
+    for name, log in logs.items():
+        for log.second in range(4):
+            log.say("ZooKeeperServer", "a common line" if log.second in (0, 3) else f"a line of {name}")
+    write_files(tmp_path, {f"{name}/zk.log": "".join(log.lines) for name, log in logs.items()})
+    assert list(open_recording([str(tmp_path)]).files.duplicate_ids) == [2]
+
+
+@pytest.mark.parametrize(("running", "duplicates"), [("earlier", [2]), ("later", [])])
+def test_id_of_a_running_server_is_not_reused(running: str, duplicates: list[int], tmp_path: Path) -> None:
+    files = {
+        f"{running}/srvr.txt": "Zookeeper version: 3.8.0\nZxid: 0x100000001\nMode: follower\nNode count: 5\n"
+    }
+    for name, log in (("earlier", ServerLog(2)), ("later", ServerLog(2, second=9))):
+        log.say("ZooKeeperServer", "a line")
+        files[f"{name}/zk.log"] = "".join(log.lines)
+    assert list(open_recording([str(write_files(tmp_path, files))]).files.duplicate_ids) == duplicates
+
+
 @pytest.mark.parametrize(
     "text",
     [
