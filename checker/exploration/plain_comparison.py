@@ -59,8 +59,8 @@ class StatePair:
 class _PlainContext(ChoiceEnumerator):
     """The step context of a plain run, which collects the failed assertions."""
 
-    def __init__(self, taken: tuple[int, ...] = ()) -> None:
-        super().__init__(taken=taken)
+    def __init__(self, poll: Callable[[], None]) -> None:
+        super().__init__(poll)
         self.failed: set[str] = set()
 
     def fail(self, name: str) -> None:
@@ -72,7 +72,7 @@ class _Outcome:
     """The successor of one enabled plain run, and the assertions and step properties that failed in it."""
 
     plain: Any
-    failed: frozenset[str]
+    failed: set[str]
 
 
 class PlainComparison:
@@ -188,43 +188,40 @@ class PlainComparison:
 
     def _run_plain(self, pair: StatePair, instance: Instance, limit: float) -> tuple[list[_Outcome], bool]:
         """Return the outcomes of at most ``limit`` runs on plain objects, and whether those were all runs."""
+        substitutions = self.states.substitutions
+        outcomes, is_complete = self._run_on_copies(pair, instance, limit, "guarded")
+        if self.states.substitutions == substitutions:
+            # The guards changed nothing, so the step is safe on the exact classes, which type() can tell apart.
+            outcomes, is_complete = self._run_on_copies(pair, instance, limit, "before")
+        for outcome in outcomes:
+            for prop, step_instance in self.selection.step_properties:
+                self._poll()
+                self._calls += 2
+                states = self._get_copy(pair.plain), self._get_copy(outcome.plain, "after")
+                if not _evaluate_plain(step_instance, *states):
+                    outcome.failed.add(prop.name)
+        return outcomes, is_complete
+
+    def _run_on_copies(
+        self, pair: StatePair, instance: Instance, limit: float, role: _Role
+    ) -> tuple[list[_Outcome], bool]:
         outcomes: list[_Outcome] = []
-        context = _PlainContext()
+        context = _PlainContext(self._poll)
         for number, _ in enumerate(context.iterate_runs()):
             if number >= limit:
                 return outcomes, False
-            self._poll()
-            role: _Role = "guarded"
-            after, substitutions = self._get_copy(pair.plain, role), self.states.substitutions
-            failed = self._take_step(after, instance, context)
-            if self.states.substitutions == substitutions:
-                # The guards changed nothing, so the step is safe on the exact classes, which type() can tell apart.
-                role = "before"
-                after = self._get_copy(pair.plain, role)
-                failed = self._take_step(after, instance, _PlainContext(context.taken))
-            if failed is not None:
-                del self._scratches[role]
-                failed &= self.selection.assertions
-                for prop, step_instance in self.selection.step_properties:
-                    self._calls += 2
-                    states = self._get_copy(pair.plain), self._get_copy(after, "after")
-                    if not _evaluate_plain(step_instance, *states):
-                        failed.add(prop.name)
-                outcomes.append(_Outcome(after, frozenset(failed)))
+            self._calls += 1
+            after, context.failed = self._get_copy(pair.plain, role), set()
+            previous = set_step_context(context)
+            try:
+                instance.function(after, *instance.arguments)
+            except NotEnabled:
+                continue
+            finally:
+                set_step_context(previous)
+            del self._scratches[role]  # now belongs to the outcome
+            outcomes.append(_Outcome(after, context.failed & self.selection.assertions))
         return outcomes, True
-
-    def _take_step(self, plain: Any, instance: Instance, context: _PlainContext) -> set[str] | None:
-        """Run a transition in place; return its failed assertions, or ``None`` if it is disabled."""
-        self._calls += 1
-        context.failed = set()
-        previous = set_step_context(context)
-        try:
-            instance.function(plain, *instance.arguments)
-        except NotEnabled:
-            return None
-        finally:
-            set_step_context(previous)
-        return context.failed
 
     def list_failed(self, state: State) -> frozenset[str]:
         """Return the assertions and step properties that failed in the step to ``state``."""
