@@ -196,9 +196,11 @@ class Validator:
             LoggedDigestRule(context),
             self._timeline,
         ]
+        self._revising_rules: list[Rule] = []
         if self.detect_gaps:
             log_segments = LogSegmentRule(context)
-            self._rules = [log_segments, *self._rules, MissingEvidenceRule(context, log_segments)]
+            self._revising_rules = [MissingEvidenceRule(context, log_segments)]
+            self._rules = [log_segments, *self._rules, *self._revising_rules]
         self._membership = MembershipRule(
             context, self._rules, unknown_membership_reason=self.unknown_membership_reason
         )
@@ -331,6 +333,20 @@ class Validator:
                 for problem in rule.list_problems()
             ),
         )
+
+    def build_stopped_outcome(self, reason: str) -> Outcome:
+        """Return the outcome of a pass that a limit or an interrupt ended before the last event.
+
+        It has no incident, timeline or problem: those describe the end of the recording, and the last event read may
+        be in the middle of an ordinary election.
+        """
+        self._record_incomplete_logs()
+        for rule in (*self._revising_rules, self._membership):
+            rule.finish()
+        if self.discovered_members != self.members:
+            # A complete validation would repeat the pass with the right quorums.
+            self.context.mark_inconclusive(ExternalDoubt(reason), frozenset())
+        return replace(self.build_outcome(reason), incident=None, timeline=None, problems=())
 
     def _summarize_properties(self) -> tuple[PropertyOutcome, ...]:
         """Return the outcome of each property, merging the declarations of rules that check the same one."""

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
 
 # Seconds after the deadline by which a search must have stopped.
-SEARCH_GRACE = 0.75
+SEARCH_GRACE = 0.6
 # A check stays below its memory limit, so it is preempted this many bytes, or at most 3 %, before the limit.
 MEMORY_HEADROOM = 8 << 20
 
@@ -121,11 +121,12 @@ def search_within_limits(
 
     def search_and_build_result() -> CheckResult:
         stats = run_within_limits(
-            search, on_stop, grace=SEARCH_GRACE, memory_share=share, caps_allocations=False
+            search, on_stop, grace=grace, memory_share=share, caps_allocations=False
         )
         return _build_result_within_limits(problem, stats, build)
 
     problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
+    grace = RESULT_GRACE if options.checkpoint else SEARCH_GRACE  # a preempted search writes no checkpoint
     # The outer region lets the partial result be built after an inner one was preempted.
     return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25)
 

@@ -38,7 +38,7 @@ TICK_INTERVAL = 0.01
 # Seconds after the deadline or Ctrl-C for code that polls to stop by itself.
 DEFAULT_GRACE = 0.5
 # The same for the phases that follow, which explain the result.
-RESULT_GRACE = 1.25
+RESULT_GRACE = 1.0
 # Seconds after a preemption before the next, in case the exception was caught.
 RETRY_INTERVAL = 0.25
 # A single allocation fails if it would take the process beyond this multiple of the memory limit.

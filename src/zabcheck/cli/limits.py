@@ -74,7 +74,7 @@ def stop_command(reason: StopReason, phase: str = "") -> NoReturn:
 
 def run_phase(phase: str, work: Callable[[], T], grace: float = DEFAULT_GRACE) -> T:
     """Return ``work()``, which has no partial result, or end the command if a limit is reached."""
-    return run_within_limits(work, lambda reason: stop_command(reason, phase), grace=grace, memory_share=1)
+    return run_within_limits(work, lambda reason: stop_command(reason, phase), grace=grace, memory_share=0.97)
 
 
 def build_optional(subject: str, build: Callable[[], T], fallback: Callable[[], T]) -> T:
