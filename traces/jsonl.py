@@ -52,15 +52,17 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
             return
         if line.isspace():
             continue
-        try:
-            event = _decode_event(line.removeprefix(BOM_UTF8))
-        except FormatVersionError as error:
-            raise UnreadableError(name, f"line {number}", error.message, hint=error.hint) from None
-        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            raise UnreadableError(
-                name, f"line {number}", f"invalid event (schema {SCHEMA}): {error}"
-            ) from None
-        yield event
+        yield decode_line(line.removeprefix(BOM_UTF8), f"{name}, line {number}")
+
+
+def decode_line(line: bytes, at: str) -> Base:
+    """Decode one event. Raise `UnreadableError`, with the location ``at``, if it is invalid."""
+    try:
+        return _decode_event(line)
+    except FormatVersionError as error:
+        raise UnreadableError(at, None, error.message, hint=error.hint) from None
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise UnreadableError(at, None, f"invalid event (schema {SCHEMA}): {error}") from None
 
 
 def _decode_event(line: bytes) -> Base:

@@ -7,25 +7,29 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.exploration.problem import Limits, StopSearch, read_current_memory
-from zabcheck.checker.suggestions import require_known
+from msgspec import structs
+
+from zabcheck.checker.exploration.problem import Limits, Options, StopSearch, read_current_memory
+from zabcheck.checker.exploration.query import build_query
 from zabcheck.formats import zxids
-from zabcheck.model import MODEL_NAMES, shipped
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.resync import add_resync_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
-from zabcheck.traces.event import Snapshot
+from zabcheck.traces.event import Recording, Snapshot
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.redaction import RedactedRecording
+from zabcheck.traces.log_entry import MatchOptions
+from zabcheck.traces.model_trace import load_recorded_model, merge_recorded_scope, validate_step_log
 from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.readers.step_log import convert_events, read_step_log
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rule_engine import Validator, merge_outcomes
 from zabcheck.traces.rules.replicas import check_replicas
-from zabcheck.traces.step_matching.adapter import validate_step_recording
+from zabcheck.traces.step_matching.adapter import DEFAULT_MAX_STATES  # noqa: F401 - a released name
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -35,8 +39,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.config_history import ConfigHistory
     from zabcheck.traces.results.outcome import Outcome
 
-# Default limit of the step matching search.
-DEFAULT_MAX_STATES = 1_000_000
 MAX_LISTED_CONFIGS = 3
 # In events.
 LIMIT_CHECK_INTERVAL = 4096
@@ -68,11 +70,7 @@ def validate_recording(
     """
     limits = limits or Limits()
     if recording.model_name is not None:
-        require_known(recording.model_name, MODEL_NAMES, "model", "zabcheck")
-        states = DEFAULT_MAX_STATES if limits.states is None else limits.states
-        return validate_step_recording(
-            shipped(recording.model_name), list(recording.read_events()), replace(limits, states=states)
-        )
+        return _validate_exported_trace(recording, limits, comparison_listener or (lambda _: None))
     start_time, outcomes, unfinished = time.monotonic(), [], None
     inventory = build_inventory(recording)
     for view in range(recording.view_count):
@@ -117,6 +115,40 @@ def validate_recording(
     # Advice comes last, because its preconditions depend on all other results.
     outcome = add_advice(outcome, recording.conflict_kind)
     return outcome if unfinished else add_resync_advice(outcome, recording)
+
+
+def _validate_exported_trace(
+    recording: OpenRecording, limits: Limits, listener: Callable[[str], None]
+) -> Outcome:
+    """Validate an event file against the built-in model that its header names."""
+    poll = make_poll(limits, lambda: listener("matching steps"))
+    log = read_step_log(recording.files.event_files, poll)
+    header = log.header or Recording(track="recording", seq=0, model=recording.model_name)
+    if isinstance(recording, RedactedRecording):
+        header = structs.replace(header, at="", initial={})
+        steps = (event for event in recording.read_events() if not isinstance(event, Recording))
+        log = convert_events([header, *steps], "trace")
+    model = load_recorded_model(header)
+    scope, variants = merge_recorded_scope(header, model, None, ())
+    query = build_query(model, scope, Options(limits=limits), variants)
+    outcome = validate_step_log(query, log, MatchOptions(), poll)
+    if header.builtin is None:
+        remark = (
+            f"validated against the built-in model {model.name}; for a model of your own, use `--model FILE`"
+        )
+        outcome = replace(outcome, remarks=(*outcome.remarks, remark))
+    return add_ingest_remarks(recording, outcome)
+
+
+def make_poll(limits: Limits, listener: Callable[[], None]) -> Callable[[], None]:
+    """Return a function that calls `check_limits`, with the clock started now, and then ``listener``."""
+    start_time = time.monotonic()
+
+    def poll() -> None:
+        check_limits(limits, start_time)
+        listener()
+
+    return poll
 
 
 def _find_unused_captures(recording: OpenRecording, validator: Validator) -> Iterator[Problem]:

@@ -11,6 +11,11 @@ from rich.text import Text
 
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.timeline_json import build_timeline_document
+from zabcheck.reports.commands.validate_trace import (
+    build_match_document,
+    format_trace_headline,
+    summarize_trace,
+)
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.events import (
     describe_consistent_prefix,
@@ -38,10 +43,11 @@ from zabcheck.reports.tty.console import (
     print_with_prefix,
     print_wrapped,
 )
-from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
+from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_summary, print_verdict
 from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
 from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
+from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -60,6 +66,8 @@ _MAX_EVENTS_PER_FINDING = 12
 
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     """Build the short report on the inputs ``names``: whether there is a leader, whether data was lost, and why."""
+    if isinstance(outcome, ModelTraceOutcome):
+        return summarize_trace(outcome, names)
     # A lifecycle already shows the findings, so lines that restate one are omitted.
     details = list(starmap(Field, list_status_fields(outcome, with_finding=not outcome.followed)))
     omitted_remarks = outcome.finding_remarks if outcome.followed else ()
@@ -131,6 +139,11 @@ def format_finding_locations(finding: Finding, names: tuple[str, ...]) -> list[s
 
 def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) -> None:
     """Print the verbose report on the inputs ``names``: verdict, properties, findings, anomalies and coverage."""
+    if isinstance(outcome, ModelTraceOutcome):
+        print_summary(console, summarize_trace(outcome, names, verbose=True))
+        _show_properties(console, outcome)
+        show_coverage(console, outcome.coverage)
+        return
     print_verdict(console, summarize_outcome(outcome, names))
     print_fields(
         console,
@@ -269,7 +282,11 @@ def build_validation_document(
         "remarks": list(outcome.remarks),
         "notes": list(outcome.notes),
         "seconds": outcome.seconds,
-    }
+    } | (
+        {"headline": format_trace_headline(outcome), "match": build_match_document(outcome.match)}
+        if isinstance(outcome, ModelTraceOutcome)
+        else {}
+    )
 
 
 def build_coverage_document(coverage: ModelCoverage) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from zabcheck.reports.ci_formats.suite import (
     join_paragraphs,
     wrap_sentences,
 )
+from zabcheck.reports.commands.validate_trace import describe_match
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.lifecycle import format_lifecycle
 from zabcheck.reports.text.status import (
@@ -24,6 +25,7 @@ from zabcheck.reports.text.status import (
     list_other_remarks,
 )
 from zabcheck.traces.results.status import Status as OverallStatus
+from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -159,6 +161,8 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     facts = [
         f"{label}: {text}" for label, text in list_finding_facts(first) if not (lifecycle and text in shown)
     ]
+    if isinstance(outcome, ModelTraceOutcome):
+        facts += map(str, describe_match(outcome))
     related = [f"{other.property}: {other.observed}" for other in others if other.observed not in shown]
     return join_paragraphs(
         wrap_sentences(describe_outcome(outcome)) if is_main else (),

@@ -14,15 +14,17 @@ from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.problem import Limits, Options
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.run import run_query
 from zabcheck.model_loader import ModelSource, load_model
+from zabcheck.option_parsing import as_tuple
+from zabcheck.traces.log_entry import MatchOptions
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Model, Variant
-    from zabcheck.checker.exploration.problem import Limits, Options
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
@@ -132,7 +134,7 @@ def _explain_miss(query: Query, result: CheckResult, variant: Variant) -> Iterat
         yield f"the properties that detect {variant.name} were not checked: {', '.join(variant.caught_by)}"
 
 
-def validate(
+def validate(  # noqa: PLR0913 - keywords for two kinds of input
     paths: str | Path | Iterable[str | Path],
     release: str | None = None,
     *,
@@ -140,8 +142,14 @@ def validate(
     limits: Limits | None = None,
     locks: Iterable[str] = (),
     redact: bool = False,
+    model: ModelSource | None = None,
+    scope: object = None,
+    variant: str | Sequence[str] = (),
+    unlogged: str | Sequence[str] = (),
+    logged: str | Sequence[str] = (),
+    clock_skew: float = 0,
 ) -> Outcome:
-    """Validate a recording of a real ensemble against the protocol's properties.
+    """Validate a recording of a real ensemble against the protocol's properties, or a trace against ``model``.
 
     Args:
         paths: the directories, files or archives that make up one recording: logs, data directories, packet captures,
@@ -151,20 +159,68 @@ def validate(
         limits: time and memory limits. Reaching one makes the outcome inconclusive.
         locks: paths of lock znodes. The transaction logs are searched for sessions that queue twice under one.
         redact: replace names that identify people and machines with aliases such as ``host-1``.
+        model: as in `check`. ``paths`` are then step logs, an ITF trace or an exported trace, and only ``limits`` and
+            the following arguments apply.
+        scope: as in `check`. Unset bounds are those that an exported trace records.
+        variant: as in `check`. The default is the variants that an exported trace records.
+        unlogged: actions whose steps may be missing, or ``"all"``, besides those that occur nowhere in the trace.
+        logged: actions whose steps are never inferred, or ``"all"``.
+        clock_skew: the largest difference between the times of two nodes' lines that does not order them.
 
     Raises:
         UsageError: an unreadable file, an unknown release, or no input that can be validated.
     """
+    names = [str(path) for path in ([paths] if isinstance(paths, (str, Path)) else paths)]
+    for_ensemble = {"release": release, "config": config, "locks": locks, "redact": redact}
+    for_model = {
+        "scope": scope,
+        "variant": variant,
+        "unlogged": unlogged,
+        "logged": logged,
+        "clock_skew": clock_skew,
+    }
+    from zabcheck.traces.model_trace import find_itf_model  # noqa: PLC0415 - not needed for `check`
+
+    if model is None and not any(for_ensemble.values()):
+        model = find_itf_model(names)
+    if model is not None:
+        if name := next((name for name, value in for_ensemble.items() if value), None):
+            raise UsageError(
+                f"'model' cannot be combined with '{name}'",
+                hint=f"'{name}' applies to recordings of ZooKeeper",
+            )
+        match_options = MatchOptions(as_tuple(unlogged), as_tuple(logged), clock_skew)
+        return validate_trace(names, model, scope, variant, match_options, limits)
+    if name := next((name for name, value in for_model.items() if value), None):
+        raise UsageError(f"'{name}' needs 'model'", hint="pass the model that the trace is validated against")
     from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - not needed for `check`
     from zabcheck.traces.ingest.redaction import Redactor  # noqa: PLC0415 - as above
     from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
-    names = [paths] if isinstance(paths, (str, Path)) else paths
     redactor = Redactor() if redact else None
-    recording = open_recording(
-        map(str, names), release, None if config is None else str(config), locks, redactor
-    )
+    recording = open_recording(names, release, None if config is None else str(config), locks, redactor)
     return validate_recording(recording, limits)
+
+
+def validate_trace(
+    paths: Sequence[str],
+    source: ModelSource,
+    scope: object,
+    variant: str | Sequence[str],
+    match_options: MatchOptions,
+    limits: Limits | None,
+    listener: Callable[[], None] = lambda: None,
+) -> Outcome:
+    """Implement `validate` with a model. ``listener`` is called periodically, and may raise `StopSearch`."""
+    from zabcheck.traces import model_trace  # noqa: PLC0415 - not needed for `check`
+    from zabcheck.traces.validate import make_poll  # noqa: PLC0415 - as above
+
+    options, poll = Options(limits=limits or Limits()), make_poll(limits or Limits(), listener)
+    model = load_model(source)
+    log = model_trace.open_step_log(paths, poll)
+    scope, variants = model_trace.merge_recorded_scope(log.header, model, scope, as_tuple(variant))
+    query = prepare_query(model, scope, options, variants)
+    return model_trace.validate_step_log(query, log, match_options, poll)
 
 
 def prepare_query(

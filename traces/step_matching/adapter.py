@@ -29,14 +29,15 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.validate import StepOutcome
 
 REFINEMENT_PROPERTY = declare_property("Refinement", "recorded model steps")
+DEFAULT_MAX_STATES = 1_000_000
 # Context displayed around the steps of a finding.
 STEPS_BEFORE, STEPS_AFTER = 20, 5
 
 
-def validate_step_recording(model: Model[Any], events: list[Base], limits: Limits) -> Outcome:
+def validate_step_recording(model: Model[Any], events: list[Base], limits: Limits, scope: Any) -> Outcome:
     """Search for a run of ``model`` that matches the recorded steps, and check the model's properties on it."""
     steps = [event for event in events if isinstance(event, Step)]
-    result = validate_steps(model, model.scope(), events, limits)
+    result = validate_steps(model, scope, events, limits)
     seen = {step.transition for step in steps if step.transition} | {
         taken.instance.name for taken in result.path
     }

@@ -34,7 +34,8 @@ class CandidateMismatch:
         if self.guard:
             yield f"{self.step} is not enabled: {self.guard}"
         for label, observed, actual in self.differences:
-            yield f"{self.step} sets {label} = {actual}, but {observed} was recorded"
+            subject = f"{self.step} sets" if self.step else "the model has"
+            yield f"{subject} {label} = {actual}, but {observed} was recorded"
 
 
 @dataclass(frozen=True)

@@ -26,6 +26,7 @@ from __future__ import annotations
 import random
 import time
 from dataclasses import dataclass, field
+from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -152,7 +153,7 @@ class TraceSearch:
         self._random = random.Random(0)
         # By track and prefix length: the number of observed steps in the prefix.
         self._observed_counts = [
-            [sum(step.event is not None for step in items[:n]) for n in range(len(items) + 1)]
+            list(accumulate((step.event is not None for step in items), initial=0))
             for items in step_tracks.tracks
         ]
 

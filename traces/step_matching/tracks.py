@@ -73,7 +73,7 @@ class StepTracks:
             if isinstance(event, Step) and event.track not in self.instances:
                 raise UsageError(
                     f"{_format_location(event)}: unknown track '{event.track}'",
-                    hint=_suggest_known(event.track, self.instances),
+                    hint=suggest_known(event.track, self.instances),
                 )
             if event.track in self.instances:
                 by_track.setdefault(event.track, []).append(event)
@@ -109,7 +109,7 @@ class StepTracks:
             if label not in self.field_indexes:
                 raise UsageError(
                     f"{_format_location(event)}: the state has no field '{label}'",
-                    hint=_suggest_known(label, self.field_indexes),
+                    hint=suggest_known(label, self.field_indexes),
                 )
             seen.append((self.field_indexes[label], value))
         mask = 0
@@ -120,7 +120,7 @@ class StepTracks:
         if event.transition not in self.model.transitions:
             raise UsageError(
                 f"{_format_location(event)}: the model has no transition '{event.transition}'",
-                hint=_suggest_known(event.transition, self.model.transitions),
+                hint=suggest_known(event.transition, self.model.transitions),
             )
         named = [instance for instance in track_instances if instance.name == event.transition]
         candidates = tuple(i for i in named if _matches_arguments(i, event.arguments))
@@ -128,7 +128,7 @@ class StepTracks:
             if named and name not in named[0].named_arguments:
                 raise UsageError(
                     f"{_format_location(event)}: transition '{event.transition}' has no parameter '{name}'",
-                    hint=_suggest_known(name, named[0].named_arguments),
+                    hint=suggest_known(name, named[0].named_arguments),
                 )
         fault = self.model.transitions[event.transition].fault
         return RecordedStep(event, candidates, event.choices, tuple(seen), mask, is_fault=fault)
@@ -152,7 +152,7 @@ def _format_location(event: Base) -> str:
     return event.at or f"{event.track}, event {event.seq}"
 
 
-def _suggest_known(name: str, known: Collection[str]) -> str:
+def suggest_known(name: str, known: Collection[str]) -> str:
     """Return a hint with the most similar known name, or else with the first few known names."""
     examples = ", ".join(list(known)[:MAX_LISTED_NAMES]) + ", …" * (len(known) > MAX_LISTED_NAMES)
     return format_suggestion(name, known) or (f"choose from {examples}" if known else "")
@@ -173,7 +173,7 @@ def _apply_recorded_bounds(scope: Any, events: list[Base]) -> Any:
                 name = min(unknown)
                 raise UsageError(
                     f"{_format_location(event)}: the model has no option '{name}'",
-                    hint=_suggest_known(name, sorted(known)),
+                    hint=suggest_known(name, sorted(known)),
                 )
             scope = dataclasses.replace(scope, **resolve_choice_aliases(type(scope), event.bounds)[0])
     validate_scope(scope)

@@ -69,7 +69,10 @@ def build_gate_schema() -> Schema:
             "check": _build_check_schema(),
             "validate": {
                 **_build_table_schema("validate", {"type": "string"}),
-                "additionalProperties": False,
+                # With a model, any other key may be one of its scope options.
+                "if": {"required": ["model"]},
+                "then": {"propertyNames": {"not": {"enum": _list_reserved_keys()}}},
+                "else": {"propertyNames": {"enum": ["recordings", "expect", *collect_options("validate")]}},
             },
             **{
                 name: definition
@@ -96,6 +99,10 @@ def _build_table_schema(command: str, subject: Schema) -> Schema:
     }
 
 
+def _list_reserved_keys() -> list[str]:
+    return sorted(name.replace("_", "-") for name in RESERVED_OPTIONS)
+
+
 def _build_check_schema() -> Schema:
     """Return the schema of a ``[[check]]`` table, whose valid scope options depend on its model."""
     model_schema = {"type": "string", "anyOf": [{"enum": list(MODEL_NAMES)}, {"pattern": MODEL_PATH_PATTERN}]}
@@ -111,7 +118,7 @@ def _build_check_schema() -> Schema:
         }
         for name in ZOOKEEPER_MODELS
     ]
-    allowed_names = {"not": {"enum": sorted(name.replace("_", "-") for name in RESERVED_OPTIONS)}}
+    allowed_names = {"not": {"enum": _list_reserved_keys()}}
     return {
         **_build_table_schema("check", model_schema),
         "propertyNames": allowed_names,

@@ -66,4 +66,4 @@ def recording(request: pytest.FixtureRequest) -> RecordingFixture:
             "the 'recording' fixture requires a marker such as @pytest.mark.recordings(\"recordings/*\")",
             pytrace=False,
         )
-    return RecordingFixture(request.param, mark.kwargs)
+    return RecordingFixture(request.param, mark.kwargs, request.path.parent)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import warnings
 from functools import cached_property
@@ -12,7 +13,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import pytest
 
 from zabcheck.api import validate
-from zabcheck.option_parsing import parse_limits, require_known_options
+from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.option_parsing import as_tuple, parse_limits, require_known_options
 from zabcheck.reports.ci_formats.suite import describe_problems
 from zabcheck.reports.commands.validate_suite import build_validation_suite
 from zabcheck.reports.text.status import format_status_headline, format_status_line
@@ -23,6 +25,19 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from zabcheck.traces.results.outcome import Outcome
+
+# The marker's options for a trace of a model, besides the model's bounds.
+MODEL_OPTIONS = (
+    "model",
+    "variant",
+    "bug",
+    "unlogged",
+    "logged",
+    "clock_skew",
+    "max_states",
+    "max_seconds",
+    "max_memory",
+)
 
 
 def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
@@ -41,17 +56,40 @@ def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
 class RecordingFixture:
     """The value of the ``recording`` fixture: one recording, validated on first use."""
 
-    def __init__(self, path: Path, options: Mapping[str, Any]) -> None:
+    def __init__(self, path: Path, options: Mapping[str, Any], folder: Path = Path()) -> None:
         self.path = Path(os.path.normpath(path))
         self._options = options
+        self._folder = folder
 
     @cached_property
     def outcome(self) -> Outcome:
         """The outcome of ``zabcheck validate``."""
         with fail_on_checker_error():
-            require_known_options(self._options, ("release", "config", "max_seconds", "max_memory"))
+            if self._options.get("model") is not None:
+                return self._validate_with_model()
+            require_known_options(self._options, ("release", "config", "model", "max_seconds", "max_memory"))
             release, config = (self._options.get(name) for name in ("release", "config"))
             return validate(self.path, release, config=config, limits=parse_limits(self._options))
+
+    def _validate_with_model(self) -> Outcome:
+        """Validate against the option ``model``. A relative path starts at the test file's directory."""
+        options, source = self._options, self._options["model"]
+        if isinstance(source, (str, Path)):
+            name = resolve_dotted_name(str(source), self._folder)
+            source = self._folder / name if is_model_path(name) else name
+        model = load_model(source)
+        bounds = [field.name for field in dataclasses.fields(model.scope)]
+        require_known_options(options, (*MODEL_OPTIONS, *bounds))
+        return validate(
+            self.path,
+            model=model,
+            scope={name: options[name] for name in bounds if name in options},
+            variant=(*as_tuple(options.get("variant")), *as_tuple(options.get("bug"))),
+            unlogged=options.get("unlogged", ()),
+            logged=options.get("logged", ()),
+            clock_skew=options.get("clock_skew", 0),
+            limits=parse_limits(options),
+        )
 
     def healthy(self) -> Outcome:
         """Assert that the overall status is ``healthy``: no data loss, divergence, violation or outage."""
@@ -80,7 +118,10 @@ class RecordingFixture:
         """Fail the test with the validation report."""
         outcome = self.outcome
         command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
-        suite = build_validation_suite(outcome, (self.path.name,), command)
+        # A model may be an object, which no command line can name.
+        suite = build_validation_suite(
+            outcome, (self.path.name,), "" if "model" in self._options else command
+        )
         reason = format_status_line(outcome)
         if undecided:
             reason = outcome.reason if outcome.verdict == "inconclusive" else format_status_headline(outcome)

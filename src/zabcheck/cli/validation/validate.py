@@ -7,8 +7,9 @@ import time
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_status_line
@@ -23,12 +24,23 @@ from zabcheck.cli.report_writer import (
 from zabcheck.cli.signals import InterruptHandler
 from zabcheck.cli.validation.bundled import announce_bundled
 from zabcheck.cli.validation.follow import follow_logs, print_lines
+from zabcheck.cli.validation.model_trace import (
+    ENSEMBLE_ONLY_OPTIONS,
+    MODEL_ONLY_OPTIONS,
+    add_model_options,
+    find_model_option,
+    reject_ensemble_options,
+    validate_with_model,
+)
+from zabcheck.model import MODEL_NAMES
+from zabcheck.model_loader import load_model
 from zabcheck.option_parsing import parse_limits
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator, Sequence
 
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome
@@ -37,7 +49,8 @@ DESCRIPTION = """\
 Validate a recording of a ZooKeeper ensemble: report outages, data loss, divergence and violations.
 A recording consists of server logs, data directories, packet captures, client histories or zabcheck
 event files. All PATHs form one recording unless --each is given; - is standard input. If the only
-PATH does not exist and names a recording listed by `zabcheck demo`, that example is used."""
+PATH does not exist and names a recording listed by `zabcheck demo`, that example is used.
+With --model, validate the steps that your own service logged against your own model."""
 
 EPILOG = """\
 Exit codes: 0 healthy, 1 data loss, diverged replicas or violation, 2 usage error or no readable input,
@@ -52,16 +65,29 @@ MAX_EVIDENCE_EVENTS = 1_000_000
 STATUS_PRECEDENCE = (ExitStatus.VIOLATED, ExitStatus.OUTAGE, ExitStatus.UNDECIDED, ExitStatus.HOLDS)
 
 
-def build_parser() -> CommandParser:
+def build_parser(*, has_model: bool = False) -> CommandParser:
+    """Build the parser. With a model, omit the options for ensembles, because its scope may use their names."""
     parser = CommandParser("validate", DESCRIPTION, EPILOG)
-    add_recording_options(parser)
+    if has_model:
+        add_option(
+            parser,
+            "PATH",
+            "the files or directories of a trace; - reads standard input",
+            dest="paths",
+            nargs="+",
+        )
+        parser.set_defaults(**ENSEMBLE_ONLY_OPTIONS)
+    else:
+        add_recording_options(parser)
     add_option(parser, "--each", "validate each PATH as a separate recording, and combine their coverage")
-    add_option(parser, "--follow", "tail the server logs and print each status change and violation")
-    add_option(
-        parser,
-        "--recipe lock=PATH...",
-        "find sessions with duplicate lock znodes under PATH in the transaction logs (repeatable)",
-    )
+    if not has_model:
+        add_option(parser, "--follow", "tail the server logs and print each status change and violation")
+        add_option(
+            parser,
+            "--recipe lock=PATH...",
+            "find sessions with duplicate lock znodes under PATH in the transaction logs (repeatable)",
+        )
+    add_model_options(parser)
     limits = parser.add_argument_group("limits (reaching one makes the result inconclusive)")
     add_memory_limit(limits)
     add_time_limit(limits)
@@ -74,7 +100,25 @@ def build_parser() -> CommandParser:
 
 def parse_without_user_code(arguments: Sequence[str]) -> argparse.Namespace:
     """Parse a command line without importing a user's model, whose scope options therefore stay unchecked."""
-    return build_parser().parse(arguments)
+    name = find_model_option(arguments)
+    if name is None or name in MODEL_NAMES:
+        return _parse_and_load_model(arguments)[1]
+    return build_parser(has_model=True).parse_known_args(arguments)[0]
+
+
+def _parse_and_load_model(arguments: Sequence[str]) -> tuple[Model[Any] | None, argparse.Namespace]:
+    """Return the model that ``--model`` names, if any, and the arguments with its scope options."""
+    name = find_model_option(arguments)
+    parser = build_parser(has_model=name is not None)
+    if name is None:
+        args = parser.parse(arguments)
+        if option := next((option for option in MODEL_ONLY_OPTIONS if getattr(args, option)), None):
+            raise UsageError(f"{format_flag(option)} needs --model", hint="add `--model FILE`")
+        return None, args
+    model = load_model(name)
+    parser.add_scope_options(model)
+    reject_ensemble_options(parser, arguments)
+    return model, parser.parse(arguments)
 
 
 def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
@@ -90,7 +134,7 @@ def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
 
 def run(arguments: Sequence[str]) -> int:
     """Validate one recording, or one per path with ``--each``, and return the worst exit status."""
-    args = build_parser().parse(arguments)
+    model, args = _parse_and_load_model(arguments)
     if args.follow and args.each:
         raise UsageError("--follow cannot be combined with --each", hint="follow one ensemble per process")
     locks = _parse_lock_paths(args.recipe)
@@ -121,29 +165,40 @@ def run(arguments: Sequence[str]) -> int:
         summarize_outcome,
     )
     from zabcheck.reports.commands.validate_suite import build_validation_suite
+    from zabcheck.reports.commands.validate_trace import adapt_trace_page
     from zabcheck.reports.html import build_validation_page
     from zabcheck.traces.coverage import CoverageTracker
+    from zabcheck.traces.event import Recording
     from zabcheck.traces.ingest.recording import open_recording
+    from zabcheck.traces.model_trace import find_itf_model
+    from zabcheck.traces.results.trace_match import ModelTraceOutcome
     from zabcheck.traces.validate import validate_recording
 
     suites, documents, statuses, coverage, page = [], [], set(), CoverageTracker(), None
     interrupts = InterruptHandler(quiet=args.quiet)
     for paths in [(path,) for path in args.paths] if args.each else [tuple(args.paths)]:
         shown_paths = paths if names is None else tuple(map(names.redact_file_path, paths))
-        if args.follow:
+        recording: OpenRecording | None = None
+        if trace_model := model or (None if args.redact or args.follow else find_itf_model(paths)):
+            outcome = validate_with_model(trace_model, paths, args, interrupts)
+        elif args.follow:
             recording, outcome = follow_logs(
                 paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit
             )
         else:
             announce_bundled(paths)
-            recording = open_recording(paths, args.release, args.config, locks, names, allow_bundled=True)
+            with _explain_missing_model(paths):
+                recording = open_recording(paths, args.release, args.config, locks, names, allow_bundled=True)
             with interrupts, _show_read_progress(interrupts) as listener:
                 show_step = interrupts.wrap_listener(redraw_status_line)
                 outcome = validate_recording(recording, parse_limits(vars(args)), listener, show_step)
-        if recording.model_name is None:
+        if recording and recording.model_name is None:
             coverage.merge(outcome.coverage)
         page = build_validation_page(outcome, shown_paths) if writer.needs_diagram else None
-        documents.append(build_validation_document(outcome, recording.build_header(), shown_paths))
+        if page and isinstance(outcome, ModelTraceOutcome):
+            page = adapt_trace_page(page, outcome)
+        header = recording.build_header() if recording else Recording(track="recording", seq=0)
+        documents.append(build_validation_document(outcome, header, shown_paths))
         suites.append(
             build_validation_suite(outcome, shown_paths, format_command(args) if names is None else "")
         )
@@ -157,25 +212,42 @@ def run(arguments: Sequence[str]) -> int:
             ),
         )
     covered = coverage.summarize()
-    if args.each and args.verbose:
+    if args.each and args.verbose and model is None:
         writer.show(lambda console: show_coverage(console, covered))
     combined = {"recordings": documents, "coverage": build_coverage_document(covered)}
     document = combined if args.each else documents[0]
-    writer.write(document, suites, page, lambda: _select_evidence_events(recording, outcome))
+    writer.write(
+        document, suites, page, lambda: _select_evidence_events(recording, outcome) if recording else ()
+    )
     return next(status for status in STATUS_PRECEDENCE if status in statuses)
+
+
+@contextmanager
+def _explain_missing_model(paths: Sequence[str]) -> Iterator[None]:
+    """Replace the error for an input that is no recording of ZooKeeper, if the input is a step log."""
+    from zabcheck.traces.model_trace import require_no_step_log
+
+    try:
+        yield
+    except UsageError:
+        require_no_step_log(paths)
+        raise
 
 
 def _suggest_commands(
     args: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]
 ) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a validation."""
+    from zabcheck.traces.results.trace_match import ModelTraceOutcome
+
     if "-" in paths:
         return  # standard input cannot be read again
     yield "Details", format_command(args, "--verbose")
     if outcome.first:
         if not (args.html or args.each):
             yield "Report", format_command(args, "--html", "incident.html")
-        yield "All events", shlex.join(["zabcheck", "trace", "--show", *paths])
+        if not isinstance(outcome, ModelTraceOutcome):
+            yield "All events", shlex.join(["zabcheck", "trace", "--show", *paths])
 
 
 def _select_evidence_events(recording: OpenRecording, outcome: Outcome) -> Iterator[Base]:

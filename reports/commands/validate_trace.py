@@ -1,0 +1,123 @@
+"""Terminal and JSON output of validating a trace against a model."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
+
+from zabcheck.checker.dsl.scope import format_title
+from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.text.status import get_first_word
+from zabcheck.reports.text.value_diff import abbreviate
+from zabcheck.reports.tty.console import print_heading, print_wrapped
+from zabcheck.reports.tty.summary import Field, Summary
+from zabcheck.traces.results.details.steps import StepRejected
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from rich.console import Console
+
+    from zabcheck.reports.diagram.page import ReportPage
+    from zabcheck.traces.results.trace_match import ModelTraceOutcome, TraceMatch
+
+_BRIEF_STEPS = 5
+_MAX_VALUE_CHARS = 400
+
+
+def format_trace_headline(outcome: ModelTraceOutcome) -> str:
+    """Return the first violation, the reason for an inconclusive verdict, or the number of steps that match."""
+    match = outcome.match
+    if outcome.verdict == "conforms":
+        verb = "matches" if match.total_steps == 1 else "match"
+        return f"{format_count(match.total_steps, 'step')} {verb} model {match.model}"
+    if outcome.verdict == "inconclusive" and match.next_at:
+        return f"no match was found for {match.next_at}, but {outcome.reason}"
+    return outcome.reason
+
+
+def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose: bool = False) -> Summary:
+    """Build the short report: the verdict, the disagreement, and the end of the longest matching prefix."""
+    headline = format_trace_headline(outcome)
+    if not any(name.rstrip("/") in headline for name in names):
+        headline = f"{' '.join(names)}: {headline}"
+    return Summary(
+        get_first_word(outcome),
+        sanitize_line(headline),
+        details=(*_describe_findings(outcome), *describe_match(outcome)),
+        print_body=partial(_show_steps, outcome=outcome, verbose=verbose) if outcome.findings else None,
+        caveats=tuple(Field("Note", remark) for remark in outcome.remarks),
+        statistics=Field(
+            "Searched", f"{format_count(outcome.match.states, 'state')}, {format_duration(outcome.seconds)}"
+        ),
+    )
+
+
+def _describe_findings(outcome: ModelTraceOutcome) -> Iterator[Field]:
+    for number, finding in enumerate(outcome.findings):
+        if number:
+            yield Field("Also", finding.observed)
+        if isinstance(finding.detail, StepRejected):
+            yield from (
+                Field("Reason", abbreviate(text, _MAX_VALUE_CHARS)) for text in finding.detail.reasons
+            )
+            yield Field("Enabled", ", ".join(finding.detail.alternatives) or "no step")
+        elif finding.allowed and not number:
+            yield Field("Expected", finding.allowed)
+
+
+def describe_match(outcome: ModelTraceOutcome) -> Iterator[Field]:
+    """Yield the model, the length of the matching prefix, the inferred steps and the properties that hold."""
+    match = outcome.match
+    yield Field("Model", format_title(match.model, match.bounds, match.variants))
+    if outcome.verdict != "conforms":
+        yield Field("Matched", f"{match.matched_steps:,} of {format_count(match.total_steps, 'step')}")
+    if match.inferred_steps:
+        yield Field(
+            "Inferred", ", ".join(f"{count:,} × {name}" for name, count in match.inferred_steps.items())
+        )
+    if outcome.verdict == "conforms" and (
+        held := [result.property.name for result in outcome.properties[1:]]
+    ):
+        yield Field("Holds", join_with_and(held))
+
+
+def _show_steps(console: Console, outcome: ModelTraceOutcome, *, verbose: bool) -> None:
+    """Print the steps that lead up to the first finding and, if ``verbose``, the state after them."""
+    match = outcome.match
+    steps = match.last_steps if verbose else match.last_steps[-_BRIEF_STEPS:]
+    if steps:
+        print_wrapped(console, Text("Last matching steps:", style="dim"))
+    width = max((len(step.at or "(inferred)") for step in steps), default=0)
+    for step in steps:
+        line = Text(f"{sanitize_line(step.at) or '(inferred)':<{width}}  ", style="cyan")
+        print_wrapped(console, line.append(sanitize_line(step.step), style="default"), indent=4, hanging=2)
+    if verbose:
+        print_heading(console, "State", "after these steps")
+        for label, value in match.state.items():
+            print_wrapped(console, Text(sanitize_line(f"{label} = {value}")), hanging=2)
+
+
+def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage:
+    """Replace the wording for ensembles in an HTML report, and add the model and the matching prefix."""
+    headline = sanitize_line(format_trace_headline(outcome))
+    facts = tuple(sanitize_line(str(field)) for field in describe_match(outcome))
+    return replace(
+        page,
+        verdict=outcome.verdict,
+        title=headline,
+        summary=(*facts, *outcome.remarks),
+        diagram=page.diagram and replace(page.diagram, notes=facts),
+    )
+
+
+def build_match_document(match: TraceMatch) -> dict[str, Any]:
+    """Build the JSON object for the longest matching prefix."""
+    return asdict(match) | {
+        "last_steps": [{"step": step.step, "at": step.at or None} for step in match.last_steps],
+        "next_at": match.next_at or None,
+    }

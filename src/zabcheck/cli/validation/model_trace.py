@@ -1,0 +1,96 @@
+"""The options of ``zabcheck validate --model``, which validates a trace against a model."""
+
+from __future__ import annotations
+
+from itertools import takewhile
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.api import validate_trace
+from zabcheck.argument_types import IntegerParser, parse_seconds
+from zabcheck.checker.errors import UsageError
+from zabcheck.cli.arguments import add_option, get_scope_overrides
+from zabcheck.cli.exit_status import redraw_status_line
+from zabcheck.option_parsing import parse_limits
+from zabcheck.traces.log_entry import MatchOptions
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.cli.arguments import CommandParser
+    from zabcheck.cli.signals import InterruptHandler
+    from zabcheck.traces.results.outcome import Outcome
+
+# By argparse destination.
+MODEL_ONLY_OPTIONS = ("variant", "unlogged", "logged", "clock_skew", "max_states")
+# Options for recordings of ZooKeeper, with their defaults. A model's scope may use these names.
+ENSEMBLE_ONLY_OPTIONS: dict[str, Any] = {
+    "release": None,
+    "config": None,
+    "redact": False,
+    "follow": False,
+    "recipe": (),
+}
+
+
+def add_model_options(parser: CommandParser) -> None:
+    """Add ``--model`` and the options that depend on it."""
+    group = parser.add_argument_group(
+        "traces of a model", "With --model, each PATH is a step log, and the model's bounds are options too."
+    )
+    add_option(group, "--model MODEL", "validate against this Python file or built-in model")
+    add_option(group, "--variant --bug NAME...", "enable this variant of the model (repeatable)")
+    help_text = "also infer missing steps of this action, or of `all` (default: the actions that no line has)"
+    add_option(group, "--unlogged ACTION...", help_text)
+    add_option(group, "--logged ACTION...", "never infer steps of this action, or of `all` (repeatable)")
+    help_text = "do not order lines of different nodes whose times differ by at most this much (default: 0)"
+    add_option(group, "--clock-skew S", help_text, type=parse_skew)
+    help_text = "maximum number of states to search (default: about 200,000 without a further match)"
+    add_option(group, "--max-states N", help_text, type=IntegerParser(1))
+
+
+def parse_skew(text: str) -> float:
+    return 0 if text and not text.strip("0.") else parse_seconds(text)
+
+
+def find_model_option(arguments: Sequence[str]) -> str | None:
+    """Return the value of the last ``--model``, which must be known before the scope options can be parsed."""
+    words, model = list(takewhile("--".__ne__, arguments)), None
+    for word, following in zip(words, [*words[1:], "-"], strict=False):
+        if word.startswith("--model="):
+            model = word.removeprefix("--model=")
+        elif word == "--model" and not following.startswith("-"):
+            model = following
+    return model
+
+
+def reject_ensemble_options(parser: CommandParser, arguments: Sequence[str]) -> None:
+    """Raise `UsageError` for an option that applies only to ZooKeeper, unless the model's scope has its name."""
+    known = {name for action in parser.option_actions for name in action.option_strings}
+    for word in takewhile("--".__ne__, arguments):
+        name = word.partition("=")[0]
+        if name.startswith("--") and name[2:] in ENSEMBLE_ONLY_OPTIONS and name not in known:
+            raise UsageError(
+                f"--model cannot be combined with {name}", hint=f"{name} applies to recordings of ZooKeeper"
+            )
+
+
+def validate_with_model(
+    model: Model[Any], paths: Sequence[str], args: argparse.Namespace, interrupts: InterruptHandler
+) -> Outcome:
+    """Validate the trace in ``paths``. Ctrl-C ends the search with a partial result."""
+    with interrupts:
+        listener = interrupts.wrap_listener(redraw_status_line)
+        try:
+            return validate_trace(
+                paths,
+                model,
+                get_scope_overrides(args),
+                args.variant,
+                MatchOptions(tuple(args.unlogged), tuple(args.logged), args.clock_skew or 0),
+                parse_limits(vars(args)),
+                lambda: listener("matching steps"),
+            )
+        finally:
+            redraw_status_line("")

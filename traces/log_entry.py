@@ -1,0 +1,88 @@
+"""The entries of a step log: the steps of a user's implementation as JSON values, not yet resolved against a model."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.errors import UsageError
+
+if TYPE_CHECKING:
+    from zabcheck.checker.exploration.problem import StopSearch
+    from zabcheck.traces.event import Base, Recording
+
+ALL_ACTIONS = "all"
+
+
+class Rendered(str):
+    """A value in the form in which zabcheck displays it, as found in an exported trace."""
+
+    __slots__ = ()
+
+
+class Pairs(list[Any]):
+    """A map as a list of ``[key, value]`` pairs, whose keys need not be strings."""
+
+
+class EntryKind(Enum):
+    """The number of model steps that an entry stands for."""
+
+    STEP = auto()  # one step of the named action
+    OBSERVATION = auto()  # none; the entry only has state fields
+    UNNAMED_STEP = auto()  # one step of any action, or a stuttering step
+
+
+@dataclass(slots=True)
+class LogEntry:
+    """One line of a step log, or one state of an ITF trace."""
+
+    file: str
+    at: str
+    kind: EntryKind
+    action: str = ""
+    # By name or by position; `None` if the entry does not list them.
+    arguments: dict[str, Any] | list[Any] | None = None
+    # Observed fields of the state after the step.
+    state: dict[str, Any] = field(default_factory=dict)
+    node: Any = None
+    time: Any = None
+    choices: tuple[int, ...] | None = None
+    other_keys: dict[str, Any] = field(default_factory=dict)
+
+
+@dataclass
+class StepLog:
+    """The content of the files of one trace."""
+
+    # In file order.
+    entries: list[LogEntry] = field(default_factory=list)
+    # Names the model and scope of an exported trace.
+    header: Recording | None = None
+    # Whether the format lists every step, so that none is inferred by default.
+    is_complete: bool = False
+    # Set instead of `entries` for event files that do not give the order of their tracks' steps.
+    unordered_events: list[Base] = field(default_factory=list)
+    # Set if a limit ended the reading; there are then no entries.
+    stop: StopSearch | None = None
+    lines_without_step: int = 0
+    files_without_step: list[str] = field(default_factory=list)
+    # Files in a directory or archive that were not read, because of their names.
+    skipped_files: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class MatchOptions:
+    """Which steps a log may omit, and how far its clocks may differ.
+
+    By default, the actions that occur nowhere in the log may be inferred. ``unlogged`` adds actions, and ``logged``
+    removes some. Either may contain `ALL_ACTIONS`, which a name in the other overrides.
+    """
+
+    unlogged: tuple[str, ...] = ()
+    logged: tuple[str, ...] = ()
+    clock_skew: float = 0
+
+    def __post_init__(self) -> None:
+        if type(self.clock_skew) not in (int, float) or not self.clock_skew >= 0:
+            raise UsageError(f"clock_skew must be a number of at least 0, not {self.clock_skew!r}")

@@ -1,0 +1,147 @@
+"""The entry point for validating a trace against a model: one that the caller names, or a built-in one.
+
+A trace is data. It may name a built-in model, but it never causes a file to be imported.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.scope import format_flag, list_options
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.query import collect_explicit_values
+from zabcheck.checker.suggestions import require_known
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.source import escape_unprintable, source_from_file
+from zabcheck.model import MODEL_NAMES, shipped
+from zabcheck.traces.ingest.inputs import expand_inputs
+from zabcheck.traces.readers.step_log import (
+    LINE_HINT,
+    TRACE_FILE_PATTERN,
+    is_exported_itf,
+    looks_like_step_log,
+    read_step_log,
+)
+from zabcheck.traces.step_matching.adapter import DEFAULT_MAX_STATES, validate_step_recording
+from zabcheck.traces.step_matching.log_outcome import build_log_outcome
+from zabcheck.traces.step_matching.log_validation import LogValidation
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.event import Recording
+    from zabcheck.traces.log_entry import MatchOptions, StepLog
+    from zabcheck.traces.results.outcome import Outcome
+
+
+def open_step_log(paths: Iterable[str], poll: Callable[[], None]) -> StepLog:
+    """Read the trace in ``paths``: files, directories, archives, or ``-`` for standard input.
+
+    Raises:
+        UsageError: a file is unreadable or malformed, or there is no step.
+    """
+    names, errors, skipped = list(paths), list[str](), []
+    sources: dict[str, Source] = {}
+    for name in names:
+        for source in expand_inputs([name], errors):
+            is_member = source.name.startswith(escape_unprintable(str(Path(name))).rstrip("/") + "/")
+            if is_member and (source.basename.startswith(".") or not TRACE_FILE_PATTERN.search(source.name)):
+                skipped.append(source.name)
+            else:
+                sources.setdefault(os.path.realpath(source.name), source)
+    if errors:
+        raise UsageError(errors[0])
+    log = read_step_log(sources.values(), poll)
+    if not (log.entries or log.unordered_events or log.stop):
+        inputs = ", ".join(f"'{name}'" for name in names)
+        if log.lines_without_step:
+            raise UsageError(f"no line of {inputs} has the key 'action'", hint=LINE_HINT)
+        hint = "only files named *.jsonl, *.ndjson, *.json or *.log are read from a directory"
+        raise UsageError(f"no steps found in {inputs or 'the trace'}", hint=hint if skipped else LINE_HINT)
+    log.skipped_files = skipped
+    return log
+
+
+def require_no_step_log(paths: Iterable[str]) -> None:
+    """Raise `UsageError` if one of the regular files in ``paths`` is a step log, which needs a model."""
+    with suppress(UnreadableError):
+        names = [path for path in paths if path != "-" and not Path(path).is_fifo()]
+        for source in expand_inputs(names, []):
+            if looks_like_step_log(source):
+                raise UsageError(
+                    f"'{source.name}' is a trace of a model, but no model was given",
+                    hint="give the model's Python file with `--model FILE`",
+                )
+
+
+def find_itf_model(paths: Sequence[str]) -> Model[Any] | None:
+    """Return the built-in model that an exported ITF trace names, or ``None`` if ``paths`` is not one such file."""
+    if len(paths) != 1 or not paths[0].endswith((".json", ".json.gz")) or not os.path.isfile(paths[0]):  # noqa: PTH113 - never raises
+        return None
+    source = source_from_file(Path(paths[0]))
+    header = read_step_log([source], lambda: None).header if is_exported_itf(source) else None
+    return load_recorded_model(header) if header else None
+
+
+def load_recorded_model(header: Recording) -> Model[Any]:
+    """Return the built-in model that an exported trace names. Raise `UsageError` if the trace is of a user's model."""
+    if header.builtin is False or header.model not in MODEL_NAMES:
+        raise UsageError(
+            f"{header.at or 'the recording'}: the trace is of the user-defined model '{header.model}'",
+            hint="give the model's Python file with `--model FILE`",
+        )
+    return shipped(header.model)
+
+
+def merge_recorded_scope(
+    header: Recording | None, model: Model[Any], scope: object, variants: Sequence[str]
+) -> tuple[object, Sequence[str]]:
+    """Return the scope and variants for a trace: the caller's where given, and otherwise the recorded ones."""
+    if header is None or header.model is None:
+        return scope, variants
+    at = header.at or "the recording"
+    if header.model != model.name:
+        raise UsageError(
+            f"{at}: the trace is of model '{header.model}', but --model defines '{model.name}'",
+            hint="give the model that produced the trace",
+        )
+    given = dict(scope) if isinstance(scope, Mapping) else collect_explicit_values(model, scope)
+    try:
+        for name in header.bounds:
+            require_known(
+                name, [f.name for f in list_options(model.scope)], "option", f"model '{model.name}'"
+            )
+        for name in () if variants else header.variants:
+            require_known(name, model.variants, "variant", f"model '{model.name}'")
+    except UsageError as error:
+        raise UsageError(f"{at}: {error.message}", hint=error.hint) from None
+    if missing := [format_flag(name) for name in header.file_options if name not in given]:
+        raise UsageError(
+            f"{at}: the trace was recorded with {missing[0]} FILE",
+            hint=f"repeat that option after `--model {model.name}`",
+        )
+    return header.bounds | given, variants or header.variants
+
+
+def validate_step_log(query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> Outcome:
+    """Validate a trace against the model, scope and limits of ``query``. ``poll`` may raise `StopSearch`."""
+    if log.unordered_events:
+        if options.unlogged:
+            raise UsageError(
+                "--unlogged does not apply to this event file",
+                hint="mark an unobserved step by skipping its sequence number",
+            )
+        limits = query.options.limits
+        limits = replace(limits, states=limits.states or DEFAULT_MAX_STATES)
+        return validate_step_recording(query.model, log.unordered_events, limits, query.varied_scope)
+    validation = LogValidation(query, log, options, poll)
+    validation.run()
+    return build_log_outcome(validation)

@@ -1,0 +1,223 @@
+"""Reads the traces that are validated against a model: step logs in JSON Lines, ITF traces and event files."""
+
+from __future__ import annotations
+
+import json
+import re
+from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from msgspec import structs
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.format_versions import TOOL_KEY
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.source import read_whole
+from zabcheck.input_limits import ITF_FILE_SIZE, JSON_LINE_LENGTH
+from zabcheck.traces import jsonl
+from zabcheck.traces.event import Recording, Step
+from zabcheck.traces.log_entry import EntryKind, LogEntry, Rendered, StepLog
+from zabcheck.traces.readers.itf import read_itf_log
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.event import Base
+
+HEAD_BYTES = 1 << 16
+POLL_INTERVAL = 1024  # lines
+# The files that are read from a directory or archive, including rotated and compressed ones.
+TRACE_FILE_PATTERN = re.compile(
+    r"\.(?:jsonl|ndjson|json|log)(?:[._-][0-9][\w.:-]*)?(?:\.gz)?$", re.IGNORECASE
+)
+LINE_HINT = 'write one JSON object per line, such as {"action": "grant", "args": {"client": 1}}'
+_ITF_START = re.compile(rb'\{\s*"(?:#meta|vars|params|states)"\s*:')
+_ACTION_KEY = re.compile(rb'^[ \t]*\{.*"action"\s*:', re.MULTILINE)
+
+
+def read_step_log(sources: Iterable[Source], poll: Callable[[], None]) -> StepLog:
+    """Read the files of one trace. ``poll`` is called periodically, and may raise `StopSearch` to stop reading.
+
+    Raises:
+        UsageError: a file is malformed, or an exported or ITF trace is combined with other files.
+    """
+    log, event_files, whole_traces, count = StepLog(), [], [], 0
+    for count, source in enumerate(sources, 1):  # noqa: B007 - the last value is used
+        head = _read_head(source)
+        first = _parse_first_line(head)
+        if ({"kind", "track", "seq"} <= first.keys() and "action" not in first) or _is_event_header(head):
+            event_files.append(source)
+        elif _ITF_START.match(head) and "action" not in first:
+            whole_traces.append(source)
+        else:
+            before = len(log.entries)
+            try:
+                _read_lines(source, log, poll)
+            except StopSearch as stop:
+                return StepLog(stop=stop)
+            if len(log.entries) == before:
+                log.files_without_step.append(source.name)
+    if (whole_traces and count > 1) or 0 < len(event_files) < count:
+        raise UsageError(
+            f"'{(whole_traces or event_files)[0].name}' is a whole trace, and cannot be merged with other files",
+            hint="validate it alone, or use --each",
+        )
+    if whole_traces:
+        return read_itf_log(
+            read_whole(whole_traces[0], ITF_FILE_SIZE).removeprefix(BOM_UTF8), whole_traces[0].name
+        )
+    return _read_event_files(event_files) if event_files else log
+
+
+def looks_like_step_log(source: Source) -> bool:
+    """Return whether the file is an ITF trace, or has a JSON object with the key ``action`` near its start."""
+    head = _read_head(source)
+    return bool(_ACTION_KEY.search(head) or _ITF_START.match(head))
+
+
+def is_exported_itf(source: Source) -> bool:
+    """Return whether the file is an ITF trace that zabcheck wrote."""
+    head = _read_head(source)
+    return bool(_ITF_START.match(head)) and f'"{TOOL_KEY}"'.encode() in head
+
+
+def _read_head(source: Source) -> bytes:
+    with source.open() as stream:
+        return stream.read(HEAD_BYTES).removeprefix(BOM_UTF8).lstrip()
+
+
+def _is_event_header(head: bytes) -> bool:
+    """Recognize an exported trace whose header, which holds the initial state, is longer than `HEAD_BYTES`."""
+    return head.startswith(b'{"kind":"recording","track":')
+
+
+def _parse_first_line(head: bytes) -> dict[str, Any]:
+    with suppress(ValueError, RecursionError):
+        if isinstance(first := json.loads(head.partition(b"\n")[0]), dict):
+            return first
+    return {}
+
+
+def _iter_lines(source: Source) -> Iterator[tuple[str, bytes]]:
+    """Yield the location and content of each line that is not blank."""
+    with source.open() as stream:
+        for number, line in enumerate(iter(lambda: stream.readline(JSON_LINE_LENGTH.maximum), b""), 1):
+            at = f"{source.name}:{number}"
+            if len(line) == JSON_LINE_LENGTH.maximum:
+                raise UnreadableError(at, None, JSON_LINE_LENGTH.describe_excess("the line"))
+            if line.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+                raise UnreadableError(at, None, "the file is UTF-16 text", hint="convert it to UTF-8")
+            if line := line.removeprefix(BOM_UTF8).strip():
+                yield at, line
+
+
+def _read_lines(source: Source, log: StepLog, poll: Callable[[], None]) -> None:
+    for count, (at, line) in enumerate(_iter_lines(source)):
+        if count % POLL_INTERVAL == 0:
+            poll()
+        if entry := _parse_entry(_parse_object(line, at), source.name, at):
+            log.entries.append(entry)
+        else:
+            log.lines_without_step += 1
+
+
+def _parse_object(line: bytes, at: str) -> dict[str, Any]:
+    # A logger's own keys may hold NaN or invalid UTF-8, which msgspec rejects.
+    try:
+        fields = json.loads(line.decode("utf-8", "replace"), strict=False)
+    except json.JSONDecodeError as error:
+        is_cut_off = line.startswith(b'{"') and not line.endswith(b"}")
+        hint = "if the writer was killed in the middle of this line, delete it" if is_cut_off else LINE_HINT
+        reason = f"invalid JSON in column {error.colno}: {error.msg.removesuffix(' at')}"
+        raise UnreadableError(at, None, reason, hint=hint) from None
+    except (ValueError, RecursionError):
+        raise UnreadableError(at, None, "a value is too large or nested too deeply") from None
+    if not isinstance(fields, dict):
+        raise UnreadableError(at, None, "the line is not a JSON object", hint=LINE_HINT)
+    return fields
+
+
+def _parse_entry(fields: dict[str, Any], file: str, at: str) -> LogEntry | None:
+    """Return the entry of a line, or ``None`` for an ordinary log message."""
+    action, arguments, state = (fields.pop(key, None) for key in ("action", "args", "state"))
+    if action is None or action == "":
+        if key := next((key for key in fields if is_misspelling(key, "action")), None):
+            raise UnreadableError(at, None, f"unknown key '{key}'", hint="did you mean 'action'?")
+        if isinstance(arguments, dict) and arguments:
+            raise UnreadableError(at, None, "the line has 'args' but no 'action'", hint=LINE_HINT)
+        if not (isinstance(state, dict) and state):
+            return None
+    elif not isinstance(action, str):
+        raise UnreadableError(at, None, "'action' must be a string", hint=LINE_HINT)
+    if state is not None and not isinstance(state, dict):
+        raise UnreadableError(
+            at, None, "'state' must be an object", hint='name each field, as in "state": {"role": "leader"}'
+        )
+    if arguments is not None and not isinstance(arguments, (dict, list)):
+        arguments = [arguments]
+    kind = EntryKind.STEP if action else EntryKind.OBSERVATION
+    node, time = fields.pop("node", None), fields.pop("time", None)
+    return LogEntry(file, at, kind, action or "", arguments or None, state or {}, node, time, None, fields)
+
+
+def is_misspelling(key: str, name: str) -> bool:
+    """Return whether ``key`` differs from ``name`` only in case and separators, or by one edit in a long name."""
+    if key == name or abs(len(key) - len(name)) > 3:
+        return False
+    left, right = (word.casefold().replace("_", "").replace("-", "") for word in (key, name))
+    if left == right or len(right) < 4:
+        return left == right
+    start = next((i for i, (a, b) in enumerate(zip(left, right, strict=False)) if a != b), None)
+    if start is None:
+        return abs(len(left) - len(right)) == 1
+    left, right = left[start:], right[start:]
+    is_swap = left[2:] == right[2:] and left[:2] == right[1::-1]
+    return is_swap or left[1:] in (right, right[1:]) or left == right[1:]
+
+
+def _read_event_files(sources: list[Source]) -> StepLog:
+    events: list[Base] = [
+        structs.replace(jsonl.decode_line(line, at), at=at)
+        for source in sources
+        for at, line in _iter_lines(source)
+    ]
+    return convert_events(events, sources[0].name)
+
+
+def convert_events(events: list[Base], file: str) -> StepLog:
+    """Convert recorded model steps. They become entries if every step has its position in the run."""
+    headers = [event for event in events if isinstance(event, Recording)]
+    others = [event for event in events if not isinstance(event, Recording)]
+    if sum(header.model is not None for header in headers) > 1 and any(
+        h.builtin is not None for h in headers
+    ):
+        raise UsageError(
+            f"{headers[1].at}: a second exported trace starts here",
+            hint="validate each trace alone, or use --each",
+        )
+    log = StepLog(header=next(iter(headers), None), is_complete=True)
+    steps = {event.position: event for event in others if isinstance(event, Step) and event.transition}
+    if steps.keys() != set(range(len(others))):
+        log.unordered_events = others
+        return log
+    if log.header and log.header.initial:
+        state = {label: Rendered(text) for label, text in log.header.initial.items()}
+        log.entries.append(LogEntry(file, log.header.at or "the header", EntryKind.OBSERVATION, state=state))
+    for step in (steps[position] for position in range(len(steps))):
+        arguments = {name: Rendered(text) for name, text in step.arguments.items()}
+        state = {label: Rendered(text) for label, text in step.seen.items()}
+        log.entries.append(
+            LogEntry(
+                file,
+                step.at or f"step {step.position}",
+                EntryKind.STEP,
+                step.transition or "",
+                arguments,
+                state,
+                choices=step.choices,
+            )
+        )
+    return log

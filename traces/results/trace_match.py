@@ -1,0 +1,49 @@
+"""The outcome of validating a step log against a model."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from zabcheck.traces.results.outcome import Outcome
+
+
+class MatchedStep(NamedTuple):
+    """One step of the run that matches a trace."""
+
+    step: str
+    """the transition with its arguments"""
+    at: str
+    """the file and line; empty for an inferred step"""
+
+
+@dataclass(frozen=True)
+class TraceMatch:
+    """The longest prefix of a trace that a run of the model matches."""
+
+    model: str
+    bounds: dict[str, int | str]
+    variants: tuple[str, ...]
+    total_steps: int
+    """the number of logged steps"""
+    matched_steps: int
+    """the number of those in the prefix"""
+    inferred_steps: dict[str, int]
+    """the number of unlogged steps in the run, by action"""
+    unlogged: tuple[str, ...]
+    """the actions that the search was allowed to infer"""
+    last_steps: tuple[MatchedStep, ...]
+    """the steps that lead up to the first finding or, without one, to the end of the prefix"""
+    state: dict[str, str]
+    """the formatted fields of the state after `last_steps`"""
+    next_at: str
+    """the file and line of the first entry that the run does not match; empty if it matches all"""
+    states: int
+    """the number of states that were searched"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ModelTraceOutcome(Outcome):
+    """An `Outcome` with the run of the model that was found."""
+
+    match: TraceMatch

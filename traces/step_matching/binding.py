@@ -1,0 +1,305 @@
+"""Resolves the names in a step log against a model: actions to transition instances, and state keys to fields."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from zabcheck.checker.dsl.values import Exact, explain_invalid_value, render
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.suggestions import MAX_LISTED_NAMES, format_suggestion
+from zabcheck.traces.log_entry import EntryKind, Pairs, Rendered
+from zabcheck.traces.readers.step_log import is_misspelling
+from zabcheck.traces.step_matching.json_values import Item, format_logged, matches, matches_key
+from zabcheck.traces.step_matching.tracks import suggest_known
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.evaluation.evaluator import Evaluator
+    from zabcheck.traces.log_entry import LogEntry
+
+# Loggers write these keys, so they are never taken for arguments.
+LOGGER_KEYS = frozenset(
+    {"msg", "message", "level", "logger", "name", "thread", "pid", "source", "caller", "ts"}
+)
+# Other names that users try for the keys of the format.
+KEY_SYNONYMS = {
+    "args": ("arguments", "params", "parameters"),
+    "state": ("fields", "seen", "observed", "vars"),
+}
+_PATH_PART = re.compile(r"[^.\[\]]+")
+
+
+@dataclass(slots=True)
+class BoundEntry:
+    """A log entry with the transition instances that it may be, and the fields that it observes."""
+
+    entry: LogEntry
+    arguments: dict[str, Any]
+    candidates: tuple[Instance, ...]
+    # (field index, logged value)
+    observations: list[tuple[int, Any]]
+
+
+class _Parameter:
+    """The instances of one transition, indexed by the value of one parameter."""
+
+    def __init__(self, instances: list[Instance], position: int) -> None:
+        groups: dict[Any, tuple[Any, set[int]]] = {}
+        for number, instance in enumerate(instances):
+            value = instance.arguments[position]
+            key = id(value) if explain_invalid_value(value) else Exact((value,))
+            groups.setdefault(key, (value, set()))[1].add(number)
+        self._groups = list(groups.values())
+        self.values = [value for value, _ in self._groups]
+        # Large domains are ranges of numbers or names, which must not be scanned for each line.
+        self._selected: dict[str, set[int]] = {}
+        if len(kinds := set(map(type, self.values))) == 1 and kinds <= {int, str}:
+            self._selected = {repr(value): numbers for value, numbers in self._groups}
+
+    def select(self, logged: Any) -> set[int]:
+        """Return the numbers of the instances whose argument matches ``logged``."""
+        key = repr(logged)
+        if key not in self._selected:
+            self._selected[key] = {
+                n for value, numbers in self._groups if matches(logged, value) for n in numbers
+            }
+        return self._selected[key]
+
+
+class _Subtree(NamedTuple):
+    """A record or a dict with fixed keys in the state."""
+
+    label: str
+    proxy: Any  # of the first initial state; gives the values of constant fields
+    children: dict[Any, _Subtree | int]  # a field is given by its index
+
+
+class EntryBinder:
+    """Resolves log entries. Raises `UsageError`, with the entry's location, for a name that the model lacks."""
+
+    def __init__(self, evaluator: Evaluator) -> None:
+        self._evaluator = evaluator
+        self._model = evaluator.model
+        self.instances: dict[str, list[Instance]] = {
+            name: [] for name, transition in self._model.transitions.items() if not transition.is_constraint
+        }
+        for instance in evaluator.selection.transitions:
+            self.instances[instance.name].append(instance)
+        self._parameters: dict[str, dict[str, _Parameter]] = {}
+        self._candidates: dict[tuple[str, str], tuple[Instance, ...]] = {}
+        self._checked_keys: set[tuple[Any, ...]] = set()
+        self._indexes = {field.label: i for i, field in enumerate(evaluator.schema.fields[:-1])}
+        self._root = _Subtree("", evaluator.load_proxy(evaluator.initial[0]), {})
+        for index, field in enumerate(evaluator.schema.fields[:-1]):
+            self._add_field(field.path, index)
+        self._resolved_keys: dict[tuple[int, str], _Subtree | int | None] = {}
+        # Top-level keys of lines that name a state field, and so were probably meant to be inside "state".
+        self.ignored_fields: dict[str, None] = {}
+
+    def _add_field(self, path: tuple[Any, ...], index: int) -> None:
+        node: Any = self._root
+        for part in path[:-1]:
+            if part not in node.children:
+                proxy = (
+                    getattr(node.proxy, part) if dataclasses.is_dataclass(node.proxy) else node.proxy[part]
+                )
+                label = f"{node.label}.{part}" if isinstance(part, str) else f"{node.label}[{part}]"
+                node.children[part] = _Subtree(label.removeprefix("."), proxy, {})
+            node = node.children[part]
+        node.children[path[-1]] = index
+
+    def bind(self, entry: LogEntry) -> BoundEntry:
+        arguments: dict[str, Any] = {}
+        candidates = self._evaluator.selection.transitions if entry.kind is EntryKind.UNNAMED_STEP else ()
+        try:
+            if entry.kind is EntryKind.STEP:
+                arguments = self._name_arguments(entry)
+                candidates = self._find_candidates(entry, arguments)
+            return BoundEntry(
+                entry, arguments, candidates, list(self._observe(self._root, entry.state, entry.at))
+            )
+        except RecursionError:
+            raise UsageError(f"{entry.at}: a value is nested too deeply") from None
+
+    # Actions and arguments
+
+    def _get_parameters(self, entry: LogEntry) -> dict[str, _Parameter]:
+        action = entry.action
+        if action not in self._parameters:
+            if action not in self.instances:
+                raise UsageError(
+                    f"{entry.at}: model '{self._model.name}' has no action '{action}'",
+                    hint=suggest_known(action, self.instances),
+                )
+            if not (instances := self.instances[action]):
+                raise UsageError(
+                    f"{entry.at}: action '{action}' has no instance within the bounds",
+                    hint="set the model's options to match the system that wrote the trace",
+                )
+            names = instances[0].named_arguments
+            self._parameters[action] = {name: _Parameter(instances, i) for i, name in enumerate(names)}
+        return self._parameters[action]
+
+    def _name_arguments(self, entry: LogEntry) -> dict[str, Any]:
+        """Return the logged arguments by parameter name, from ``args`` or else top-level keys, and from ``node``."""
+        parameters, given = self._get_parameters(entry), entry.arguments
+        self._check_other_keys(entry, parameters)
+        if isinstance(given, list):
+            if len(given) != len(parameters):
+                raise UsageError(
+                    f"{entry.at}: action '{entry.action}' has the parameters ({', '.join(parameters)}), "
+                    f"but the arguments are {format_logged(given)}",
+                    hint="list every argument, or give 'args' as an object",
+                )
+            return dict(zip(parameters, given, strict=True))
+        if given is None:
+            keys = {**entry.other_keys, "node": entry.node} if entry.node is not None else entry.other_keys
+            given = {name: keys[name] for name in parameters if name in keys and name not in LOGGER_KEYS}
+        if unknown := next((name for name in given if name not in parameters), None):
+            raise UsageError(
+                f"{entry.at}: action '{entry.action}' has no parameter '{unknown}'",
+                hint=suggest_known(unknown, parameters) or "the action takes no arguments",
+            )
+        actor = None if self._model.transitions[entry.action].environment else next(iter(parameters), None)
+        if actor is None or actor in given or entry.node is None:
+            return given
+        # A node that is no actor, such as a host name, is only a label. A number out of range is an error.
+        is_number = type(entry.node) is type(parameters[actor].values[0]) is int
+        return {actor: entry.node, **given} if is_number or parameters[actor].select(entry.node) else given
+
+    def _check_other_keys(self, entry: LogEntry, parameters: dict[str, _Parameter]) -> None:
+        """Reject an extra key that is a misspelling, because ignoring it would silently weaken the validation."""
+        signature = (entry.action, entry.arguments is None, not entry.state, *entry.other_keys)
+        if signature in self._checked_keys:
+            return
+        self._checked_keys.add(signature)
+        for key, value in entry.other_keys.items():
+            wanted = []
+            if entry.arguments is None and key not in parameters and key not in LOGGER_KEYS:
+                missing = parameters.keys() - entry.other_keys.keys()
+                wanted += [name for name in missing if is_misspelling(key, name)]
+            for name, is_absent, known in (
+                ("args", entry.arguments is None, parameters),
+                ("state", not entry.state, self._root.children),
+            ):
+                if is_absent and (is_misspelling(key, name) or key in KEY_SYNONYMS[name]):
+                    names = (
+                        [re.split(r"[.\[]", inner)[0] for inner in value] if isinstance(value, dict) else []
+                    )
+                    is_argument_list = (
+                        name == "args" and isinstance(value, list) and 0 < len(value) == len(known)
+                    )
+                    if any(inner in known for inner in names) or (is_argument_list and key != "tags"):
+                        wanted.append(name)
+            if wanted:
+                raise UsageError(f"{entry.at}: unknown key '{key}'", hint=f"did you mean '{wanted[0]}'?")
+            if key in self._root.children and key not in (*parameters, *LOGGER_KEYS):
+                self.ignored_fields[key] = None
+
+    def _find_candidates(self, entry: LogEntry, arguments: dict[str, Any]) -> tuple[Instance, ...]:
+        key = (entry.action, repr(arguments))
+        if key not in self._candidates:
+            instances, selections = self.instances[entry.action], []
+            for name, logged in arguments.items():
+                parameter = self._parameters[entry.action][name]
+                selections.append(parameter.select(logged))
+                if not selections[-1]:
+                    text = format_logged(logged)
+                    raise UsageError(
+                        f"{entry.at}: action '{entry.action}' has no instance with {name} = {text}",
+                        hint=_suggest_value(text, parameter.values),
+                    )
+            numbers = (
+                sorted(set.intersection(*sorted(selections, key=len)))
+                if selections
+                else range(len(instances))
+            )
+            self._candidates[key] = tuple(instances[number] for number in numbers)
+        return self._candidates[key]
+
+    # State fields
+
+    def _observe(self, node: _Subtree | int, logged: Any, at: str) -> Iterator[tuple[int, Any]]:
+        """Yield the field index and logged value of each field that ``logged`` observes at or below ``node``."""
+        if isinstance(node, int):
+            yield node, logged
+            return
+        if isinstance(logged, (dict, Pairs)):
+            pairs = logged.items() if isinstance(logged, dict) else logged
+        elif isinstance(logged, list) and len(logged) == len(node.children):
+            is_numbered = all(type(key) is int for key in node.children)
+            keys = sorted(node.children) if is_numbered else node.children
+            for key, item in zip(keys, logged, strict=True):
+                yield from self._observe(node.children[key], item, at)
+            return
+        else:
+            raise UsageError(
+                f"{at}: state field '{node.label}' cannot be {format_logged(logged)}",
+                hint=f"log an object with keys such as '{render(next(iter(node.children)))}'",
+            )
+        for key, item in pairs:
+            if node is self._root and key in self._indexes:
+                yield self._indexes[key], item
+            elif (child := self._find_child(node, key)) is not None:
+                yield from self._observe(child, item, at)
+            else:
+                yield from self._observe_path(node, key, item, at)
+
+    def _find_child(self, node: _Subtree, key: Any) -> _Subtree | int | None:
+        cache_key = (id(node), repr(key))
+        if cache_key not in self._resolved_keys:
+            children = (child for name, child in node.children.items() if matches_key(key, name))
+            self._resolved_keys[cache_key] = next(children, None)
+        return self._resolved_keys[cache_key]
+
+    def _observe_path(self, node: _Subtree, key: Any, logged: Any, at: str) -> Iterator[tuple[int, Any]]:
+        """Handle a key that is no child of ``node``: a path such as ``servers[1].role``, a constant, or a mistake."""
+        text = format_logged(key)
+        first, *rest = _PATH_PART.findall(text) or [text]
+        child = self._find_child(node, first) if rest else None
+        label = f"{node.label}.{first}".removeprefix(".")
+        if isinstance(child, int):
+            for part in reversed(rest):
+                logged = Item(part, logged)
+            yield child, logged
+        elif child is not None:
+            yield from self._observe(child, {".".join(rest): logged}, at)
+        elif dataclasses.is_dataclass(node.proxy) and first in {
+            f.name for f in dataclasses.fields(node.proxy)
+        }:
+            if not matches(logged, constant := getattr(node.proxy, first)):
+                raise UsageError(
+                    f"{at}: the constant field '{label}' is {render(constant)}, not {format_logged(logged)}"
+                )
+        else:
+            raise UsageError(
+                f"{at}: the state has no field '{label}'",
+                hint=suggest_known(first, [render(name) for name in node.children]),
+            )
+
+
+def _suggest_value(text: str, values: list[Any]) -> str:
+    names = [render(value) for value in values]
+    listed = ", ".join(names[:MAX_LISTED_NAMES]) + ", …" * (len(names) > MAX_LISTED_NAMES)
+    # A different number more likely means a larger system than a typo.
+    suggestion = "" if re.search(r"\d", text) else format_suggestion(text, names)
+    return suggestion or f"the model has {listed}; set its options to match the system that wrote the trace"
+
+
+def decode_field(evaluator: Evaluator, index: int, value: Any, logged: Any = None) -> Any:
+    """Return a field's value as the model's functions see it: a dict for a `DictOf`, and otherwise unchanged.
+
+    An exported trace has the stored form, so the value is also unchanged if ``logged`` comes from one.
+    """
+    kind: Any = evaluator.schema.fields[index].cell
+    if not issubclass(kind, Mapping) or isinstance(logged, Rendered):
+        return value
+    cell = kind()
+    cell.value = value
+    return dict(cell.items())

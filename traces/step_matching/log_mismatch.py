@@ -1,0 +1,142 @@
+"""Explains why the next entries of a step log match no step in the furthest states that a search reached."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.values import render
+from zabcheck.checker.errors import CheckerError, UsageError
+from zabcheck.checker.evaluation.guards import find_false_guard
+from zabcheck.checker.suggestions import format_suggestion
+from zabcheck.traces.log_entry import EntryKind
+from zabcheck.traces.step_matching.json_values import find_unknown_field, format_logged, format_value
+from zabcheck.traces.step_matching.rejection import MAX_CANDIDATES, CandidateMismatch
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.log_search import LogMatcher, LogSearch, Node
+    from zabcheck.traces.step_matching.ordering import EntryOrder
+
+# The number of furthest nodes that are examined.
+MAX_NODES = 64
+
+
+@dataclass(frozen=True)
+class EntryMismatch:
+    """The entry at which a search failed, in the state that comes closest to matching it."""
+
+    node: Node
+    bound: BoundEntry
+    candidates: tuple[CandidateMismatch, ...]
+    enabled: tuple[Instance, ...]
+    # The next entries of the other tracks, which match no step either.
+    also_blocked: tuple[BoundEntry, ...]
+    # A logged or unlogged step that `require_bound` disables, so that the entry may match in a larger scope.
+    step_at_bound: Instance | None
+    # A step after which the entry would match.
+    missing_step: Instance | None
+
+
+def format_instance(instance: Instance) -> str:
+    """Format a step as ``transition(parameter=value)``."""
+    arguments = ", ".join(f"{name}={render(value)}" for name, value in instance.named_arguments.items())
+    return f"{instance.name}({arguments})"
+
+
+def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) -> EntryMismatch:
+    """Select the likeliest culprit: an entry that never matched, and then one that only differs in a few fields.
+
+    Raises:
+        UsageError: the entry misspells a field of a record.
+    """
+
+    def rank(pair: tuple[Node, int]) -> tuple[bool, bool, int]:
+        node, t = pair
+        bound = order.tracks[t][node.cut[t]]
+        counts = [
+            len([*matcher.iter_differences(after, bound)])
+            for _, after in matcher.iter_candidates(node.ids, bound)
+        ]
+        return (t, node.cut[t]) in search.matched_positions, not counts, min(counts, default=0)
+
+    pairs = [(node, t) for node in search.furthest[:MAX_NODES] for t in order.list_ready(node.cut)]
+    node, track = min(pairs, key=rank)
+    bound = order.tracks[track][node.cut[track]]
+    evaluator, enabled, missing_step = matcher.evaluator, {}, None
+    for instance in evaluator.selection.transitions:
+        with suppress(
+            CheckerError
+        ):  # a fault in a transition that the trace does not take is not its verdict
+            for _, after in matcher.iter_successors(node.ids, (instance,)):
+                enabled[id(instance)] = instance
+                if missing_step is None and any(matcher.iter_matches(after, bound)):
+                    missing_step = instance
+    return EntryMismatch(
+        node,
+        bound,
+        tuple(_explain_candidates(matcher, node.ids, bound)),
+        tuple(enabled.values()),
+        tuple(order.tracks[t][node.cut[t]] for t in order.list_ready(node.cut) if t != track),
+        _find_step_at_bound(matcher, order, search),
+        missing_step,
+    )
+
+
+def _find_step_at_bound(matcher: LogMatcher, order: EntryOrder, search: LogSearch) -> Instance | None:
+    # The last nodes have the most inferred steps, and so are the closest to a bound.
+    for node in (*search.furthest[:MAX_NODES], *search.furthest[MAX_NODES:][-MAX_NODES:]):
+        logged = (i for t in order.list_ready(node.cut) for i in order.tracks[t][node.cut[t]].candidates)
+        for instance in (*logged, *search.unlogged):
+            matcher.memoized.get_effects(instance, node.ids)  # reports an error in the transition
+            if matcher.is_at_bound(node.ids, instance):
+                return instance
+    return None
+
+
+def _explain_candidates(matcher: LogMatcher, ids: StateIds, bound: BoundEntry) -> Iterator[CandidateMismatch]:
+    """Yield the enabled step that differs in the fewest fields or, if none is enabled, the false guards."""
+    evaluator = matcher.evaluator
+    results = [
+        (step, [*matcher.iter_differences(after, bound)])
+        for step, after in matcher.iter_candidates(ids, bound)
+    ]
+    if not results:
+        state = matcher.memoized.decode_state(ids)
+        for instance in bound.candidates[:MAX_CANDIDATES]:
+            yield CandidateMismatch(format_instance(instance), find_false_guard(evaluator, state, instance))
+        return
+    step, differences = min(results, key=lambda result: len(result[1]))
+    for index, logged, value in differences:
+        unknown = find_unknown_field(logged, value)
+        if unknown and (hint := format_suggestion(*unknown)):
+            label = evaluator.schema.fields[index].label
+            raise UsageError(
+                f"{bound.entry.at}: the record in '{label}' has no field '{unknown[0]}'", hint=hint
+            )
+    yield CandidateMismatch(
+        format_instance(step.instance) if step else "",
+        None,
+        tuple(
+            (evaluator.schema.fields[index].label, *_format_distinctly(logged, value))
+            for index, logged, value in differences
+        ),
+    )
+
+
+def _format_distinctly(logged: object, value: object) -> tuple[str, str]:
+    texts = format_logged(logged), format_value(value)
+    return (repr(logged), repr(value)) if texts[0] == texts[1] else texts
+
+
+def format_entry(bound: BoundEntry) -> str:
+    """Format a logged step as ``action(parameter=value)``."""
+    if bound.entry.kind is not EntryKind.STEP:
+        return "the observed state"
+    arguments = ", ".join(f"{name}={format_logged(value)}" for name, value in bound.arguments.items())
+    return f"{bound.entry.action}({arguments})"

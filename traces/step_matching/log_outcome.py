@@ -1,0 +1,235 @@
+"""Converts the result of validating a step log to an `Outcome`."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.scope import list_main_bounds
+from zabcheck.checker.dsl.values import render
+from zabcheck.traces.event import Step, get_kind_name
+from zabcheck.traces.log_entry import EntryKind
+from zabcheck.traces.results.details.doubts import ExternalDoubt
+from zabcheck.traces.results.details.steps import ModelPropertyViolated, StepRejected
+from zabcheck.traces.results.finding import Finding
+from zabcheck.traces.results.outcome import (
+    InconclusiveCause,
+    InconclusiveReason,
+    ModelCoverage,
+    PropertyOutcome,
+    RelevantEvent,
+)
+from zabcheck.traces.results.trace_match import MatchedStep, ModelTraceOutcome, TraceMatch
+from zabcheck.traces.results.trace_property import TraceProperty
+from zabcheck.traces.step_matching.adapter import REFINEMENT_PROPERTY, STEPS_BEFORE
+from zabcheck.traces.step_matching.binding import decode_field
+from zabcheck.traces.step_matching.json_values import format_logged, format_value
+from zabcheck.traces.step_matching.log_mismatch import format_entry, format_instance
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.results.outcome import PropertyVerdict, Verdict
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.log_mismatch import EntryMismatch
+    from zabcheck.traces.step_matching.log_search import Node
+    from zabcheck.traces.step_matching.log_validation import LogValidation, Violation
+
+INFERRED_TRACK = "inferred"
+MAX_ALTERNATIVES = 12
+
+
+def build_log_outcome(validation: LogValidation) -> ModelTraceOutcome:
+    """Build the outcome of a validation that has run."""
+    run, violations, mismatch = validation.matching_run, validation.violations, validation.mismatch
+    doubt = _find_doubt(validation)
+    findings = [_build_violation_finding(validation, violation) for violation in violations]
+    if mismatch and not (doubt and violations):
+        findings.append(_build_mismatch_finding(mismatch, len(run), doubt))
+    verdict: Verdict = (
+        "violates" if violations or (mismatch and not doubt) else "inconclusive" if doubt else "conforms"
+    )
+    end = violations[0].position + 1 if violations else len(run)
+    match = _build_match(validation, run[:end])
+    context = [_build_event(run[i], i) for i in range(max(end - STEPS_BEFORE, 1), end)]
+    shown = {event.seq: event for event in (*context, *(finding.events[-1] for finding in findings))}
+    taken = {node.step.instance.name for node in run if node.step}
+    return ModelTraceOutcome(
+        verdict=verdict,
+        reason=findings[0].observed
+        if verdict == "violates"
+        else doubt or "a run of the model matches the trace",
+        inconclusive_reason=InconclusiveReason(InconclusiveCause.STEP_MATCHING, detail=doubt)
+        if verdict == "inconclusive"
+        else None,
+        properties=tuple(_list_properties(validation, match, doubt)),
+        findings=tuple(findings),
+        anomalies=(),
+        events=len(validation.log.entries),
+        kinds={get_kind_name(Step): match.total_steps},
+        tracks=dict(Counter(entry.file for entry in validation.log.entries)),
+        coverage=ModelCoverage(
+            seen=tuple(name for name in validation.binder.instances if name in taken),
+            never=tuple(name for name in validation.binder.instances if name not in taken),
+            phases=(),
+            never_in=(),
+        ),
+        seconds=time.monotonic() - validation.started,
+        shown=tuple(RelevantEvent(None, shown[seq]) for seq in sorted(shown)) if findings else (),
+        remarks=tuple(_list_remarks(validation)),
+        match=match,
+    )
+
+
+def _find_doubt(validation: LogValidation) -> str:
+    """Return the reason why the absence of a matching run is no evidence, or ``""``."""
+    if validation.stop:
+        return validation.stop.reason
+    if validation.mismatch and (instance := validation.mismatch.step_at_bound):
+        return f"the model's bounds disable {format_instance(instance)}"
+    return ""
+
+
+def _list_properties(validation: LogValidation, match: TraceMatch, doubt: str) -> Iterator[PropertyOutcome]:
+    """Yield the verdicts. A property holds only on a run that matches the whole trace."""
+    is_matched = bool(validation.matching_run) and not match.next_at and not validation.stop
+    refinement: PropertyVerdict = "holds" if is_matched else "inconclusive"
+    yield PropertyOutcome(
+        REFINEMENT_PROPERTY,
+        "violated" if validation.mismatch and not doubt else refinement,
+        match.matched_steps,
+    )
+    violated = {violation.name for violation in validation.violations}
+    for prop in validation.properties:
+        verdict: PropertyVerdict = (
+            "inconclusive" if prop.name in validation.doubtful_properties else refinement
+        )
+        yield PropertyOutcome(
+            TraceProperty(prop.name, prop.sentence, REFINEMENT_PROPERTY.needs),
+            "violated" if prop.name in violated else verdict,
+            len(validation.matching_run),
+        )
+
+
+def _build_match(validation: LogValidation, shown_run: list[Node]) -> TraceMatch:
+    query, run, order = validation.query, validation.matching_run, validation.order
+    evaluator = validation.matcher.evaluator
+    state = validation.matcher.memoized.decode_state(shown_run[-1].ids) if shown_run else ()
+    if validation.mismatch:
+        next_entries = [validation.mismatch.bound]
+    else:
+        next_entries = [order.tracks[t][run[-1].cut[t]] for t in order.list_ready(run[-1].cut)] if run else []
+    return TraceMatch(
+        model=query.model.name,
+        bounds=list_main_bounds(query.scope),
+        variants=query.variants,
+        total_steps=sum(entry.kind is not EntryKind.OBSERVATION for entry in validation.log.entries),
+        matched_steps=sum(node.bound.entry.kind is not EntryKind.OBSERVATION for node in run if node.bound),
+        inferred_steps=dict(Counter(node.step.instance.name for node in run if node.step and not node.bound)),
+        unlogged=validation.unlogged,
+        last_steps=tuple(
+            MatchedStep(format_instance(node.step.instance), node.bound.entry.at if node.bound else "")
+            for node in shown_run[-STEPS_BEFORE:]
+            if node.step
+        ),
+        state={
+            field.label: format_value(decode_field(evaluator, index, value))
+            for index, (field, value) in enumerate(zip(evaluator.schema.fields[:-1], state, strict=False))
+            if index not in evaluator.schema.ignored
+        },
+        next_at=next_entries[0].entry.at if next_entries else "",
+        states=validation.states,
+    )
+
+
+def _build_event(node: Node, position: int) -> Step:
+    """Describe the step to ``node`` for reports. Its position in the run serves as the sequence number."""
+    if node.bound:
+        return _build_logged_event(node.bound, position)
+    if node.step is None:
+        return Step(track=INFERRED_TRACK, seq=position, transition="initial state")
+    arguments = {name: render(value) for name, value in node.step.instance.named_arguments.items()}
+    return Step(track=INFERRED_TRACK, seq=position, transition=node.step.instance.name, arguments=arguments)
+
+
+def _build_logged_event(bound: BoundEntry, position: int) -> Step:
+    entry = bound.entry
+    return Step(
+        track=entry.file.rpartition("/")[2] if entry.node is None else f"node {format_logged(entry.node)}",
+        seq=position,
+        at=entry.at,
+        transition=entry.action or "observed state",
+        arguments={name: format_logged(value) for name, value in bound.arguments.items()},
+        seen={key: format_logged(value) for key, value in entry.state.items()},
+    )
+
+
+def _build_violation_finding(validation: LogValidation, violation: Violation) -> Finding:
+    run = validation.matching_run
+    node = run[violation.position]
+    event = _build_event(node, violation.position)
+    events = [event]
+    if node.step is None:
+        location = "in the initial state"
+    elif node.bound:
+        location = f"after {format_instance(node.step.instance)} at {node.bound.entry.at}"
+    else:
+        position, later = next((i, run[i].bound) for i in range(violation.position, len(run)) if run[i].bound)
+        location = f"after the inferred step {format_instance(node.step.instance)}, before {later.entry.at}"  # type: ignore[union-attr]
+        events.append(_build_event(run[position], position))
+    sentence = validation.query.model.properties[violation.name].sentence
+    detail = ModelPropertyViolated(
+        violation.name, sentence, ": ".join(filter(None, (location, violation.reason)))
+    )
+    return Finding(violation.name, None, detail, tuple(events))
+
+
+def _build_mismatch_finding(mismatch: EntryMismatch, position: int, doubt: str) -> Finding:
+    event = _build_logged_event(mismatch.bound, position)
+    enabled = [format_instance(instance) for instance in mismatch.enabled[:MAX_ALTERNATIVES]]
+    reasons = [line for candidate in mismatch.candidates for line in candidate.format_lines()]
+    if not mismatch.candidates:
+        reasons = ["the model has no step with this combination of arguments"]
+    detail = StepRejected(
+        event.track,
+        position,
+        format_entry(mismatch.bound),
+        (*enabled, "…") if len(mismatch.enabled) > MAX_ALTERNATIVES else tuple(enabled),
+        tuple(reasons or ["the step must not violate a property"]),
+        mismatch.bound.entry.at,
+    )
+    doubt_reason = ExternalDoubt(doubt) if doubt else None
+    return Finding(REFINEMENT_PROPERTY.name, None, detail, (event,), doubt_reason=doubt_reason)
+
+
+def _list_remarks(validation: LogValidation) -> Iterator[str]:
+    log, mismatch = validation.log, validation.mismatch
+    if not log.header:  # a recorded scope was not adjusted
+        yield from validation.query.remarks
+    if mismatch and mismatch.also_blocked:
+        yield "also unmatched: " + ", ".join(
+            f"{format_entry(b)} at {b.entry.at}" for b in mismatch.also_blocked
+        )
+    if (
+        mismatch
+        and (step := mismatch.missing_step)
+        and step.name not in validation.unlogged
+        and not log.is_complete
+    ):
+        yield (
+            f"the line would match after {format_instance(step)}; "
+            f"if the trace may omit such steps, use `--unlogged {step.name}`"
+        )
+    if mismatch and validation.order.uses_times:
+        yield "the lines were ordered by time; if the nodes' clocks differ, use `--clock-skew`"
+    if mismatch and validation.unlogged and _find_doubt(validation):
+        yield "to infer fewer actions, use `--logged ACTION` or `--logged all`"
+    if log.lines_without_step:
+        yield f"lines without an action were skipped: {log.lines_without_step:,}"
+    if log.files_without_step:
+        yield f"no steps in {', '.join(log.files_without_step)}"
+    if log.skipped_files:
+        yield f"not read, because they are not named like JSON or log files: {', '.join(log.skipped_files)}"
+    if fields := validation.binder.ignored_fields:
+        yield f"not compared, because the keys are outside 'state': {', '.join(fields)}"

@@ -1,0 +1,163 @@
+"""Validates a step log against a model.
+
+The log conforms if some run of the model matches it and violates no invariant, step property or assertion. If the
+search for such a run is exhausted, further searches with fewer properties tell a violation from a step that the model
+does not allow. State constraints only bound an exhaustive search, so they do not apply.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.errors import ContractError, UsageError
+from zabcheck.checker.evaluation.evaluator import Evaluator
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.suggestions import require_known
+from zabcheck.traces.log_entry import ALL_ACTIONS
+from zabcheck.traces.step_matching.binding import EntryBinder
+from zabcheck.traces.step_matching.log_mismatch import explain_mismatch
+from zabcheck.traces.step_matching.log_search import POLL_INTERVAL, LogMatcher, LogSearch
+from zabcheck.traces.step_matching.ordering import EntryOrder
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator
+
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.traces.log_entry import MatchOptions, StepLog
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.log_mismatch import EntryMismatch
+    from zabcheck.traces.step_matching.log_search import Node
+
+SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
+
+
+@dataclass(frozen=True)
+class Violation:
+    """A property that the matching run violates, first at ``run[position]``."""
+
+    name: str
+    position: int
+    reason: str
+
+
+class LogValidation:
+    """The validation of one log. After `run`, the attributes hold the result, which is partial if `stop` is set."""
+
+    def __init__(self, query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> None:
+        self.query, self.log, self.options, self._poll = query, log, options, poll
+        self.started = time.monotonic()
+        model, scope = query.model, query.varied_scope
+        selection = build_selection(model, scope)
+        self._selection = dataclasses.replace(
+            selection,
+            transitions=tuple(
+                i for i in selection.transitions if not model.transitions[i.name].is_constraint
+            ),
+            constraints=(),
+        )
+        self.properties = [prop for prop in selection.checked if prop.kind in SAFETY_KINDS]
+        self.matcher = LogMatcher(Evaluator(model, scope, self._selection))
+        self.binder = EntryBinder(self.matcher.evaluator)
+        self.unlogged = self._select_unlogged()
+        self.order = EntryOrder(())
+        self.states = 0
+        # From an initial state to the furthest node reached.
+        self.matching_run: list[Node] = []
+        self.violations: list[Violation] = []
+        # The properties that are not known to hold on `matching_run`.
+        self.doubtful_properties: set[str] = set()
+        self.mismatch: EntryMismatch | None = None
+        self.stop = log.stop
+
+    def _select_unlogged(self) -> tuple[str, ...]:
+        actions, options = self.binder.instances, self.options
+        unlogged, logged = set(options.unlogged), set(options.logged)
+        for name in (*options.unlogged, *options.logged):
+            require_known(name, [*actions, ALL_ACTIONS], "action", f"model '{self.query.model.name}'")
+        if both := unlogged & logged:
+            raise UsageError(f"'{min(both)}' cannot be both logged and unlogged")
+        if ALL_ACTIONS in unlogged:
+            selected = set(actions)
+        elif ALL_ACTIONS in logged or self.log.is_complete:
+            selected = set()
+        else:
+            selected = actions.keys() - {entry.action for entry in self.log.entries}
+        return tuple(name for name in actions if name in (selected | unlogged) - logged and actions[name])
+
+    def _bind_entries(self) -> Iterator[BoundEntry]:
+        for number, entry in enumerate(self.log.entries):
+            if number % POLL_INTERVAL == 0:
+                self._poll()
+            yield self.binder.bind(entry)
+
+    def run(self) -> None:
+        if self.stop:
+            return
+        try:
+            entries = list(self._bind_entries())
+        except StopSearch as stop:
+            self.stop = stop
+            return
+        ignored = self.matcher.evaluator.schema.ignored
+        if any(index in ignored for bound in entries for index, _ in bound.observations):
+            evaluator = Evaluator(self.query.model, self.query.varied_scope, self._selection, ignores=False)
+            self.matcher = LogMatcher(evaluator)
+        self.order = EntryOrder(entries, self.options.clock_skew)
+        safe, self.stop = self._search([prop.name for prop in self.properties])
+        if self.stop is None and not safe.is_matched and safe.has_pruned_violation:
+            unsafe, unsafe_stop = self._search((), tolerates_errors=True)
+            if unsafe.level > safe.level:
+                self._conclude(unsafe, has_mismatch=not (unsafe.is_matched or unsafe_stop))
+                self._find_violations(unsafe.level)
+                return
+        self._conclude(safe, has_mismatch=not safe.is_matched)
+
+    def _search(
+        self, required: Collection[str], *, tolerates_errors: bool = False
+    ) -> tuple[LogSearch, StopSearch | None]:
+        instances = [instance for name in self.unlogged for instance in self.binder.instances[name]]
+        search = LogSearch(
+            self.matcher, self.order, instances, required, self.query.options.limits.states, self._poll
+        )
+        try:
+            search.run()
+        except StopSearch as stop:
+            return search, stop
+        except ContractError as error:
+            # An exhaustive check never expands a violating state, so a transition may well fail there.
+            if not tolerates_errors:
+                raise
+            return search, StopSearch(error.message)
+        finally:
+            self.states += search.states
+        return search, None
+
+    def _conclude(self, search: LogSearch, *, has_mismatch: bool) -> None:
+        if not search.furthest:
+            return
+        if has_mismatch:
+            self.mismatch = explain_mismatch(self.matcher, self.order, search)
+        self.matching_run = (self.mismatch.node if self.mismatch else search.furthest[0]).list_run()
+
+    def _find_violations(self, level: int) -> None:
+        """List the first violation of the run, and each later one that no run of the same length avoids."""
+        found: dict[str, Violation] = {}
+        try:
+            for position, node in enumerate(self.matching_run):
+                for name, reason in self.matcher.find_violations(node).items():
+                    found.setdefault(name, Violation(name, position, reason))
+            self.doubtful_properties = set(found)
+        except ContractError:  # as in `_search`; the first violation precedes any such error
+            self.doubtful_properties = {prop.name for prop in self.properties}
+        unavoidable = []
+        for name, violation in found.items():
+            search, stop = self._search((name,), tolerates_errors=True)
+            if stop is None and search.level < level:
+                unavoidable.append(violation)
+        # Different runs may violate different properties.
+        self.violations = unavoidable or list(found.values())[:1]

@@ -1,0 +1,107 @@
+"""Splits a step log into tracks, and decides which track may take the next step.
+
+The lines of a file are in order. Times order the lines of different files, and of different nodes within a file in
+which every line has a time, as when per-node files were concatenated. All other orders are possible.
+"""
+
+from __future__ import annotations
+
+import heapq
+import math
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.traces.step_matching.json_values import format_logged
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from zabcheck.traces.log_entry import LogEntry
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.tracks import Cut
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_UNTIMED = Decimal("Infinity")
+
+
+class EntryOrder:
+    """The partial order of a log's entries. Times that differ by at most ``clock_skew`` give no order."""
+
+    def __init__(self, entries: Iterable[BoundEntry], clock_skew: float = 0) -> None:
+        self._skew = Decimal(str(clock_skew))
+        self._first_timed: LogEntry | None = None
+        files: dict[str, list[BoundEntry]] = {}
+        for bound in entries:
+            files.setdefault(bound.entry.file, []).append(bound)
+        self.tracks = [track for lines in files.values() for track in self._split_file(lines)]
+        self.final_cut = tuple(map(len, self.tracks))
+        # A single track needs no times, so their format does not matter.
+        self._times = [
+            [self._parse_time(bound.entry) if len(self.tracks) > 1 else None for bound in track]
+            for track in self.tracks
+        ]
+        # By track and position: the time of the next entry that has one.
+        self._next_times = [_fill_backwards(times) for times in self._times]
+
+    @property
+    def uses_times(self) -> bool:
+        return self._first_timed is not None
+
+    def _split_file(self, lines: list[BoundEntry]) -> list[list[BoundEntry]]:
+        nodes: dict[str, list[int]] = {}
+        for number, bound in enumerate(lines):
+            nodes.setdefault(str(bound.entry.node), []).append(number)
+        if len(nodes) == 1 or any(bound.entry.time is None for bound in lines):
+            return [lines]
+        orders = list(nodes.values())
+        if not self._skew:  # equal times keep the order of the file
+            times = [self._parse_time(bound.entry) for bound in lines]
+            orders = [list(heapq.merge(*orders, key=lambda number: (times[number], number)))]
+        return [[lines[number] for number in order] for order in orders]
+
+    def _parse_time(self, entry: LogEntry) -> Decimal | None:
+        if entry.time is None:
+            return None
+        time = _convert_time(entry.time)
+        if time is None:
+            raise UsageError(
+                f"{entry.at}: invalid time {format_logged(entry.time)}",
+                hint='use a number, or an RFC 3339 timestamp such as "2026-01-31T12:00:00.123Z"',
+            )
+        first = self._first_timed = self._first_timed or entry
+        if isinstance(first.time, str) != isinstance(entry.time, str):
+            raise UsageError(
+                f"{entry.at}: the time has a different format than in {first.at}",
+                hint="use either numbers or RFC 3339 timestamps in all files",
+            )
+        return time
+
+    def list_ready(self, cut: Cut) -> list[int]:
+        """Return the tracks whose next entry need not wait for another track, the likeliest first."""
+        ready = [t for t, end in enumerate(self.final_cut) if cut[t] < end]
+        if len(ready) > 1:
+            latest = min(self._next_times[t][cut[t]] for t in ready) + self._skew
+            ready = [t for t in ready if (time := self._times[t][cut[t]]) is None or time <= latest]
+            ready.sort(key=lambda t: (self._next_times[t][cut[t]], cut[t] / self.final_cut[t]))
+        return ready
+
+
+def _fill_backwards(times: list[Decimal | None]) -> list[Decimal]:
+    filled = [_UNTIMED]
+    for time in reversed(times):
+        filled.append(filled[-1] if time is None else time)
+    return filled[::-1]
+
+
+def _convert_time(time: Any) -> Decimal | None:
+    """Return a number exactly, since nanoseconds since 1970 exceed a float's precision, and a timestamp in seconds."""
+    if type(time) is int or (type(time) is float and math.isfinite(time)):
+        return Decimal(str(time))
+    try:
+        moment = datetime.fromisoformat(time)
+    except (TypeError, ValueError):
+        return None
+    elapsed = moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH
+    return Decimal(elapsed.days * 86400 + elapsed.seconds) + Decimal(elapsed.microseconds) / 10**6
