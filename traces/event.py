@@ -96,6 +96,8 @@ class Recording(Base, tag="recording"):
     """The model's name, if the recording consists of a model's own steps."""
     bounds: dict[str, int | str] = {}
     """The scope options of that model."""
+    logs: dict[int, int] = {}
+    """The number of logs of each server that has several. They overlap, so each is validated separately."""
     variants: tuple[str, ...] = ()
     """The variants that were applied to the scope."""
     builtin: bool | None = None
@@ -104,8 +106,6 @@ class Recording(Base, tag="recording"):
     """The scope options that were read from a file, and so are missing from ``bounds``."""
     initial: dict[str, str] = {}
     """The fields of the initial state as formatted values, by field path."""
-    logs: dict[int, int] = {}
-    """The number of logs of each server that has several. They overlap, so each is validated separately."""
 
 
 class Unrecognised(Base, tag="unrecognised"):

@@ -68,6 +68,12 @@ def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) 
     pairs = [(node, t) for node in search.furthest[:MAX_NODES] for t in order.list_ready(node.cut)]
     node, track = min(pairs, key=rank)
     bound = order.tracks[track][node.cut[track]]
+    if not any(matcher.iter_candidates(node.ids, bound)):
+        # Inferred steps may satisfy the first guards, so the state that passes the most shows the real obstacle.
+        node = max(
+            (other for other, t in pairs if t == track and other.cut[t] == node.cut[t]),
+            key=lambda other: _find_latest_guard(matcher, other, bound),
+        )
     evaluator, enabled, missing_step = matcher.evaluator, {}, None
     for instance in evaluator.selection.transitions:
         with suppress(
@@ -88,13 +94,19 @@ def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) 
     )
 
 
+def _find_latest_guard(matcher: LogMatcher, node: Node, bound: BoundEntry) -> tuple[int, ...]:
+    candidates = bound.candidates[:MAX_CANDIDATES]
+    return max(
+        (r.lines for instance in candidates for r in matcher.list_refusals(node.ids, instance)), default=()
+    )
+
+
 def _find_step_at_bound(matcher: LogMatcher, order: EntryOrder, search: LogSearch) -> Instance | None:
     # The last nodes have the most inferred steps, and so are the closest to a bound.
     for node in (*search.furthest[:MAX_NODES], *search.furthest[MAX_NODES:][-MAX_NODES:]):
         logged = (i for t in order.list_ready(node.cut) for i in order.tracks[t][node.cut[t]].candidates)
         for instance in (*logged, *search.unlogged):
-            matcher.memoized.get_effects(instance, node.ids)  # reports an error in the transition
-            if matcher.is_at_bound(node.ids, instance):
+            if any(refusal.is_bound for refusal in matcher.list_refusals(node.ids, instance)):
                 return instance
     return None
 

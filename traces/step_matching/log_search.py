@@ -12,6 +12,7 @@ from __future__ import annotations
 import heapq
 import math
 from itertools import count
+from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.dsl.model import PropertyKind
@@ -56,6 +57,13 @@ class Node(NamedTuple):
         return run[::-1]
 
 
+class Refusal(NamedTuple):
+    """A false guard of a transition."""
+
+    lines: tuple[int, ...]  # of the call stack; greater if the transition got further
+    is_bound: bool  # stated with `require_bound`
+
+
 class LogMatcher:
     """Computes the successors of a state that agree with an entry, and the properties that a step violates."""
 
@@ -93,21 +101,23 @@ class LogMatcher:
             if not any(self.iter_differences(after, bound)):
                 yield step, after
 
-    def is_at_bound(self, ids: StateIds, instance: Instance) -> bool:
-        """Return whether `require_bound` disables ``instance`` for some choice."""
-        accessor, choices = DirectAccessor(self.evaluator.schema), ChoiceEnumerator()
+    def list_refusals(self, ids: StateIds, instance: Instance) -> list[Refusal]:
+        """Return the false guard of each combination of choices that disables ``instance``."""
+        self.memoized.get_effects(instance, ids)  # reports an error in the transition with its location
+        refusals, accessor, choices = [], DirectAccessor(self.evaluator.schema), ChoiceEnumerator()
+        proxy = self.evaluator.schema.build_proxy(accessor)
         previous = set_step_context(choices)
         try:
             for _ in choices.iterate_runs():
                 accessor.values = list(self.memoized.decode_state(ids))
                 try:
-                    instance.function(self.evaluator.schema.build_proxy(accessor), *instance.arguments)
+                    instance.function(proxy, *instance.arguments)
                 except NotEnabled as disabled:
-                    if isinstance(disabled, BoundReached):
-                        return True
+                    lines = tuple(line for _, line in walk_tb(disabled.__traceback__))
+                    refusals.append(Refusal(lines, isinstance(disabled, BoundReached)))
         finally:
             set_step_context(previous)
-        return False
+        return refusals
 
     def find_violations(self, node: Node) -> dict[str, str]:
         """Return the properties that a node's state or step violates, each with the reason that it gives, if any."""

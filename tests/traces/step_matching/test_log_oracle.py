@@ -1,0 +1,147 @@
+"""Verdicts on random step logs agree with a brute-force search that shares no code with the validator.
+
+Each model is a random table of a nondeterministic machine. The oracle works on the table, tries every permutation of
+the lines, and tracks the set of possible states.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import dataclass
+from itertools import permutations, product
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+import zabcheck
+from zabcheck.checker import Model, choose
+from zabcheck.traces.results.trace_match import ModelTraceOutcome
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+ACTIONS, NODES, VALUES = ("put", "get", "tick"), (1, 2), range(5)
+Line = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Scope:
+    pass
+
+
+@dataclass
+class State:
+    x: int
+
+
+class Machine:
+    def __init__(self, random: Random) -> None:
+        self.table = {
+            key: random.sample(VALUES, random.choice((0, 0, 1, 1, 2)))
+            for key in product(ACTIONS, NODES, VALUES)
+        }
+        self.initial = random.sample(VALUES, random.choice((1, 2)))
+        self.bad_state = random.choice((None, None, *VALUES))
+        self.bad_step = tuple(random.sample(VALUES, 2))
+
+    def build_model(self) -> Model[Scope]:
+        model = Model("table", "a random machine", Scope)
+        model.initial(lambda _: [State(x) for x in self.initial])
+        for action in ACTIONS:
+            model.transition(name=action, over=lambda _: NODES)(self._make_transition(action))
+        model.invariant(name="good_state")(lambda s: s.x != self.bad_state)
+        model.step_property(name="good_step")(lambda before, after: (before.x, after.x) != self.bad_step)
+        return model
+
+    def _make_transition(self, action: str) -> Any:
+        def step(s: State, who: int) -> None:
+            s.x = choose(self.table[action, who, s.x])
+
+        return step
+
+    def advance(self, states: set[int], actions: Any, nodes: Any, *, is_safe: bool) -> set[int]:
+        steps = {
+            (x, y) for action, who, x in product(actions, nodes, states) for y in self.table[action, who, x]
+        }
+        return {y for x, y in steps if not is_safe or (y != self.bad_state and (x, y) != self.bad_step)}
+
+    def count_matches(self, lines: tuple[Line, ...], unlogged: set[str], *, is_safe: bool) -> int:
+        states = {x for x in self.initial if not is_safe or x != self.bad_state}
+        for number, line in enumerate(lines):
+            for _ in VALUES:
+                states |= self.advance(states, unlogged, NODES, is_safe=is_safe)
+            nodes = [line["args"]["who"]] if "args" in line else NODES
+            states = self.advance(states, [line["action"]], nodes, is_safe=is_safe)
+            states = {x for x in states if line.get("state", {"x": x}) == {"x": x}}
+            if not states:
+                return number
+        return len(lines)
+
+
+def generate_files(machine: Machine, random: Random) -> list[list[Line]]:
+    """Log a random walk with some steps, arguments and fields left out, and some lines corrupted."""
+    files: list[list[Line]] = [[] for _ in range(random.choice((1, 2, 3)))]
+    x, is_timed = random.choice(machine.initial), random.random() < 0.5
+    for time in range(5):
+        enabled = [(a, who, y) for a, who in product(ACTIONS, NODES) for y in machine.table[a, who, x]]
+        if not enabled or random.random() < 0.1:
+            enabled = list(product(ACTIONS, NODES, VALUES))
+        action, who, x = random.choice(enabled)
+        optional = {"args": {"who": who}, "state": {"x": x}}
+        line = {"action": action} | {key: value for key, value in optional.items() if random.random() < 0.8}
+        if time == 0 or random.random() < 0.85:
+            random.choice(files).append(line | ({"time": time + random.randrange(2)} if is_timed else {}))
+    return [lines for lines in files if lines]
+
+
+def list_orders(files: list[list[Line]], skew: int) -> list[tuple[Line, ...]]:
+    def precedes(a: tuple[int, int], b: tuple[int, int]) -> bool:
+        if a[0] == b[0]:
+            return a[1] < b[1]
+        first, second = files[a[0]][a[1]], files[b[0]][b[1]]
+        return "time" in first and bool(first["time"] + skew < second["time"])
+
+    positions = [(f, n) for f, lines in enumerate(files) for n in range(len(lines))]
+    return [
+        tuple(files[f][n] for f, n in order)
+        for order in permutations(positions)
+        if not any(precedes(later, earlier) for i, earlier in enumerate(order) for later in order[i + 1 :])
+    ]
+
+
+def test_agrees_with_brute_force(tmp_path: Path) -> None:
+    kinds = Counter[str]()
+    for seed in range(200):
+        random = Random(seed)
+        machine = Machine(random)
+        files, skew, extra = (
+            generate_files(machine, random),
+            random.randrange(2),
+            random.choice(((), ("tick",))),
+        )
+        is_strict = random.random() < 0.5
+        paths = [tmp_path / f"{number}.jsonl" for number in range(len(files))]
+        for path, lines in zip(paths, files, strict=True):
+            path.write_text("\n".join(map(json.dumps, lines)))
+        absent = set(ACTIONS) - {line["action"] for lines in files for line in lines}
+        unlogged, orders = {*extra, *(() if is_strict else absent)}, list_orders(files, skew)
+        safe, longest = (
+            max(machine.count_matches(order, unlogged, is_safe=is_safe) for order in orders)
+            for is_safe in (True, False)
+        )
+        outcome = zabcheck.validate(
+            paths,
+            model=machine.build_model(),
+            unlogged=extra,
+            logged="all" if is_strict else (),
+            clock_skew=skew,
+        )
+        assert isinstance(outcome, ModelTraceOutcome)
+        total, violated = len(orders[0]), {finding.property for finding in outcome.findings}
+        assert outcome.verdict == ("conforms" if safe == total else "violates"), seed
+        assert outcome.match.matched_steps == longest, seed
+        assert ("Refinement" in violated) == (longest < total), seed
+        is_unsafe = safe < longest or machine.initial == [machine.bad_state]
+        assert bool(violated - {"Refinement"}) == is_unsafe, seed
+        kinds["conforms" if safe == total else "unsafe" if is_unsafe else "rejected"] += 1
+    assert min(kinds[kind] for kind in ("conforms", "unsafe", "rejected")) >= 20
