@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Mapping
+from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -198,8 +199,9 @@ def validate(  # noqa: PLR0913 - keywords for two kinds of input
     from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
     redactor = Redactor() if redact else None
-    recording = open_recording(names, release, None if config is None else str(config), locks, redactor)
-    return validate_recording(recording, limits)
+    with redactor.redact_errors() if redactor else nullcontext():
+        recording = open_recording(names, release, None if config is None else str(config), locks, redactor)
+        return validate_recording(recording, limits)
 
 
 def validate_trace(

@@ -31,6 +31,8 @@ NOT_RUN = {  # with the reason
     ". .venv/bin/activate": "a shell builtin",
     "zabcheck gate zabcheck.toml": "needs the repository's gate file; .ci/checks runs it",
     "python docs/found/*": "needs real servers; tests/real covers the scenarios",
+    "python lock_service.py *": "see test_validating_your_service.py",
+    "zabcheck validate * --model lock_model.py *": "see test_validating_your_service.py",
     "mpirun *": "needs Open MPI; see tests/checker/native_engine/test_mpi.py",
     "zabcheck run *": "runs until interrupted; see tests/cli/ensemble/test_run.py",
     "zabcheck explore *": "runs until interrupted; see tests/cli/checking/test_explore.py",

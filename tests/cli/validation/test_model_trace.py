@@ -48,9 +48,7 @@ def _write_inputs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_writes_every_report(zabcheck: Callable[..., Any]) -> None:
     reports = ("--json", "r.json", "--html", "r.html", "--junit", "r.xml", "--evidence", "proof", "--verbose")
-    result = zabcheck(
-        "validate", "t.jsonl", "--servers", 3, "--model=kv.py", "--logged", "all", *reports
-    )
+    result = zabcheck("validate", "t.jsonl", "--servers", 3, "--model=kv.py", "--logged", "all", *reports)
     assert result.status == 1
     assert result.out.startswith("violates: t.jsonl:2: elect(server=3) matches no step")
     assert "servers[1].role = LEADER" in result.out

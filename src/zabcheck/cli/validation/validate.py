@@ -143,11 +143,6 @@ def run(arguments: Sequence[str]) -> int:
             "--follow cannot be combined with --recipe",
             hint="--recipe needs transaction logs, and --follow reads only server logs",
         )
-    if args.follow and args.redact:
-        raise UsageError(
-            "--follow cannot be combined with --redact",
-            hint="copy the logs and validate the copy with --redact",
-        )
     prints_changes, names = not args.quiet, prepare_redaction(args)
     args.quiet = args.quiet or args.follow  # --follow has already printed the details
     writer = ReportWriter(args)
@@ -183,7 +178,7 @@ def run(arguments: Sequence[str]) -> int:
             outcome = validate_with_model(trace_model, paths, args, interrupts)
         elif args.follow:
             recording, outcome = follow_logs(
-                paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit
+                paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit, names
             )
         else:
             announce_bundled(paths)
