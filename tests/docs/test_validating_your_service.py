@@ -57,4 +57,4 @@ def test_the_pytest_example(pytester: pytest.Pytester, tmp_path: Path) -> None:
     (tmp_path / "test_lock_logs.py").write_text(TEST.replace('"good.jsonl"', '"*.jsonl"'), encoding="utf-8")
     result = pytester.runpytest_inprocess(tmp_path / "test_lock_logs.py", "-p", "no:cacheprovider")
     result.assert_outcomes(passed=1, failed=1)
-    result.stdout.fnmatch_lines(["*bad.jsonl:4: grant(client=3) matches no step*"])
+    result.stdout.fnmatch_lines(["*bad.jsonl:4:*", "*require(not s.holders)*"])
