@@ -228,7 +228,7 @@ def _is_text(node: ast.AST) -> bool:
 
 def _is_message(node: ast.expr) -> bool:
     """Return whether an expression is literal text of several words."""
-    return any(_is_text(part) and " " in ast.literal_eval(part) for part in _list_operands(node))  # type: ignore[arg-type]
+    return any(_is_text(part) and " " in ast.literal_eval(part) for part in _list_operands(node))
 
 
 def _find_conditions(value: Collection[Any], origins: list[Origin]) -> Accident | None:

@@ -30,12 +30,14 @@ from zabcheck.checker.dsl.iterators import require_no_shared_iterator
 from zabcheck.checker.dsl.primitives import Assertion, declared_assertions
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
 from zabcheck.checker.dsl.registration import (
+    DeclarationLog,
+    get_default_name,
     require_ordinary_function,
     require_property_keywords,
     require_repeatable,
 )
 from zabcheck.checker.dsl.scope import list_options
-from zabcheck.checker.errors import ContractError, locate_caller, locate_function
+from zabcheck.checker.errors import ContractError, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
@@ -64,18 +66,6 @@ C = TypeVar("C")  # the scope class
 P = TypeVar("P")  # the scope class of a preset
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
-
-
-def _get_name(function: object) -> str:
-    """Return the default name of a declared function; raise `ContractError` if it has none."""
-    name: str | None = getattr(function, "__name__", None)
-    if name is None:
-        raise ContractError(
-            f"the declared {type(function).__name__} object has no name",
-            where=locate_caller(),
-            remedy="pass name=, or declare an ordinary function",
-        )
-    return name
 
 
 class Model(Generic[C]):
@@ -115,12 +105,7 @@ class Model(Generic[C]):
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
-        # The functions of the declarations that may be made only once, by description.
-        self._unique: dict[str, Callable[..., Any]] = {}
-        # file:line of the decorators that were created and not applied to a function.
-        self._unapplied: dict[Callable[..., Any], str] = {}
-        # For a preset: the model that it copied, and the properties that this model had at the time.
-        self._copied: tuple[Model[Any], frozenset[str]] | None = None
+        self._log = DeclarationLog()
 
     def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
         """Return a model with the same transitions and the defaults of ``scope``, a subclass of this model's scope.
@@ -130,12 +115,12 @@ class Model(Generic[C]):
         preset: Model[Any] = copy.copy(self)
         preset.name, preset.sentence, preset.scope = name, sentence, scope
         preset.properties, preset.variants = dict(self.properties), dict(self.variants)
-        preset._unique, preset._unapplied, preset._copied = {}, {}, (self, frozenset(self.properties))
+        preset._log = DeclarationLog(self.properties)
         return preset
 
     def initial(self, function: F) -> F:
         """Register the function that maps a scope to the initial state, or to several initial states."""
-        self._initial = self._declare_once("@model.initial", function)
+        self._initial = self._log.declare_once("@model.initial", function)
         return function
 
     def identities(self, function: F) -> F:
@@ -150,15 +135,15 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            self._declare_once("@model.called", function)
+            self._log.declare_once("@model.called", function)
             self._describe_subject, self.options_in_subject = function, frozenset(option_names)
             return function
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def runs(self, function: F) -> F:
         """Register the predicate ``(state, actor)`` that is true while the actor is running. Diagrams use it."""
-        self._is_running = self._declare_once("@model.runs", function)
+        self._is_running = self._log.declare_once("@model.runs", function)
         return function
 
     def follow(
@@ -182,25 +167,25 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            self._declare_once("@model.follow", function)
+            self._log.declare_once("@model.follow", function)
             self.lifecycle_spec = LifecycleSpec(what, function, among, status, meaning)
             return function
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def flawless(self, function: F) -> F:
         """Register the function that removes all known bugs from a scope: the baseline for counterexamples."""
-        self._remove_bugs = self._declare_once("@model.flawless", function)
+        self._remove_bugs = self._log.declare_once("@model.flawless", function)
         return function
 
     def remarks(self, function: F) -> F:
         """Register the function that maps a scope and the violation, or ``None``, to caveats on the verdict."""
-        self._remarks = self._declare_once("@model.remarks", function)
+        self._remarks = self._log.declare_once("@model.remarks", function)
         return function
 
     def pass_remarks(self, function: F) -> F:
         """Register the function that maps a scope and the selected properties (empty for all) to remarks on a pass."""
-        self._pass_remarks = self._declare_once("@model.pass_remarks", function)
+        self._pass_remarks = self._log.declare_once("@model.pass_remarks", function)
         return function
 
     def transition(
@@ -221,7 +206,9 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            transition = Transition(name or _get_name(function), function, over, fault, fair, environment)
+            transition = Transition(
+                name or get_default_name(function), function, over, fault, fair, environment
+            )
             if fair not in (True, False, "strongly"):
                 raise ContractError(
                     f"{transition.label} has the invalid setting fair={fair!r}",
@@ -231,7 +218,7 @@ class Model(Generic[C]):
             self._register(self.transitions, transition)
             return function
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def _declare_property(
         self,
@@ -244,7 +231,7 @@ class Model(Generic[C]):
         require_property_keywords(about, is_liveness=kind in LIVENESS_KINDS)
 
         def register(function: F) -> F:
-            name = about.get("name") or _get_name(function)
+            name = about.get("name") or get_default_name(function)
             text, source = self.glossary.entries.get(name, NO_ENTRY)[:2]
             declared = Property(
                 name,
@@ -262,7 +249,7 @@ class Model(Generic[C]):
             self._register(self.properties, declared)
             return function
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def invariant(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``."""
@@ -348,7 +335,7 @@ class Model(Generic[C]):
                 self._register(self.properties, prop)
             return mapping
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def final(self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
@@ -387,7 +374,13 @@ class Model(Generic[C]):
         is the number of those states.
         """
         declared = Transition(
-            _get_name(function), function, None, fault=True, fair=False, environment=True, is_constraint=True
+            get_default_name(function),
+            function,
+            None,
+            fault=True,
+            fair=False,
+            environment=True,
+            is_constraint=True,
         )
         self._register(self.transitions, declared)
         return function
@@ -406,13 +399,13 @@ class Model(Generic[C]):
         """Register a named variant: a function that transforms a scope so that the model behaves differently."""
 
         def register(function: Callable[[C], C]) -> Callable[[C], C]:
-            self._declare_once(f"variant '{name}'", function)
+            self._log.declare_once(f"variant '{name}'", function)
             self.variants[name] = Variant(
                 name, sentence, function, caught_by, source, affects, needs or {}, harmless
             )
             return function
 
-        return self._expect_use(register)
+        return self._log.expect_use(register)
 
     def _register(self, table: dict[str, Any], declaration: Declaration) -> None:
         """Add a declaration to ``table``; raise `ContractError` if its name is taken."""
@@ -425,48 +418,14 @@ class Model(Generic[C]):
         require_ordinary_function(declaration)
         table[declaration.name] = declaration
 
-    def _declare_once(self, subject: str, function: F) -> F:
-        """Return ``function``; raise `ContractError` if it would replace another that was declared as ``subject``."""
-        if (first := self._unique.setdefault(subject, function)) != function:
-            several = "return or yield all initial states from one function"
-            raise ContractError(
-                f"{subject} is declared twice; the first is at {locate_function(first)}",
-                where=locate_function(function),
-                remedy=several if subject == "@model.initial" else "remove or merge one of the declarations",
-            )
-        return function
-
-    def _expect_use(self, register: Callable[[F], F]) -> Callable[[F], F]:
-        """Return a decorator that calls ``register``, and that `require_complete` reports if it is never applied."""
-
-        def decorate(function: F) -> F:
-            self._unapplied.pop(decorate, None)
-            return register(function)
-
-        self._unapplied[decorate] = locate_caller()
-        return decorate
-
     def require_complete(self) -> None:
         """Raise `ContractError` if a search would miss a declaration, or would exhaust an iterator."""
-        for where in self._unapplied.values():
-            raise ContractError(
-                "this decorator is not applied to a function",
-                where=where,
-                remedy="put @ before the decorator",
-            )
+        self._log.require_all_applied()
+        if not is_shipped_module(self.scope.__module__):
+            self._log.require_all_inherited(self.name, self.properties)
         for declaration in (*self.transitions.values(), *self.properties.values()):
             require_repeatable(declaration)
-        if self._initial:
-            require_no_shared_iterator(self._initial, "the @model.initial function", self.initial_location)
-        if self._copied and not is_shipped_module(self.scope.__module__):
-            original, inherited = self._copied
-            for prop in original.properties.values():
-                if prop.name not in inherited and prop.name not in self.properties:
-                    raise ContractError(
-                        f"{prop.label} is declared after the preset '{self.name}' was made, so the preset lacks it",
-                        where=prop.where,
-                        remedy="call make_preset() after the last declaration",
-                    )
+        require_no_shared_iterator(self._initial, "the @model.initial function", self.initial_location)
 
     @property
     def initial_location(self) -> str:

@@ -3,17 +3,82 @@
 from __future__ import annotations
 
 import inspect
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl.declarations import Property, PropertyOptions
 from zabcheck.checker.dsl.iterators import require_no_shared_iterator
-from zabcheck.checker.errors import ContractError, locate_caller
+from zabcheck.checker.errors import ContractError, locate_caller, locate_function
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Container, Iterable, Mapping
 
     from zabcheck.checker.dsl.declarations import Declaration
+
+F = TypeVar("F", bound="Callable[..., Any]")
+
+
+class DeclarationLog:
+    """The history of one model's declarations. For a preset, ``original`` is the property table that it copied."""
+
+    def __init__(self, original: Mapping[str, Property] | None = None) -> None:
+        self._original = {} if original is None else original
+        self._inherited = frozenset(self._original)
+        self._unique: dict[str, Callable[..., Any]] = {}
+        # file:line of the decorators that were created and not applied to a function.
+        self._unapplied: dict[Callable[..., Any], str] = {}
+
+    def declare_once(self, subject: str, function: F) -> F:
+        """Return ``function``; raise `ContractError` if it would replace another that was declared as ``subject``."""
+        if (first := self._unique.setdefault(subject, function)) != function:
+            several = "return or yield all initial states from one function"
+            raise ContractError(
+                f"{subject} is declared twice; the first is at {locate_function(first)}",
+                where=locate_function(function),
+                remedy=several if subject == "@model.initial" else "remove or merge one of the declarations",
+            )
+        return function
+
+    def expect_use(self, register: Callable[[F], F]) -> Callable[[F], F]:
+        """Return a decorator that calls ``register``, and that `require_all_applied` reports if it is never used."""
+
+        def decorate(function: F) -> F:
+            self._unapplied.pop(decorate, None)
+            return register(function)
+
+        self._unapplied[decorate] = locate_caller()
+        return decorate
+
+    def require_all_applied(self) -> None:
+        """Raise `ContractError` if a decorator was written without its ``@``."""
+        for where in self._unapplied.values():
+            raise ContractError(
+                "this decorator is not applied to a function",
+                where=where,
+                remedy="put @ before the decorator",
+            )
+
+    def require_all_inherited(self, preset: str, present: Container[str]) -> None:
+        """Raise `ContractError` if the original model has gained a property that the preset lacks."""
+        for name, prop in self._original.items():
+            if name not in self._inherited and name not in present:
+                raise ContractError(
+                    f"{prop.label} is declared after the preset '{preset}' was made, so the preset lacks it",
+                    where=prop.where,
+                    remedy="call make_preset() after the last declaration",
+                )
+
+
+def get_default_name(function: object) -> str:
+    """Return the name of a declared function; raise `ContractError` if it has none."""
+    name: str | None = getattr(function, "__name__", None)
+    if name is None:
+        raise ContractError(
+            f"the declared {type(function).__name__} object has no name",
+            where=locate_caller(),
+            remedy="pass name=, or declare an ordinary function",
+        )
+    return name
 
 
 def require_property_keywords(given: Iterable[str], *, is_liveness: bool) -> None:

@@ -34,18 +34,21 @@ class FallbackMonitor:
         self._last_state_count = 0
         self._last_evaluations: dict[str, int] = {}
         self._last_miss_rates: dict[str, float] = {}
-        self._start_time = self._last_sample_time = time.process_time()
+        self._last_cost = math.inf
+        # Misses are evaluated on this thread, so the time of the workers is excluded.
+        self._start_time = self._last_sample_time = time.thread_time()
 
     def should_fall_back(self, session: NativeSession, states: int) -> bool:
         """Return whether to restart the search with the interpreted engine. Call between phases.
 
         Also updates `advice`. Falls back only if misses stay frequent and the interpreter costs less than half as
-        much per state: a restart repeats all work, and as many states again are assumed to remain.
+        much per state: a restart repeats all work, and as many states again are assumed to remain. The lower
+        cost of two samples counts, because an import or a garbage collection can inflate one.
         """
         new_states = states - self._last_state_count
         if new_states < max(self._last_state_count, MIN_SAMPLE_STATES):
             return False
-        now, evaluations = time.process_time(), session.builder.evaluations
+        now, evaluations = time.thread_time(), session.builder.evaluations
         rates = {
             name: (count - self._last_evaluations.get(name, 0)) / new_states
             for name, count in evaluations.items()
@@ -64,19 +67,20 @@ class FallbackMonitor:
             rates,
             now,
         )
+        lower_cost, self._last_cost = min(cost, self._last_cost), cost
         if not (self.advice and is_steady and now - self._start_time > GRACE_SECONDS):
             return False
-        return 2 * self._measure_interpreter_cost(session) < cost
+        return 2 * self._measure_interpreter_cost(session) < lower_cost
 
     def _measure_interpreter_cost(self, session: NativeSession) -> float:
         """Return the interpreter's CPU seconds per state, measured on the states of the most recent misses."""
         evaluator, selection = self._problem.evaluator, self._problem.selection
         states = [session.builder.decode_state(ids) for ids in session.builder.recent_states]
-        start_time = time.process_time()
+        start_time = time.thread_time()
         for state in states:
             for instance in selection.transitions:
                 for _, successor in evaluator.successors(state, instance):
                     hash(successor)
             for prop, instance in selection.predicates:
                 evaluator.evaluate(state, prop, instance)
-        return (time.process_time() - start_time) / len(states)
+        return (time.thread_time() - start_time) / len(states)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import chain, count
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -99,3 +101,13 @@ def test_no_fallback_while_the_miss_rate_falls(model: Model[Any]) -> None:
     scope = model.scope(rms=6) if model is TWO_PHASE_COMMIT else protocols.Scope(5)
     result = check(model, scope, Options(cache=False))
     assert (result.engine, {c.advice for c in result.transitions.values()}) == ("native", {""})
+
+
+def test_no_fallback_after_a_single_slow_sample(monkeypatch: pytest.MonkeyPatch) -> None:
+    # The clock jumps during the second sample, the first in which the function is reported.
+    clock = chain((0.0, 0.001), count(1000.0, 0.001))
+    fallback = "zabcheck.checker.native_engine.fallback"
+    monkeypatch.setattr(f"{fallback}.time", SimpleNamespace(thread_time=clock.__next__))
+    monkeypatch.setattr(f"{fallback}.FallbackMonitor._measure_interpreter_cost", lambda *_: 0.01)
+    result = check(make_unmemoizable_model(with_lamps=True), Scope(10), Options(cache=False))
+    assert (result.engine, result.distinct_states) == ("native", 1_024)
