@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.errors import OtherQueryError, UsageError
+from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.cross_check import cross_check, has_user_code
 from zabcheck.checker.exploration.problem import Problem
@@ -108,7 +109,9 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine", hint=f"{remedy}, or omit --{name}")
     try:
-        return _run_once(query, engine, simulation)
+        if options.checkpoint or options.resume:  # a checkpoint does not record which dicts store their order
+            return _run_once(query, engine, simulation)
+        return restart_on_dict_order(lambda: _run_once(query, engine, simulation))
     except OtherQueryError:
         # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
         for earlier in query.earlier:

@@ -3,19 +3,30 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Iterator, Mapping, MutableMapping
+from copy import copy
 from dataclasses import dataclass
-from functools import cache, reduce
-from typing import Any, TypeVar
+from functools import cached_property, lru_cache, reduce
+from typing import Any, Self, TypeVar
 
+from zabcheck.checker.dsl.assignments import log_assignment, require_unassigned
 from zabcheck.checker.dsl.primitives import Cell
-from zabcheck.checker.dsl.values import encode_canonical, get_field_names
+from zabcheck.checker.dsl.proxy_classes import (
+    assign_non_field,
+    instantiate,
+    make_record_class,
+    reject_hidden_attributes,
+)
+from zabcheck.checker.dsl.values import encode_canonical, get_field_names, is_record
+from zabcheck.checker.errors import ContractError, locate_caller
 
 K = TypeVar("K")
 V = TypeVar("V")
 
-# The immutable form of a dict: its (key, value) pairs.
-Items = frozenset[tuple[Any, Any]]
+# The immutable form of a dict: its (key, value) pairs, in a tuple if their order is part of the state.
+Items = frozenset[tuple[Any, Any]] | tuple[tuple[Any, Any], ...]
+
+_MISSING: Any = object()
 
 
 @dataclass(frozen=True)
@@ -44,12 +55,12 @@ def _get(items: Items, key: Any) -> Any:
 
 def _remove(items: Items, key: Any) -> Items:
     """Return ``items`` without ``key``."""
-    return frozenset(item for item in items if item[0] != key)
+    return type(items)(item for item in items if item[0] != key)
 
 
 def _put(items: Items, key: Any, value: Any) -> Items:
-    """Return ``items`` with ``key`` mapped to ``value``."""
-    return _remove(items, key) | {(key, value)}
+    """Return ``items`` with ``key`` mapped to ``value``. An existing key keeps its object and position."""
+    return type(items)((dict(items) | {key: value}).items())
 
 
 def _get_field(items: Items, key: Any, name: str) -> Any:
@@ -63,98 +74,199 @@ def _put_field(items: Items, key: Any, name: str, value: Any) -> Items:
     return _put(items, key, Kept(record.kind, tuple((n, value if n == name else v) for n, v in record.parts)))
 
 
-def _list_keys(items: Items) -> frozenset[Any]:
-    return frozenset(key for key, _ in items)
+def _list_keys(items: Items) -> frozenset[Any] | tuple[Any, ...]:
+    return type(items)(key for key, _ in items)
 
 
 # The classes of the stored records, by "module:qualname".
 _record_classes: dict[str, type] = {}
 
 
-def _freeze(value: Any) -> Any:
+def freeze_record(value: Any) -> Any:
     """Convert a mutable dataclass to a `Kept`; return any other value unchanged."""
-    parameters = getattr(type(value), "__dataclass_params__", None)
-    if parameters is None or parameters.frozen:
+    if not is_record(value):
         return value
-    kind = f"{value.__class__.__module__}:{value.__class__.__qualname__}"
-    _record_classes[kind] = value.__class__
-    return Kept(kind, tuple((name, getattr(value, name)) for name in get_field_names(value.__class__)))
+    cls = value.__class__
+    kind, names = f"{cls.__module__}:{cls.__qualname__}", get_field_names(cls)
+    reject_hidden_attributes(value, names)
+    _record_classes[kind] = cls
+    return Kept(kind, tuple((name, getattr(value, name)) for name in names))
 
 
-@cache
-def _make_proxy_factory(kind: str) -> Callable[[DictOf[Any, Any], Any], Any]:
-    """Return a function ``(cell, key)`` that builds a proxy for the record of class ``kind`` stored at that key."""
+def _find_record_class(kind: str) -> type:
+    """Return the class of a stored record. It is not registered if the record comes from an earlier run's tables."""
     module, _, name = kind.partition(":")
-    cls: Any = _record_classes.get(kind)  # missing if the record comes from an earlier run's cached tables
-    cls = cls or reduce(getattr, name.split("."), sys.modules[module])
+    cls: Any = _record_classes.get(kind) or reduce(getattr, name.split("."), sys.modules[module])
+    return cls  # type: ignore[no-any-return]
 
-    def make_property(name: str) -> property:
-        return property(
-            lambda self: vars(self)["cell"].view(_get_field, vars(self)["key"], name),
-            lambda self, value: vars(self)["cell"].apply(_put_field, vars(self)["key"], name, value),
-        )
 
-    names = get_field_names(cls)
+@lru_cache(256)
+def _make_entry_class(cls: type) -> type:
+    """Return the proxy class for records of class ``cls`` in a `DictOf`."""
+    return make_record_class(cls, {name: name for name in get_field_names(cls)}, assign_non_field)
 
-    def equal(self: Any, other: object) -> bool:
-        return isinstance(other, cls) and all(getattr(self, n) == getattr(other, n) for n in names)
 
-    namespace: dict[str, Any] = {name: make_property(name) for name in names}
-    namespace |= {"__class__": property(lambda _: cls), "__eq__": equal, "__hash__": None}
-    proxy_class = type(cls.__name__, (cls,), namespace)
+class _EntryAccessor:
+    """Reads and writes the fields of the record at one key, by name."""
 
-    def make_proxy(cell: DictOf[Any, Any], key: Any) -> Any:
-        proxy: Any = object.__new__(proxy_class)
-        vars(proxy).update(cell=cell, key=key)
-        return proxy
+    __slots__ = ("cell", "key", "proxy")
+    cell: DictOf[Any, Any]
+    key: Any
+    proxy: Any
 
-    return make_proxy
+    def read(self, name: str) -> Any:
+        return self.cell.view(_get_field, self.key, name)
+
+    def write(self, name: str, value: Any) -> None:
+        if self.cell._detached_:
+            require_unassigned(self.proxy)
+        self.cell.apply(_put_field, self.key, name, value)
 
 
 class DictOf(Cell[Items], MutableMapping[K, V]):
-    """A dict with a variable set of keys. An operation on one key does not depend on the other keys.
+    """A dict with a variable set of keys, in canonical order. An operation on one key does not depend on the others.
 
-    An ordinary dict that is empty in the initial state becomes a `DictOf`. Values are immutable, or are records with
-    immutable fields. Records are stored field by field and can be modified in place.
+    Values are immutable, or are records with immutable fields. Records are stored field by field and can be modified
+    in place. A reference to a record that is replaced or removed keeps the old values.
     """
+
+    __slots__ = ("_entry_cache",)  # not in __dict__, because a copy of the cell must not share it
+    _entry_cache: dict[Any, Any]
 
     by_member = frozenset({_get_record_class_name, _get, _put, _remove, _get_field, _put_field})
     by_part = frozenset({_list_keys})
     takes = (dict,)
+    _detached_ = False
+    _no_items: Items = frozenset()
 
     def __init__(self, value: Mapping[K, V] | None = None) -> None:
-        super().__init__(frozenset((key, _freeze(given)) for key, given in (value or {}).items()))
+        if isinstance(value, DictOf):
+            super().__init__(frozenset(value.value))
+        else:
+            super().__init__(frozenset((key, freeze_record(given)) for key, given in (value or {}).items()))
 
     @staticmethod
     def member_of(item: Any) -> Any:
         """Return the key of a ``(key, value)`` pair."""
         return item[0]
 
-    def __getitem__(self, key: K) -> V:
+    @property
+    def _entries(self) -> dict[Any, Any]:
+        """The record proxies handed out so far, by key. Reusing them preserves identity, and allows detaching them."""
+        try:
+            return self._entry_cache
+        except AttributeError:
+            object.__setattr__(self, "_entry_cache", {})
+            return self._entry_cache
+
+    @cached_property
+    def _stored_classes(self) -> dict[str, type]:
+        return {}
+
+    def __getstate__(self) -> dict[str, Any]:
+        return vars(self)
+
+    def _take_snapshot(self) -> Self:
+        """Return a cell with the current items, which later writes do not affect. Proxies override this."""
+        return copy(self)
+
+    def _detach_entries(self, *keys: Any) -> None:
+        """Rebind the record proxies at ``keys`` to a snapshot, before those keys are overwritten or removed."""
+        if proxies := [self._entries.pop(key) for key in keys if key in self._entries]:
+            past = self._take_snapshot()
+            object.__setattr__(past, "_detached_", True)
+            for proxy in proxies:
+                proxy._accessor_.cell = past
+
+    def get(self, key: Any, default: Any = None) -> Any:
+        """Return the value at ``key``, or ``default``."""
         kind = self.view(_get_record_class_name, key)
-        if kind is None:
-            raise KeyError(key)
-        value: V = _make_proxy_factory(kind)(self, key) if kind else self.view(_get, key)
-        return value
+        if not kind:
+            return default if kind is None else self.view(_get, key)
+        proxy_class, proxy = _make_entry_class(_find_record_class(kind)), self._entries.get(key)
+        if type(proxy) is not proxy_class:
+            accessor = _EntryAccessor()
+            proxy = self._entries[key] = instantiate(proxy_class, {"_accessor_": accessor})
+            accessor.cell, accessor.proxy = self, proxy
+        proxy._accessor_.key = key  # an earlier evaluation may have used an equal key of another type
+        return proxy
+
+    def __getitem__(self, key: K) -> V:
+        value: V = self.get(key, _MISSING)
+        return self.__missing__(key) if value is _MISSING else value
+
+    def __missing__(self, key: K) -> V:
+        raise KeyError(key)
 
     def __contains__(self, key: object) -> bool:
         return self.view(_get_record_class_name, key) is not None
 
     def __setitem__(self, key: K, value: V) -> None:
-        self.apply(_put, key, _freeze(value))
+        if is_record(value):
+            if value is self._entries.get(key):
+                return
+            log_assignment(value, (id(self), key))
+            cls, value = value.__class__, freeze_record(value)
+            if self._stored_classes.setdefault(value.kind, cls) is not cls:  # type: ignore[attr-defined]
+                raise ContractError(
+                    f"a dict holds records of two classes that are both named {cls.__qualname__}",
+                    where=locate_caller(),
+                    remedy="define each record class once, at module level, with its own name",
+                )
+        if self._entries:
+            self._detach_entries(key)
+        self.apply(_put, key, value)
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
             raise KeyError(key)
+        self._detach_entries(key)
         self.apply(_remove, key)
+
+    def pop(self, key: Any, default: Any = _MISSING) -> Any:
+        """Remove ``key`` and return its value, or return ``default``."""
+        value = self.get(key, _MISSING)
+        if value is not _MISSING:
+            del self[key]
+            return value
+        if default is _MISSING:
+            raise KeyError(key)
+        return default
+
+    def setdefault(self, key: K, default: Any = None) -> V:
+        """Store ``default`` if ``key`` is missing, and return the stored value."""
+        if key not in self:
+            self[key] = default
+        return self[key]
+
+    def clear(self) -> None:
+        """Remove all keys."""
+        self._detach_entries(*self._entries)
+        self.value = self._no_items
+
+    def _sort_keys(self) -> list[K]:
+        return sorted(self.view(_list_keys), key=encode_canonical)
 
     def __iter__(self) -> Iterator[K]:
         """Iterate over the keys in canonical order."""
-        return iter(sorted(self.view(_list_keys), key=encode_canonical))
+        return iter(self._sort_keys())
 
     def __len__(self) -> int:
         return len(self.view(_list_keys))
 
-    def clear(self) -> None:
-        """Remove all keys."""
-        self.value = frozenset()
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Mapping):
+            return NotImplemented
+        return len(self) == len(other) and all(k in other and self[k] == other[k] for k in self._sort_keys())
+
+    __hash__ = None
+
+    def __or__(self, other: Mapping[K, V]) -> dict[K, V]:
+        return {**self, **other}
+
+    def __ror__(self, other: Mapping[K, V]) -> dict[K, V]:
+        return {**other, **self}
+
+    def __ior__(self, other: Any) -> Self:  # type: ignore[misc]
+        self.update(other)
+        return self

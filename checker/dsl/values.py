@@ -5,20 +5,21 @@ frozensets of values, and frozen dataclasses whose fields are values. Anything e
 mutated during a search or would compare by identity.
 
 Two values are the *same* if they are equal and have the same type, recursively. Python's ``==`` is too weak: it equates
-``1`` with ``True``, and members of different ``IntEnum`` classes, although a model can distinguish them.
+``1`` with ``True``, and members of different ``IntEnum`` classes, although a model can distinguish them. For the same
+reason, a class's own ``__eq__`` and ``compare=False`` have no effect on sameness.
 """
 
 from __future__ import annotations
 
 import dataclasses
 from enum import Enum
-from functools import cache
+from functools import cache, cached_property
 from hashlib import blake2b
 from itertools import takewhile
 from operator import attrgetter, is_
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from zabcheck.checker.dsl.class_names import find_stable_name
+from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -88,8 +89,11 @@ class Exact(tuple[Any, ...]):
     __hash__ = tuple.__hash__
 
 
-def is_same_value(left: object, right: object) -> bool:
-    """Return whether two values are equal and have the same type, recursively."""
+def is_same_value(left: object, right: object, *, compared_only: bool = False) -> bool:
+    """Return whether two values have the same type and content, recursively.
+
+    With ``compared_only``, skip the attributes that a dataclass's generated ``__eq__`` skips.
+    """
     pairs: list[tuple[Any, Any]] = [(left, right)]
     while pairs:  # iterative, because values may nest deeper than the recursion limit
         left, right = pairs.pop()
@@ -98,7 +102,7 @@ def is_same_value(left: object, right: object) -> bool:
         kind: Any = left.__class__
         if kind is not right.__class__:
             return False
-        get_parts = _make_parts_getter(kind)
+        get_parts = _make_parts_getter(kind, compared_only)
         if get_parts:
             left_parts, right_parts = get_parts(left), get_parts(right)
             if len(left_parts) != len(right_parts):
@@ -106,6 +110,9 @@ def is_same_value(left: object, right: object) -> bool:
             pairs += zip(left_parts, right_parts, strict=True)
         elif left != right:
             return False
+        elif kind not in _UNNAMED_TYPES and isinstance(left, SCALAR_TYPES):  # a subclass may redefine !=
+            if encode_canonical(left) != encode_canonical(right):
+                return False
         elif isinstance(left, frozenset) and isinstance(right, frozenset):
             counterparts = dict(zip(right, right, strict=True))
             pairs += ((item, counterparts[item]) for item in left)
@@ -113,16 +120,41 @@ def is_same_value(left: object, right: object) -> bool:
 
 
 @cache
-def _make_parts_getter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
-    """Return a function that lists the compared components of a tuple or dataclass; ``None`` for other types."""
+def _make_parts_getter(kind: type, compared_only: bool = False) -> Callable[[Any], tuple[Any, ...]] | None:  # noqa: FBT001, FBT002 - a keyword slows the cache
+    """Return a function that lists the components of a tuple or dataclass; ``None`` for other types."""
     if issubclass(kind, Enum):
         return None
     if issubclass(kind, tuple):
         return tuple
     if not dataclasses.is_dataclass(kind):
         return None
-    names = [f.name for f in dataclasses.fields(kind) if f.compare]
-    return attrgetter(*names) if len(names) > 1 else lambda value: tuple(getattr(value, n) for n in names)
+    # zabcheck's own classes use compare=False only for fields that cannot affect a step's result.
+    compared_only = compared_only or is_shipped_module(kind.__module__)
+    names = [f.name for f in dataclasses.fields(kind) if f.compare or not compared_only]
+    get_fields = (
+        attrgetter(*names) if len(names) > 1 else lambda value: tuple(getattr(value, n) for n in names)
+    )
+    if compared_only or (is_generated_method(kind.__init__) and not hasattr(kind, "__post_init__")):
+        return get_fields
+    return lambda value: (*_list_extra_attributes(value, names), *get_fields(value))
+
+
+def _list_extra_attributes(value: Any, field_names: Iterable[str] = ()) -> list[tuple[str, Any]]:
+    """Return the instance attributes that hold values, other than fields and cached properties."""
+    return [
+        (name, member)
+        for name, member in sorted(getattr(value, "__dict__", {}).items())
+        if name not in field_names
+        and not isinstance(getattr(type(value), name, None), cached_property)
+        and member is not value
+        and explain_invalid_value(member) is None
+    ]
+
+
+def is_generated_method(method: object) -> bool:
+    """Return whether ``@dataclass`` generated the method."""
+    code = getattr(method, "__code__", None)
+    return code is not None and code.co_qualname.startswith("__create_fn__")
 
 
 def get_field_names(cls: type) -> tuple[str, ...]:
@@ -142,6 +174,12 @@ def find_absent_fields(value: Any) -> frozenset[str]:
     return frozenset(f.name for f in fields if f.metadata.get("optional") and getattr(value, f.name) is None)
 
 
+def is_record(value: object) -> bool:
+    """Return whether ``value`` is an instance of a mutable dataclass."""
+    parameters = getattr(type(value), "__dataclass_params__", None)
+    return parameters is not None and not parameters.frozen
+
+
 def is_frozen_dataclass(value: object) -> bool:
     """Return whether ``value`` is an instance of a ``@dataclass(frozen=True)``."""
     parameters = getattr(type(value), "__dataclass_params__", None)
@@ -158,6 +196,10 @@ def explain_invalid_value(value: object, classes: dict[str, type] | None = None)
         return None
     if classes is not None and classes.setdefault(get_stable_class_name(kind), kind) is not kind:
         return f"an instance of {kind.__qualname__}, a name that two classes in {kind.__module__} share"
+    if isinstance(value, Enum):
+        return None
+    if isinstance(value, (*SCALAR_TYPES, tuple, frozenset)) and (extra := _list_extra_attributes(value)):
+        return f"an instance of {kind.__name__} with the attribute '{extra[0][0]}'"
     if isinstance(value, LEAF_TYPES):
         return None
     if isinstance(value, (tuple, frozenset)):
@@ -165,6 +207,8 @@ def explain_invalid_value(value: object, classes: dict[str, type] | None = None)
     if is_frozen_dataclass(value):
         if kind.__eq__ is object.__eq__:
             return f"an instance of {kind.__name__}, which compares by identity"
+        if kind.__hash__ is None:
+            return f"an instance of {kind.__name__}, which is not hashable"
         for name in get_field_names(kind):
             if reason := explain_invalid_value(getattr(value, name), classes):
                 return f"an instance of {kind.__name__} whose field '{name}' holds {reason}"
@@ -271,9 +315,8 @@ def permute(value: Any, mapping: Mapping[Id, Id]) -> Any:
         key = id(value), id(mapping)
         if cached := _permutation_cache.get(key):
             return cached[0]
-        image = dataclasses.replace(
-            value, **{name: permute(getattr(value, name), mapping) for name in get_field_names(type(value))}
-        )
+        names = (f.name for f in dataclasses.fields(value) if f.init)
+        image = dataclasses.replace(value, **{name: permute(getattr(value, name), mapping) for name in names})
         return _permutation_cache.store(key, image, value, mapping)
     return value
 

@@ -8,17 +8,32 @@ drops the old object does not depend on its values.
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from functools import partial
 from operator import getitem
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from zabcheck.checker.dsl.assignments import GuardedAccessor, log_assignment, require_unassigned
+from zabcheck.checker.dsl.proxy_classes import (
+    StateProxy,
+    assign_non_field,
+    instantiate,
+    make_field_property,
+    make_proxy_class,
+    make_record_class,
+    reject_cached_property,
+    reject_hidden_attributes,
+)
 from zabcheck.checker.dsl.values import get_field_names, is_same_value, render
 from zabcheck.checker.errors import ContractError, locate_caller
-from zabcheck.checker.suggestions import format_suggestion
+from zabcheck.checker.evaluation.dict_proxies import DictCell, DictViews, has_same_class
 
 if TYPE_CHECKING:
     from zabcheck.checker.dsl.primitives import Cell, StateAccessor
+    from zabcheck.checker.evaluation.dict_order import UnknownOrder
+
+# The instance attributes of the checker's own cell classes.
+CELL_ATTRIBUTES = ("_value", "_detached_", "_stored_classes")
 
 FIXED_KEYS_REMEDY = (
     "keep the keys of the initial state, or use DictOf or an initially empty dict for changing keys"
@@ -29,7 +44,10 @@ class SchemaNode:
     """An inner node of the state tree (a record, fixed-key map or cell), which builds and assigns its proxies.
 
     ``fields`` maps the members that hold values to their field indices; ``children`` holds the other members.
+    ``alias`` is the label of another node that is the same object in the initial state.
     """
+
+    alias = ""
 
     def __init__(self, label: str, fields: dict[Any, int], children: dict[Any, SchemaNode]) -> None:
         self.label = label
@@ -51,7 +69,17 @@ class SchemaNode:
 
     def bind(self, proxy: Any, accessor: StateAccessor) -> None:
         """Make ``proxy`` read and write its fields through ``accessor``."""
+        if self.alias:
+            accessor = GuardedAccessor(accessor, self._reject_aliased_write)
         object.__setattr__(proxy, "_accessor_", accessor)
+        object.__setattr__(proxy, "_detached_", False)
+
+    def _reject_aliased_write(self) -> NoReturn:
+        raise ContractError(
+            f"cannot modify '{self.label}', which is the same object as '{self.alias}' in the initial state",
+            where=locate_caller(),
+            remedy="create a separate object for each place; to refer to a record, store its key",
+        )
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the structure of this node."""
@@ -59,8 +87,6 @@ class SchemaNode:
 
     def assign(self, proxy: Any, value: Any, accessor: StateAccessor) -> Any:
         """Copy ``value`` into this node's fields, and return the proxy that replaces ``proxy``."""
-        if value is proxy:
-            return proxy
         # Read everything before the first write: value may contain proxies of the fields being assigned.
         writes = list(self.list_writes(proxy, value))
         past = accessor.snapshot()
@@ -68,11 +94,25 @@ class SchemaNode:
             target.write(index, content)
         return self.detach_proxy(proxy, value, accessor, past)
 
+    def assign_member(self, proxy: Any, name: Any, value: Any) -> Any:
+        """Assign ``value`` to the child ``name`` of ``proxy``, and return the object to store under that name."""
+        old = self.get_member(proxy, name)
+        if value is old:
+            return old
+        if proxy._detached_:  # no longer part of the state, so it can hold any object
+            require_unassigned(proxy)
+            return value
+        if self.alias:
+            self._reject_aliased_write()
+        log_assignment(value, (id(self), name))
+        return self.children[name].assign(old, value, proxy._accessor_)
+
     def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
         """Yield ``(accessor, field index, new value)`` for each write that assigning ``value`` requires."""
         self.require_same_shape(value)
+        accessor = proxy._accessor_.unguarded if self.alias else proxy._accessor_
         for name, index in self.fields.items():
-            yield proxy._accessor_, index, self.get_member(value, name)
+            yield accessor, index, self.get_member(value, name)
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             if new is not old:
@@ -84,7 +124,8 @@ class SchemaNode:
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             children[name] = old if new is old else child.detach_proxy(old, new, now, past)
-        self.bind(proxy, past)
+        self.bind(proxy, GuardedAccessor(past, partial(require_unassigned, proxy)))
+        object.__setattr__(proxy, "_detached_", True)
         return self.create_proxy(now, children)
 
     def reject_value(self, value: Any, wanted: str) -> NoReturn:
@@ -109,13 +150,12 @@ class RecordNode(SchemaNode):
         super().__init__(label, fields, children)
         self._cls = cls
         self._constants = constants
-        namespace: dict[str, Any] = {name: _make_field_property(index) for name, index in fields.items()}
-        self._proxy_class = _make_proxy_class(
-            cls, get_field_names(cls), self._make_setattr(), {**namespace, "__eq__": _make_eq(cls)}
+        self._proxy_class = make_record_class(
+            cls, fields, self._assign_non_field, lambda: self.build_proxy(_NO_FIELDS), children
         )
 
     def create_proxy(self, accessor: StateAccessor, children: dict[str, Any]) -> Any:
-        proxy = _instantiate(self._proxy_class, children | self._constants)
+        proxy = instantiate(self._proxy_class, children | self._constants)
         self.bind(proxy, accessor)
         return proxy
 
@@ -123,6 +163,7 @@ class RecordNode(SchemaNode):
         """Raise `ContractError` unless ``value`` has the same class and the same constants."""
         if value.__class__ is not self._cls:
             self.reject_value(value, f"an instance of {self._cls.__name__}, as in the initial state")
+        reject_hidden_attributes(value, get_field_names(self._cls))
         for name, constant in self._constants.items():
             if not is_same_value(given := getattr(value, name), constant):
                 raise ContractError(
@@ -131,26 +172,10 @@ class RecordNode(SchemaNode):
                     remedy="assign a record with the same constant, or declare the field without constant()",
                 )
 
-    def _make_setattr(self) -> Callable[[Any, str, Any], None]:
-        """Return the proxies' ``__setattr__``, a closure with a fast path for plain fields."""
-        fields, assign = self.fields, self._assign_non_field
-
-        def set_attribute(proxy: Any, name: str, value: Any) -> None:
-            index = fields.get(name)
-            if index is None:
-                assign(proxy, name, value)
-            else:
-                proxy._accessor_.write(index, value)
-
-        return set_attribute
-
     def _assign_non_field(self, proxy: Any, name: str, value: Any) -> None:
         """Assign to a child node or a property. Reject any other name: no data may be kept outside the state."""
         if name in self.children:
-            child = self.children[name].assign(getattr(proxy, name), value, proxy._accessor_)
-            object.__setattr__(proxy, name, child)
-        elif hasattr(getattr(self._cls, name, None), "__set__"):
-            object.__setattr__(proxy, name, value)  # calls the property's setter
+            object.__setattr__(proxy, name, self.assign_member(proxy, name, value))
         elif name in self._constants:
             raise ContractError(
                 f"cannot assign to the constant field '{self._cls.__name__}.{name}'",
@@ -158,12 +183,16 @@ class RecordNode(SchemaNode):
                 remedy="use an ordinary field; the scope, constant() fields and unset optional() fields never change",
             )
         else:
-            raise ContractError(
-                f"{self._cls.__name__} has no field '{name}'",
-                where=locate_caller(),
-                remedy=format_suggestion(name, get_field_names(self._cls))
-                or "declare the field in the dataclass",
-            )
+            assign_non_field(proxy, name, value)
+
+
+class _ConstantsOnlyAccessor:
+    """The accessor on which a ``cached_property`` is computed."""
+
+    read = write = project = apply = snapshot = staticmethod(reject_cached_property)
+
+
+_NO_FIELDS: Any = _ConstantsOnlyAccessor()
 
 
 class CellNode(SchemaNode):
@@ -181,30 +210,52 @@ class CellNode(SchemaNode):
         self._index = index
         self._wrap_accessor = wrap_accessor
         namespace = {
-            "value": _make_field_property(index),
-            "_value": _make_field_property(index),
+            "value": make_field_property(index),
+            "_value": make_field_property(index),
             "view": lambda proxy, function, /, *args: proxy._accessor_.project(index, function, args),
             "apply": lambda proxy, function, /, *args: proxy._accessor_.apply(index, function, args),
+            "__setattr__": _set_cell_attribute,
+            "_take_snapshot": lambda proxy: instantiate(
+                type(proxy), {"_accessor_": proxy._accessor_.snapshot()}
+            ),
         }
-        self._proxy_class = _make_proxy_class(cls, ("_value",), _set_cell_attribute, namespace)
+        if issubclass(cls, DictCell):
+            plain_class = type(cls._empty_)
+            namespace |= {
+                "__class__": property(lambda _proxy: plain_class),
+                "__new__": lambda _class, *args, **kwargs: plain_class(*args, **kwargs),
+                "__reduce_ex__": lambda proxy, protocol: proxy._to_plain_().__reduce_ex__(protocol),
+                "__copy__": cls._to_plain_,
+            }
+        self._proxy_class = make_proxy_class(cls, ("_value",), namespace)
 
     def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
-        proxy = _instantiate(self._proxy_class, children)
+        proxy = instantiate(self._proxy_class, children)
         self.bind(proxy, accessor)
         return proxy
 
     def bind(self, proxy: Any, accessor: StateAccessor) -> None:
         super().bind(proxy, self._wrap_accessor(accessor, self._index))
 
-    def assign(self, proxy: Any, value: Any, accessor: StateAccessor) -> Any:
-        """Assign a cell, or an ordinary set or dict that the cell class accepts; return the new proxy."""
-        given = self._cls(value) if isinstance(value, self._cls.takes) else value
-        return super().assign(proxy, given, accessor)
+    def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
+        return super().list_writes(proxy, self._convert(value))
+
+    def _convert(self, value: Any) -> Any:
+        """Convert an ordinary set or dict that the cell class accepts to a cell."""
+        cls = self._cls
+        if issubclass(cls, DictCell):
+            if not isinstance(value, Mapping) or not has_same_class(value, cls._empty_):
+                self.reject_value(value, _describe_dict(cls._empty_))
+            value = cls(value)
+        elif isinstance(value, cls.takes):
+            value = cls(value)
+        return value
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the same cell class."""
         if value.__class__ is not self._cls:
             self.reject_value(value, f"an instance of {self._cls.__name__}, or assign to the cell's .value")
+        reject_hidden_attributes(value, CELL_ATTRIBUTES)
 
 
 class FixedMapNode(SchemaNode):
@@ -212,15 +263,36 @@ class FixedMapNode(SchemaNode):
 
     get_member = staticmethod(getitem)
 
+    def __init__(
+        self,
+        fields: dict[Any, int],
+        children: dict[Any, SchemaNode],
+        template: dict[Any, Any],
+        order: UnknownOrder,
+    ) -> None:
+        super().__init__(order.label, fields, children)
+        self.template, self.order = template, order
+        # Whether some transition assigns the keys in another order.
+        self.is_reordered = order.path in order.ordered_paths
+
     def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
+        proxy: Any
         if children:
-            return NestedFixedKeyDict.create(self, accessor, children)
-        return FixedKeyDict(self.fields, accessor)
+            proxy = dict.__new__(_ReorderedNestedDict if self.is_reordered else NestedFixedKeyDict)
+            dict.update(proxy, children)
+        else:
+            proxy = object.__new__(FixedKeyDict)
+            proxy._fields = self.fields
+        proxy._node = self
+        self.bind(proxy, accessor)
+        return proxy
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` is a mapping with the same keys."""
         if not isinstance(value, Mapping):
             self.reject_value(value, "a dict with the same keys")
+        if value.__class__ is not dict and not has_same_class(value, self.template):
+            self.reject_value(value, _describe_dict(self.template))
         keys = self.fields or self.children
         if mismatched := [
             *(key for key in value if key not in keys),
@@ -232,54 +304,13 @@ class FixedMapNode(SchemaNode):
                 where=locate_caller(),
                 remedy=FIXED_KEYS_REMEDY,
             )
+        if list(value) != list(keys):
+            self.order.note_reordering(locate_caller)
 
 
-def _make_field_property(index: int) -> property:
-    """Return a property that reads and writes field ``index`` through the proxy's accessor."""
-    return property(
-        lambda proxy: proxy._accessor_.read(index), lambda proxy, value: proxy._accessor_.write(index, value)
-    )
-
-
-def _make_proxy_class(
-    cls: type, names: Iterable[str], assign: Callable[[Any, str, Any], None], namespace: dict[str, Any]
-) -> type:
-    """Create a node's proxy class. Its instances report ``cls`` as their class, and copy as ordinary objects."""
-
-    def reduce(proxy: Any, _protocol: object) -> Any:
-        return _instantiate, (cls, {name: getattr(proxy, name) for name in names})
-
-    return type(
-        cls.__name__,
-        (cls,),
-        {
-            "__slots__": ("_accessor_",),
-            "__class__": property(lambda _proxy: cls),
-            "__setattr__": assign,
-            "__delattr__": _reject_deletion,
-            "__hash__": None,
-            "__reduce_ex__": reduce,
-            **namespace,
-        },
-    )
-
-
-def _instantiate(cls: type, contents: dict[str, Any]) -> Any:
-    """Create an instance of ``cls`` with the given attributes, bypassing ``__init__`` and ``__setattr__``."""
-    instance: Any = object.__new__(cls)
-    for name, value in contents.items():
-        object.__setattr__(instance, name, value)
-    return instance
-
-
-def _make_eq(cls: type) -> Any:
-    """Return an ``__eq__`` that compares field by field and stops reading at the first difference."""
-    names = [f.name for f in dataclasses.fields(cls) if f.compare]
-
-    def equal(self: Any, other: object) -> bool:
-        return isinstance(other, cls) and all(getattr(self, name) == getattr(other, name) for name in names)
-
-    return equal
+def _describe_dict(template: dict[Any, Any]) -> str:
+    factory = " with the same default" if hasattr(template, "default_factory") else ""
+    return f"an instance of {type(template).__name__}{factory}, as in the initial state"
 
 
 def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
@@ -293,15 +324,6 @@ def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
     type(proxy).value.fset(proxy, value)
 
 
-def _reject_deletion(_proxy: Any, name: str) -> NoReturn:
-    """Implement ``__delattr__`` for proxies by raising `ContractError`."""
-    raise ContractError(
-        f"cannot delete the field '{name}'",
-        where=locate_caller(),
-        remedy="all states have the same fields; assign None instead",
-    )
-
-
 def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:
     """Raise `ContractError` for an attempt to add or remove a key of a fixed-key map."""
     raise ContractError(
@@ -311,31 +333,25 @@ def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:
     )
 
 
-class NestedFixedKeyDict(dict[Any, Any]):
+class NestedFixedKeyDict(dict[Any, Any], StateProxy):
     """The proxy of a fixed-key map whose values are records, cells or other maps.
 
     Calling the class, as `dataclasses.asdict` does, creates an ordinary dict. Error messages show the class's name.
     """
 
-    __slots__ = ("_accessor_", "_node")
-    _node: SchemaNode
-    _accessor_: StateAccessor
+    __slots__ = ("_accessor_", "_detached_", "_node")
+    _node: FixedMapNode
 
     def __new__(cls, *args: Any) -> Any:
         return dict(*args)
 
-    @staticmethod
-    def create(node: SchemaNode, accessor: StateAccessor, members: dict[Any, Any]) -> NestedFixedKeyDict:
-        """Create the proxy of ``node`` from the proxies of its members."""
-        proxy: NestedFixedKeyDict = dict.__new__(NestedFixedKeyDict)
-        dict.update(proxy, members)
-        proxy._node, proxy._accessor_ = node, accessor
-        return proxy
+    def _list_children_(self) -> Any:
+        return dict.values(self)
 
     def __setitem__(self, key: Any, value: Any) -> None:
         if key not in self:
             _reject_key_change()
-        dict.__setitem__(self, key, self._node.children[key].assign(self[key], value, self._accessor_))
+        dict.__setitem__(self, key, self._node.assign_member(self, key, value))
 
     def __ior__(self, other: Any) -> Any:  # type: ignore[misc]
         self.update(other)
@@ -349,17 +365,34 @@ class NestedFixedKeyDict(dict[Any, Any]):
     __delitem__ = pop = popitem = clear = _reject_key_change
 
 
-class FixedKeyDict(MutableMapping[Any, Any]):
-    """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
+class _ReorderedNestedDict(DictViews, NestedFixedKeyDict):  # type: ignore[misc]
+    """A `NestedFixedKeyDict` whose order is unknown."""
 
-    __slots__ = ("_accessor_", "_fields")
-
-    def __init__(self, fields: dict[Any, int], accessor: StateAccessor) -> None:
-        self._fields = fields
-        self._accessor_ = accessor
+    __slots__ = ()
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(self._fields)
+        return iter(self._node.order.arrange(list(dict.keys(self))))
+
+    def __reversed__(self) -> Iterator[Any]:
+        return reversed(self._node.order.arrange(list(dict.keys(self)), is_loop=False))
+
+
+class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
+    """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
+
+    __slots__ = ("_accessor_", "_detached_", "_fields", "_node")
+    _fields: dict[Any, int]
+    _node: FixedMapNode
+    __class__ = property(lambda _proxy: dict)  # type: ignore[assignment]
+
+    def __new__(cls, *args: Any) -> Any:
+        return dict(*args)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self._node.order.arrange(list(self._fields)) if self._node.is_reordered else self._fields)
+
+    def __reversed__(self) -> Iterator[Any]:
+        return reversed(list(self))
 
     def __len__(self) -> int:
         return len(self._fields)
@@ -380,6 +413,9 @@ class FixedKeyDict(MutableMapping[Any, Any]):
 
     def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
         return dict(self) | dict(other)
+
+    def __ror__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
+        return dict(other) | dict(self)
 
     def __ior__(self, other: Any) -> FixedKeyDict:  # type: ignore[misc]  # noqa: PYI034 - never subclassed
         self.update(other)

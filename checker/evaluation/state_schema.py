@@ -8,10 +8,12 @@ objects and read and write the fields through a `StateAccessor`.
 from __future__ import annotations
 
 import dataclasses
+from collections import OrderedDict
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.dict_of import DictOf
 from zabcheck.checker.dsl.primitives import Cell
+from zabcheck.checker.dsl.proxy_classes import reject_hidden_attributes
 from zabcheck.checker.dsl.values import (
     ATOMIC_TYPES,
     Exact,
@@ -20,15 +22,31 @@ from zabcheck.checker.dsl.values import (
     explain_invalid_value,
     find_absent_fields,
     get_field_names,
+    is_record,
     is_same_value,
     permute,
 )
 from zabcheck.checker.errors import ContractError, locate_caller, locate_function
+from zabcheck.checker.evaluation.dict_order import UnknownOrder
+from zabcheck.checker.evaluation.dict_proxies import (
+    DictCell,
+    has_same_class,
+    is_flat,
+    list_added_members,
+    make_dict_cell,
+)
 from zabcheck.checker.evaluation.ignored_fields import IgnoringAccessor
-from zabcheck.checker.evaluation.state_proxies import CellNode, FixedMapNode, RecordNode, SchemaNode
+from zabcheck.checker.evaluation.order_probe import OrderProbe
+from zabcheck.checker.evaluation.state_proxies import (
+    CELL_ATTRIBUTES,
+    CellNode,
+    FixedMapNode,
+    RecordNode,
+    SchemaNode,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.dsl.primitives import StateAccessor
 
@@ -64,15 +82,9 @@ class StateField:
         return str(first) + "".join(f".{p}" if isinstance(p, str) else f"[{p}]" for p in rest)
 
 
-def _is_record(value: object) -> bool:
-    """Return whether ``value`` is an instance of a mutable dataclass."""
-    parameters = getattr(type(value), "__dataclass_params__", None)
-    return parameters is not None and not parameters.frozen
-
-
 def _is_inner_node(value: object) -> bool:
     """Return whether ``value`` is a record, a dict or a cell, rather than a plain field value."""
-    return _is_record(value) or isinstance(value, (dict, Cell))
+    return is_record(value) or isinstance(value, (dict, Cell))
 
 
 def _find_constant_fields(record: Any) -> frozenset[str]:
@@ -85,27 +97,44 @@ def _find_constant_fields(record: Any) -> frozenset[str]:
 class StateSchema:
     """The numbered fields of one model's states in one scope, derived from the first initial state.
 
-    The schema also validates and interns the values that are written to the fields.
+    The schema also validates and interns the values that are written to the fields. ``ordered_paths`` are the paths of
+    the dicts whose order is known to matter; see `dict_order`.
     """
 
-    def __init__(self, state: Any, scope: object, where: str, *, ignores: bool = True) -> None:
+    def __init__(
+        self,
+        state: Any,
+        scope: object,
+        where: str,
+        *,
+        ignores: bool = True,
+        ordered_paths: set[tuple[Any, ...]] | None = None,
+    ) -> None:
         self._where = where
         self._scope = scope
         self.fields: list[StateField] = []
         self._constants: dict[tuple[Any, ...], Any] = {}
         self._marked: dict[str, set[tuple[Any, ...]]] = {"durable": set(), "ignored": set()}
-        self._dynamic_dicts: set[tuple[Any, ...]] = set()
+        self._ordered_paths = set() if ordered_paths is None else ordered_paths
+        # By path: the records, dicts and cells of the first initial state.
+        self._templates: dict[tuple[Any, ...], Any] = {}
+        self._scope_paths: set[tuple[Any, ...]] = set()
+        self._dynamic_dicts: dict[tuple[Any, ...], type[DictCell]] = {}
+        self._fixed_orders: dict[tuple[Any, ...], UnknownOrder] = {}
+        self._has_unknown_order = False
         self._classes: dict[str, type] = {}
         self._interned: dict[Exact, Any] = {}
         # id() of each interned value. Most lookups hit this set, and so avoid hashing the value.
         self._interned_ids: set[int] = set()
         self._root = state
-        if not _is_record(state):
+        if not is_record(state):
             raise ContractError(
                 f"the initial state has type {type(state).__name__}, which is not a mutable dataclass",
                 where=where,
                 remedy="return an instance of a @dataclass without frozen=True from the @model.initial function",
             )
+        self._register_templates(state, ())
+        self._aliases = self._find_aliases()
         for path, block, node in self._walk_fields(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
             self.fields.append(StateField(path, block, cell, self._is_marked("durable", path)))
@@ -118,42 +147,111 @@ class StateSchema:
         }
         self._ignored_values: dict[int, Any] = {}
 
+    def _register_templates(self, node: Any, path: tuple[Any, ...]) -> None:
+        """Record the structure of the first initial state below ``node``, and choose how each dict is stored."""
+        if not _is_inner_node(node):
+            return
+        self._templates[path] = node
+        if is_record(node):
+            for mark, paths in self._marked.items():
+                paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
+            constants = _find_constant_fields(node)
+            for name in get_field_names(type(node)):
+                if name in constants:
+                    self._constants[*path, name] = getattr(node, name)
+                elif getattr(node, name) is self._scope:
+                    self._scope_paths.add((*path, name))
+                else:
+                    self._register_templates(getattr(node, name), (*path, name))
+        elif isinstance(node, dict):
+            self._register_dict(node, path)
+
+    def _register_dict(self, mapping: dict[Any, Any], path: tuple[Any, ...]) -> None:
+        """Give variable keys to an empty dict, and to an instance of a dict subclass if a `DictOf` can hold it."""
+        label, is_ordered = StateField(path, ()).label, path in self._ordered_paths
+        members = list_added_members(mapping, label, self._where)
+        if not mapping or (type(mapping) is not dict and is_flat(mapping.values())):
+            stores_order = is_ordered or isinstance(mapping, OrderedDict)
+            order = None if stores_order else UnknownOrder(label, path, self._ordered_paths)
+            self._dynamic_dicts[path] = make_dict_cell(mapping, members, order)
+            self._has_unknown_order |= not stores_order
+            return
+        if "__missing__" in members:
+            raise ContractError(
+                f"'{label}' defines __missing__, but its keys are fixed because its values are not flat",
+                where=self._where,
+                remedy="use a plain dict with all keys, or store only immutable values and records of them",
+            )
+        self._fixed_orders[path] = UnknownOrder(label, path, self._ordered_paths, has_fixed_keys=True)
+        self._has_unknown_order |= is_ordered
+        for key, child in mapping.items():
+            if reason := explain_invalid_value(key, self._classes):
+                raise ContractError(
+                    f"a key of '{label}' is {reason}",
+                    where=self._where,
+                    remedy="use ints, strings, enum members or Ids as keys",
+                )
+            self._register_templates(child, (*path, key))
+
+    def _find_aliases(self) -> dict[tuple[Any, ...], str]:
+        """Return, for each path whose object is also at another path, the label of that other path."""
+        first_paths: dict[int, tuple[Any, ...]] = {}
+        aliases = {}
+        for path, node in self._templates.items():
+            if (first := first_paths.setdefault(id(node), path)) is not path:
+                aliases[path], aliases[first] = StateField(first, ()).label, StateField(path, ()).label
+        return aliases
+
     def _walk_fields(
-        self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...]
+        self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...], *, is_image: bool = False
     ) -> Iterator[tuple[tuple[Any, ...], tuple[Any, ...], Any]]:
         """Yield ``(path, block, cell or value)`` for every field below ``node``.
 
-        The block is determined by the map key that is closest to the root.
+        The block is determined by the map key that is closest to the root. See `flatten` for ``is_image``.
         """
-        if _is_record(node):
+        template = self._templates.get(path)
+        if template is not None and not is_image:
+            self._require_same_class(node, template, path)
+        if is_record(node):
             constants = _find_constant_fields(node)
-            for mark, paths in self._marked.items():
-                paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
             for name in get_field_names(type(node)):
-                child = getattr(node, name)
+                child, child_path = getattr(node, name), (*path, name)
                 if name in constants:
-                    self._require_constant((*path, name), child)
-                elif child is not self._scope:
-                    yield from self._walk_fields(child, (*path, name), block)
-        elif isinstance(node, dict) and self._is_dynamic_dict(node, path):
-            yield path, block, DictOf(node)
-        elif isinstance(node, dict):
-            for key, child in node.items():
-                if reason := explain_invalid_value(key, self._classes):
-                    raise ContractError(
-                        f"a key of '{StateField(path, ()).label}' is {reason}",
-                        where=self._where,
-                        remedy="use ints, strings, enum members or Ids as keys",
-                    )
-                yield from self._walk_fields(child, (*path, key), path if block else (*path, key))
+                    self._require_constant(child_path, child)
+                elif child is not self._scope and not (is_image and child_path in self._scope_paths):
+                    yield from self._walk_fields(child, child_path, block, is_image=is_image)
+        elif path in self._dynamic_dicts and isinstance(node, Mapping):
+            yield path, block, self._dynamic_dicts[path](node)
+        elif isinstance(template, Cell) and is_image and isinstance(node, template.takes):
+            yield path, block, type(template)(node)
+        elif isinstance(node, dict) or (path in self._fixed_orders and isinstance(node, Mapping)):
+            has_same_keys = (
+                path in self._fixed_orders and len(node) == len(template) and all(k in node for k in template)
+            )
+            for key in template if is_image and has_same_keys else node:
+                child_block = path if block else (*path, key)
+                yield from self._walk_fields(node[key], (*path, key), child_block, is_image=is_image)
         else:
             yield path, block, node
 
-    def _is_dynamic_dict(self, mapping: dict[Any, Any], path: tuple[Any, ...]) -> bool:
-        """Return whether the dict at ``path`` was empty in the first initial state, and so is treated as a `DictOf`."""
-        if not mapping:
-            self._dynamic_dicts.add(path)
-        return path in self._dynamic_dicts
+    def _require_same_class(self, node: Any, template: Any, path: tuple[Any, ...]) -> None:
+        """Raise `ContractError` unless the proxy that is built from ``template`` behaves like ``node``."""
+        if not _is_inner_node(node):
+            return
+        if isinstance(template, dict):
+            is_same_class = isinstance(node, Mapping) and has_same_class(node, template)
+        else:
+            is_same_class = node.__class__ is template.__class__
+            names = get_field_names(type(template)) if is_record(template) else CELL_ATTRIBUTES
+            reject_hidden_attributes(node, names, self._where)
+        if not is_same_class:
+            label = f"'{StateField(path, ()).label}'" if path else "the state"
+            raise ContractError(
+                f"{label} is an instance of {node.__class__.__name__} in one initial state, "
+                f"and of {template.__class__.__name__} in another",
+                where=self._where,
+                remedy="use the same classes in all initial states, and keep the difference in a field",
+            )
 
     def _is_marked(self, mark: str, path: tuple[Any, ...]) -> bool:
         """Return whether the field at ``path``, or an ancestor, is marked ``durable`` or ``ignored`` (``mark``)."""
@@ -168,12 +266,15 @@ class StateSchema:
                 remedy="use the same value in all initial states, or declare the field without constant()",
             )
 
-    def flatten(self, state: Any, description: str = "an initial state") -> Exact:
-        """Validate a state tree and return its field values. Error messages refer to the state as ``description``."""
+    def flatten(self, state: Any, description: str = "an initial state", *, is_image: bool = False) -> Exact:
+        """Validate a state tree and return its field values. Error messages refer to the state as ``description``.
+
+        An image under a refinement mapping (``is_image``) may have other classes, and its keys may be in any order.
+        """
         values: list[Any] = []
         expected = iter(self.fields[:-1])
         remedy = "all states must have the same fields and dict keys, in the same order, as the first initial state"
-        for path, _, node in self._walk_fields(state, (), ()):
+        for path, _, node in self._walk_fields(state, (), (), is_image=is_image):
             value = node.value if isinstance(node, Cell) else node
             if not is_same_value(next(expected, StateField((), ())).path, path):
                 location = f"'{StateField(path, ()).label}'" if path else "its root"
@@ -222,7 +323,7 @@ class StateSchema:
         if isinstance(value, frozenset):
             for argument in args:
                 if argument in value and not is_same_value(
-                    held := next(m for m in value if m == argument), argument
+                    held := next(m for m in value if m == argument), argument, compared_only=True
                 ):
                     raise ContractError(
                         f"a set holds {held!r}, which Python considers equal to {argument!r} although the types differ",
@@ -246,14 +347,22 @@ class StateSchema:
 
     def build_proxy(self, accessor: StateAccessor) -> Any:
         """Return an object that has the attributes of a state and is backed by ``accessor``."""
-        return self._build_node(self._root, ()).build_proxy(
+        proxy = self._build_node(self._root, ()).build_proxy(
             IgnoringAccessor(accessor, self.ignored) if self.ignored else accessor
         )
+        # Each root proxy has a class of its own. See `model_calls`.
+        type(proxy)._order_probe_ = OrderProbe(self, accessor) if self._has_unknown_order else None
+        return proxy
 
     def _build_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
         """Build the schema node of the record, dict or cell at ``path``."""
+        schema_node = self._create_node(node, path)
+        schema_node.alias = self._aliases.get(path, "")
+        return schema_node
+
+    def _create_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
         label = StateField(path, ()).label if path else "the state"
-        if _is_record(node):
+        if is_record(node):
             fields: dict[str, int] = {}
             children: dict[str, SchemaNode] = {}
             constants: dict[str, Any] = {}
@@ -267,8 +376,8 @@ class StateSchema:
                 else:
                     fields[name] = self.index[*path, name]
             return RecordNode(label, type(node), fields, children, constants)
-        if isinstance(node, dict) and self._is_dynamic_dict(node, path):
-            return CellNode(label, DictOf, self.index[path], self.wrap_cell_accessor)
+        if path in self._dynamic_dicts:
+            return CellNode(label, self._dynamic_dicts[path], self.index[path], self.wrap_cell_accessor)
         if isinstance(node, dict):
             if len({_is_inner_node(child) for child in node.values()}) > 1:
                 raise ContractError(
@@ -277,10 +386,11 @@ class StateSchema:
                     remedy="use only immutable values in the dict, or only mutable dataclasses, cells and dicts",
                 )
             if _is_inner_node(next(iter(node.values()), None)):
-                return FixedMapNode(
-                    label, {}, {key: self._build_node(child, (*path, key)) for key, child in node.items()}
-                )
-            return FixedMapNode(label, {key: self.index[*path, key] for key in node}, {})
+                members = {key: self._build_node(child, (*path, key)) for key, child in node.items()}
+                return FixedMapNode({}, members, node, self._fixed_orders[path])
+            return FixedMapNode(
+                {key: self.index[*path, key] for key in node}, {}, node, self._fixed_orders[path]
+            )
         return CellNode(label, type(node), self.index[path], self.wrap_cell_accessor)
 
     def wrap_cell_accessor(self, accessor: StateAccessor, _index: int) -> StateAccessor:

@@ -70,7 +70,9 @@ class _MappedSpecification:
     def map_state(self, concrete: Any) -> State:
         """Return the specification state to which a concrete state maps."""
         mapped = self._mapping(concrete, self.evaluator.scope)
-        return self.evaluator.schema.flatten(mapped, f"the result of '{self._mapping.__name__}'")
+        return self.evaluator.schema.flatten(
+            mapped, f"the result of '{self._mapping.__name__}'", is_image=True
+        )
 
     def check_initial_state(self, concrete: Any, illegal_initial: set[State]) -> bool | because:
         """Return true unless the state maps to one of ``illegal_initial``, which the specification cannot start in."""

@@ -339,7 +339,6 @@ def test_assignment_copies_instead_of_aliasing(engine: str) -> None:
     def share(s: State) -> None:
         node = Node()
         s.a = s.b = node
-        node.x = 5
         s.a.x = 6
 
     assert reaches(share, State(Scope(), a=Node(6), b=Node(), done=True), engine)

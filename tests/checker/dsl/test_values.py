@@ -67,7 +67,7 @@ def tag_with_types(value: Any) -> Any:
     if isinstance(value, frozenset):
         return type(value), frozenset(map(tag_with_types, value))
     if dataclasses.is_dataclass(value):
-        fields = (f.name for f in dataclasses.fields(value) if f.compare)
+        fields = (f.name for f in dataclasses.fields(value))
         return type(value), tuple(tag_with_types(getattr(value, name)) for name in fields)
     return type(value), value
 

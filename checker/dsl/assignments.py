@@ -1,0 +1,148 @@
+"""Rejects writes to an object after it was assigned to the state.
+
+Assignment copies, because a state is a tree. In Python, a later write to the assigned object would change the state;
+here it would be lost. A detached proxy rejects such a write at once. An ordinary object cannot, so it is compared with
+its earlier content when the transition ends.
+"""
+
+from __future__ import annotations
+
+import dis
+import sys
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.primitives import Cell
+from zabcheck.checker.dsl.proxy_classes import StateProxy
+from zabcheck.checker.dsl.values import ATOMIC_TYPES, get_field_names, is_record, is_same_value
+from zabcheck.checker.errors import CHECKER_DIR, ContractError, locate_caller
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from types import CodeType, FrameType
+
+    from zabcheck.checker.dsl.primitives import StateAccessor
+
+_REMEDY = "assignment copies; modify the object before assigning it, or read it back from the state first"
+
+# One log for each running transition. It maps the id of each assigned proxy to the proxy, and (id, destination) of
+# each assigned ordinary object to a `_Copy`.
+assignment_logs: list[dict[Any, Any]] = []
+
+
+@dataclass(slots=True)
+class _Copy:
+    """The content of an ordinary object and its descendants when it was assigned, and the assigning instruction."""
+
+    contents: list[tuple[Any, dict[Any, Any]]]
+    code: CodeType
+    offset: int
+    line: int
+
+
+def find_model_frame() -> FrameType:
+    """Return the innermost frame outside the checker and the standard library's mixin methods."""
+    frame = sys._getframe(1)  # noqa: SLF001 - traceback.extract_stack is too slow for every assignment
+    while frame.f_back and frame.f_code.co_filename.startswith((CHECKER_DIR, "<frozen ")):
+        frame = frame.f_back
+    return frame
+
+
+def log_assignment(value: Any, destination: object) -> None:
+    """Note that the mutable object ``value`` is being copied to the place that ``destination`` identifies."""
+    if assignment_logs:
+        log = assignment_logs[-1]
+        if contents := list(_capture(value, log)):
+            frame = find_model_frame()
+            # Assigning the object to the same place again stores the writes made in between.
+            log[id(value), destination] = _Copy(contents, frame.f_code, frame.f_lasti, frame.f_lineno)
+
+
+def _capture(value: Any, log: dict[Any, Any]) -> Iterator[tuple[Any, dict[Any, Any]]]:
+    """Yield the ordinary mutable objects in ``value`` with their members, and add its proxies to ``log``."""
+    if isinstance(value, StateProxy):
+        log[id(value)] = value
+        children = value._list_children_()
+    elif (members := _list_members(value)) is not None:
+        yield value, members
+        children = members.values()
+    else:
+        return
+    for child in children:
+        if type(child) not in ATOMIC_TYPES:
+            yield from _capture(child, log)
+
+
+def _list_members(value: Any) -> dict[Any, Any] | None:
+    """Return the members of an ordinary mutable object by name or key, or ``None`` for an immutable value."""
+    if is_record(value):
+        return {name: getattr(value, name) for name in get_field_names(type(value))}
+    if isinstance(value, Cell):
+        return {"value": value.value}
+    if isinstance(value, dict):
+        return dict(value)
+    return dict.fromkeys(value) if isinstance(value, set) else None
+
+
+def reject_lost_writes(log: dict[Any, Any]) -> None:
+    """Raise `ContractError` if an ordinary object in ``log`` has changed since it was assigned."""
+    for copy in log.values():
+        for value, before in copy.contents if type(copy) is _Copy else ():
+            after = _list_members(value) or {}
+            changed = [name for name in before if name in after and _differs(before[name], after[name])]
+            if changed or before.keys() != after.keys():
+                line = _find_write(copy, changed[0]) if changed and is_record(value) else copy.line
+                raise ContractError(
+                    f"an instance of {type(value).__name__} is modified after its assignment to the state "
+                    f"on line {copy.line}, so the write would be lost",
+                    where=f"{copy.code.co_filename}:{line}",
+                    remedy=_REMEDY,
+                )
+
+
+def _differs(old: Any, new: Any) -> bool:
+    """Compare mutable members by identity, and values by content."""
+    if old is new:
+        return False
+    is_mutable = any(
+        isinstance(member, (StateProxy, Cell, dict)) or is_record(member) for member in (old, new)
+    )
+    return is_mutable or not is_same_value(old, new)
+
+
+def _find_write(copy: _Copy, name: str) -> int:
+    """Return the line of the assigning function's next write to an attribute ``name``, or else the assignment's."""
+    for instruction in dis.get_instructions(copy.code):
+        if instruction.offset > copy.offset and (instruction.opname, instruction.argval) == (
+            "STORE_ATTR",
+            name,
+        ):
+            return (instruction.positions and instruction.positions.lineno) or copy.line
+    return copy.line
+
+
+def require_unassigned(proxy: Any) -> None:
+    """Raise `ContractError` if the detached ``proxy``, which is about to be modified, was assigned to the state."""
+    if assignment_logs and id(proxy) in assignment_logs[-1]:
+        raise ContractError(
+            f"an instance of {proxy.__class__.__name__} is modified after its assignment to another place "
+            "in the state, so the write would be lost",
+            where=locate_caller(),
+            remedy=_REMEDY,
+        )
+
+
+class GuardedAccessor:
+    """A `StateAccessor` wrapper that calls ``on_write``, which may raise, before each write."""
+
+    def __init__(self, accessor: StateAccessor, on_write: Callable[[], None]) -> None:
+        self.unguarded, self._on_write = accessor, on_write
+        self.read, self.project, self.snapshot = accessor.read, accessor.project, accessor.snapshot
+
+    def write(self, index: int, value: Any) -> None:
+        self._on_write()
+        self.unguarded.write(index, value)
+
+    def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
+        self._on_write()
+        self.unguarded.apply(index, function, args)

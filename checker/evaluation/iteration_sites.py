@@ -1,0 +1,133 @@
+"""Recognizes loops whose result cannot depend on the order of iteration, such as ``sum(d.values())``.
+
+The analysis is conservative and only saves time: any other loop is tested by running it in several orders.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import dis
+import linecache
+from functools import lru_cache
+from itertools import islice
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl import primitives
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from types import CodeType, FrameType
+
+# Functions of one iterable that ignore its order. With a key function, ties would be broken by order.
+_REDUCERS = frozenset({"all", "any", "choose", "frozenset", "len", "max", "min", "set", "sorted", "sum"})
+_PURE_FUNCTIONS = (_REDUCERS - {"choose"}) | {"abs", "bool", "isinstance", "list", "range", "tuple"}
+_PURE_METHODS = frozenset({"get", "items", "keys", "values"})
+_KNOWN_FUNCTIONS = vars(builtins) | {name: vars(primitives)[name] for name in ("because", "choose")}
+
+# By id of the code object, which the entry keeps alive, and instruction offset.
+_results: dict[tuple[int, int], tuple[bool, CodeType]] = {}
+
+
+def is_order_independent(frame: FrameType) -> bool:
+    """Return whether the iteration that ``frame`` is starting has the same effect in any order."""
+    key = id(frame.f_code), frame.f_lasti
+    if key not in _results:
+        _results[key] = _Site(frame).is_order_independent(), frame.f_code
+    return _results[key][0]
+
+
+@lru_cache(8)
+def _map_parents(source: str) -> dict[Any, Any]:
+    """Return the parent of each node of a module's syntax tree."""
+    try:
+        tree = ast.parse(source)
+    except (SyntaxError, ValueError):
+        return {}
+    return {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
+
+
+class _Site:
+    """The instruction that starts an iteration, and the syntax around it."""
+
+    def __init__(self, frame: FrameType) -> None:
+        self._frame = frame
+        linecache.checkcache(frame.f_code.co_filename)
+        self._parents = _map_parents("".join(linecache.getlines(frame.f_code.co_filename)))
+
+    def is_order_independent(self) -> bool:
+        code, offset = self._frame.f_code, self._frame.f_lasti
+        span = next(islice(code.co_positions(), offset // 2, None))
+        nodes = [
+            node
+            for node in self._parents
+            if isinstance(node, (ast.expr, ast.For))
+            and (node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) == span
+        ]
+        if not nodes:
+            return False
+        node = nodes[-1]
+        if dis.opname[code.co_code[offset]] != "GET_ITER":
+            return isinstance(node, ast.Call) and self._ignores_order(node)
+        # Depending on the Python version, the instruction spans the loop or its iterable.
+        is_loop = isinstance(node, (ast.For, ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp))
+        return self._ignores_order(node) if is_loop else self._is_used_without_order(node)
+
+    def _ignores_order(self, node: ast.AST) -> bool:
+        """Return whether a loop, comprehension or call ignores the order of its input."""
+        match node:
+            case ast.For():
+                return set(self._classify_statements(node.body)) in ({True}, {False})
+            case ast.SetComp():
+                return self._is_pure(node)
+            case ast.GeneratorExp() | ast.ListComp():
+                return self._is_pure(node) and self._is_used_without_order(node)
+            case ast.Call(args=[_]) if all(k.arg in ("default", "reverse") for k in node.keywords):
+                name = self._resolve(node.func)
+                return name in _REDUCERS or (name in ("list", "tuple") and self._is_used_without_order(node))
+        return False
+
+    def _is_used_without_order(self, node: ast.AST) -> bool:
+        """Return whether the consumer of the iterable ``node`` ignores its order."""
+        parent = self._parents[node]
+        if isinstance(parent, ast.Call):
+            return parent.args == [node] and self._ignores_order(parent)
+        if isinstance(parent, (ast.For, ast.comprehension)) and parent.iter is node:
+            return self._ignores_order(parent if isinstance(parent, ast.For) else self._parents[parent])
+        return False
+
+    def _classify_statements(self, statements: list[ast.stmt]) -> Iterator[bool | None]:
+        """Yield the truth value of each ``return`` of a search loop, and ``None`` for any other effect."""
+        for statement in statements:
+            match statement:
+                case ast.If(test=head) | ast.For(iter=head) if self._is_pure(head):
+                    yield from self._classify_statements(statement.body + statement.orelse)
+                case ast.Return(value=ast.Constant(value=bool(result))):
+                    yield result
+                case ast.Return(value=ast.Call(func=function)) if self._resolve(function) == "because":
+                    yield False
+                case ast.Continue() | ast.Pass():
+                    pass
+                case _:
+                    yield None
+
+    def _is_pure(self, expression: ast.AST) -> bool:
+        """Return whether ``expression`` has no side effects."""
+        return not any(
+            isinstance(node, (ast.NamedExpr, ast.Yield, ast.YieldFrom))
+            or (isinstance(node, ast.Call) and not self._is_pure_function(node.func))
+            for node in ast.walk(expression)
+        )
+
+    def _is_pure_function(self, function: ast.expr) -> bool:
+        if isinstance(function, ast.Attribute):
+            return function.attr in _PURE_METHODS
+        return self._resolve(function) in _PURE_FUNCTIONS
+
+    def _resolve(self, function: ast.expr) -> str:
+        """Return the name of the builtin or primitive that ``function`` refers to, or ``""``."""
+        if not isinstance(function, ast.Name) or function.id not in _KNOWN_FUNCTIONS:
+            return ""
+        known, code = _KNOWN_FUNCTIONS[function.id], self._frame.f_code
+        is_local = function.id in (*code.co_varnames, *code.co_freevars, *code.co_cellvars)
+        return "" if is_local or self._frame.f_globals.get(function.id, known) is not known else function.id
