@@ -18,8 +18,13 @@ theory, and its elements are *individuals*. Nothing here is specific to Zab.
 `refinement`           checks that an executable model simulates a theory
 `quorum_intersection`  checks arbitrary quorum systems with z3
 `result`               result types
+`z3_search_path`       restricts where z3 looks for its shared library
 =====================  ====================================================================
 
 May import `errors`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker, and z3.
 z3 is slow to load, so `formula`, `theory`, `finite_model`, `refinement` and `result` must not import it.
 """
+
+from zabcheck.checker.proof.z3_search_path import restrict_library_search
+
+restrict_library_search()

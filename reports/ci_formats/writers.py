@@ -8,7 +8,7 @@ from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.markdown import render_markdown
 from zabcheck.reports.ci_formats.sarif import render_sarif
 from zabcheck.reports.ci_formats.source_location import relative_to_checkout
-from zabcheck.reports.text.job_log import escape_workflow_commands
+from zabcheck.reports.text.job_log import escape_inline_commands
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def _format_location(case: Case) -> str:
 
 def _escape_data(text: str) -> str:
     """Escape the message of a GitHub workflow command."""
-    return escape_workflow_commands(text).replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
+    return escape_inline_commands(text).replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
 def _escape_property(text: str) -> str:

@@ -19,7 +19,12 @@ _NOT_PRINTABLE_ASCII = re.compile(r"[^\n -~]")
 
 def escape_workflow_commands(text: str) -> str:
     """Break each workflow command with a backslash."""
-    return _INLINE_COMMAND.sub(r"\1\\[", _LINE_COMMAND.sub(r"\1\\::", text))
+    return escape_inline_commands(_LINE_COMMAND.sub(r"\1\\::", text))
+
+
+def escape_inline_commands(text: str) -> str:
+    """Break the workflow commands that need not start a line."""
+    return _INLINE_COMMAND.sub(r"\1\\[", text)
 
 
 def escape_line(line: str) -> str:

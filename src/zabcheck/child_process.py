@@ -15,9 +15,10 @@ def build_environment() -> dict[str, str]:
 
     Such entries would refer to the subprocess's working directory, which can be a directory of data.
     """
-    environment = {**os.environ, "PYTHONHASHSEED": "0"}
-    if entries := os.environ.get("PYTHONPATH"):
-        environment["PYTHONPATH"] = os.pathsep.join(
-            str(Path(entry).absolute()) for entry in entries.split(os.pathsep) if entry
-        )
-    return environment
+    entries = [
+        str(Path(entry).absolute()) for entry in os.environ.get("PYTHONPATH", "").split(os.pathsep) if entry
+    ]
+    if (source_root := str(Path(__file__).parents[1])) not in sys.path:  # `python -m zabcheck` in a checkout
+        entries.insert(0, source_root)
+    search_path = {"PYTHONPATH": os.pathsep.join(entries)} if "PYTHONPATH" in os.environ or entries else {}
+    return {**os.environ, "PYTHONHASHSEED": "0", **search_path}

@@ -13,6 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.traces import outages
+from zabcheck.cli.output import enable_ascii_fallback
 from zabcheck.reports.json import encode_verbatim
 from zabcheck.reports.text.job_log import escape_xml
 from zabcheck.reports.tty.console import PlainConsole
@@ -112,6 +113,14 @@ def test_closed_standard_error_does_not_leak_into_the_json(zabcheck, monkeypatch
         patch.setattr(sys, "stderr", None)
         outcome = zabcheck("validate", f"{NAME}.jsonl", "--github", "--json", "-", "--export", "none.svg")
     assert json.loads(outcome.out)["verdict"] == "violates"
+
+
+def test_ascii_fallback_forms_no_command():
+    stream = io.TextIOWrapper(io.BytesIO(), encoding="ascii")
+    enable_ascii_fallback(stream)
+    stream.writelines(f"{chr(code) * 2}[\n" for code in range(0xA0, 0x3000))
+    stream.seek(0)
+    assert_inert(stream.read())
 
 
 @settings(max_examples=50)

@@ -8,6 +8,7 @@ import pytest
 from tests.cli.conftest import TWO_PHASE_COMMIT
 from tests.traces import outages
 from zabcheck.cli.commands import COMMANDS
+from zabcheck.reports.file_kind import FileKind, classify_file
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -68,6 +69,12 @@ def test_writes_the_file(zabcheck, mode):
     outcome = zabcheck(*mode, "--json", "result.json")
     assert outcome.status != 2, outcome.err
     assert json.loads(Path("result.json").read_bytes())
+    assert classify_file(Path("result.json")) is FileKind.REPORT, "the next run could not replace the file"
+
+
+def test_report_does_not_replace_the_new_gate_file(zabcheck):
+    assert zabcheck("gate", "--init", "--json", "zabcheck.toml").status == 2
+    assert not Path("zabcheck.toml").exists()
 
 
 @pytest.mark.parametrize("mode", [("prove", "--mutants"), ("gate", "--schema"), ("gate", "--list")])

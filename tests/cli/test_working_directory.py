@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import z3
 
 from tests.cli.conftest import COUNTER, ROOT
 from tests.traces import outages
@@ -44,6 +45,16 @@ def test_gate_imports_only_the_model_and_its_helpers(zabcheck, data, model_file,
 def test_python_m_ignores_the_working_directory(data):
     command = [sys.executable, "-m", "zabcheck", "validate", "logs"]
     assert subprocess.run(command, cwd=data, capture_output=True, check=False).returncode == 0
+
+
+def test_z3_ignores_a_library_in_the_working_directory(tmp_path, monkeypatch):
+    """z3 skips an invalid library, but records the attempt."""
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "src"))
+    for library in Path(z3.__file__).parent.glob("lib/libz3*"):
+        (tmp_path / library.name).touch()
+    script = "import zabcheck.checker.proof.solver, z3; print(*z3.z3core._failures)"
+    output = subprocess.check_output([sys.executable, "-c", script], cwd=tmp_path, text=True)
+    assert "libz3" not in output
 
 
 @pytest.mark.servers

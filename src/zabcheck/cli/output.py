@@ -39,7 +39,8 @@ _ASCII_FALLBACKS = str.maketrans(
         "×": "x",
         "✓": "+",
         "✗": "x",
-        **dict(zip("▁▂▃▄▅▆▇█", "..::||##", strict=True)),
+        # No ":" or "#": the substitution follows the escaping of workflow commands.
+        **dict(zip("▁▂▃▄▅▆▇█", "..--||@@", strict=True)),
     }
 )
 
@@ -142,6 +143,15 @@ def _redirect_stdout_to_devnull() -> None:
             os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     except (OSError, ValueError):
         pass
+
+
+def discard_unwritten_stderr() -> None:
+    """Drop the messages that standard error rejects. Otherwise the flush at exit would change the status to 120."""
+    try:
+        if sys.stderr is not None:
+            sys.stderr.flush()
+    except (OSError, ValueError):
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
 
 
 def check_destination(name: str | None, option: str) -> OutputFile | None:

@@ -84,7 +84,9 @@ def run(arguments: Sequence[str]) -> int:
     parsed = build_parser().parse(arguments)
     writer, path = ReportWriter(parsed), Path(parsed.file)
     if parsed.schema:
-        write_file(OutputFile(parsed.json or "-"), encode_verbatim(build_gate_schema()))
+        writer.write_json(schema := build_gate_schema())
+        if writer.prints_text:
+            write_file(OutputFile("-"), encode_verbatim(schema))
         return ExitStatus.HOLDS
     if parsed.init:
         _write_example(path)

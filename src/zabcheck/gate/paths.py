@@ -24,9 +24,10 @@ if TYPE_CHECKING:
 
 def check_paths(paths: CommandPaths) -> None:
     """Raise a `UsageError` if a report or the evidence folder would replace an input of any check."""
-    if paths.flags & {"--init", "--schema"}:
-        return
     file = Path(paths.positionals[0] if paths.positionals else DEFAULT_GATE_FILE)
+    if paths.flags & {"--init", "--schema"}:
+        require_safe_outputs(replace(paths, positionals=[str(file)]))
+        return
     patterns, evidence = _read_paths(file)
     inputs = [
         str(file.parent / name)
