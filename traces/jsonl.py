@@ -10,6 +10,7 @@ import msgspec
 
 from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
 
 # Far above the size of any event; bounds memory use on bad input.
-MAX_LINE_BYTES = 1 << 24
+MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
 
 
 def _decode_hex(kind: type[Any], value: Any) -> Any:
@@ -46,9 +47,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         number += 1
         if not line.endswith(b"\n"):
             if len(line) == MAX_LINE_BYTES:
-                raise UnreadableError(
-                    name, f"line {number}", f"the line is longer than {MAX_LINE_BYTES:,} bytes"
-                )
+                raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
             return
         if line.isspace():
             continue

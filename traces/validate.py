@@ -5,12 +5,21 @@ from __future__ import annotations
 import re
 import time
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.exploration.problem import Limits, Options, StopSearch, read_current_memory
 from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.exploration.watchdog import (
+    RESULT_GRACE,
+    enforce_limits,
+    poll_deadline,
+    raise_stop,
+    run_within_limits,
+)
 from zabcheck.formats import zxids
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.traces.diagnosis.advice import add_advice
@@ -26,8 +35,9 @@ from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.readers.step_log import convert_events, read_step_log
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
+from zabcheck.traces.results.replicas import ReplicaComparison
 from zabcheck.traces.results.status import Problem, ProblemKind
-from zabcheck.traces.rule_engine import Validator, merge_outcomes
+from zabcheck.traces.rule_engine import Validator, build_unfinished_outcome, merge_outcomes
 from zabcheck.traces.rules.replicas import check_replicas
 from zabcheck.traces.step_matching.adapter import DEFAULT_MAX_STATES  # noqa: F401 - a released name
 
@@ -68,11 +78,28 @@ def validate_recording(
             `StopSearch` to end the validation with the findings so far.
         comparison_listener: like ``listener``, but called with the current step while data trees are compared.
     """
-    limits = limits or Limits()
+    if recording.stop_reason:
+        return build_unfinished_outcome(recording.stop_reason)
+    validate = partial(_validate_views, recording, limits or Limits(), listener, comparison_listener)
+    with enforce_limits(limits):
+        return run_within_limits(validate, build_unfinished_outcome, grace=RESULT_GRACE)
+
+
+def _validate_views(
+    recording: OpenRecording,
+    limits: Limits,
+    listener: Callable[[int, Base], None] | None,
+    comparison_listener: Callable[[str], None] | None,
+) -> Outcome:
     if recording.model_name is not None:
         return _validate_exported_trace(recording, limits, comparison_listener or (lambda _: None))
     start_time, outcomes, unfinished = time.monotonic(), [], None
     inventory = build_inventory(recording)
+
+    def feed(validator: Validator, events: Iterator[Base]) -> None:
+        polled = _iter_within_limits(events, limits, start_time, listener)
+        run_within_limits(lambda: validator.feed(polled), raise_stop)
+
     for view in range(recording.view_count):
         validator, unfinished = (
             Validator(
@@ -83,17 +110,18 @@ def validate_recording(
             None,
         )
         try:
-            validator.feed(_iter_within_limits(recording.read_events(view), limits, start_time, listener))
+            feed(validator, recording.read_events(view))
             if (learned := validator.discovered_members) != recording.members:
                 # The events revealed reconfigurations, so repeat the pass with the full configuration history.
                 recording = replace(recording, members=learned)
                 validator = Validator(
                     learned, unknown_membership_reason=recording.membership_conflict, inventory=inventory
                 )
-                validator.feed(_iter_within_limits(recording.read_events(view), limits, start_time, listener))
+                feed(validator, recording.read_events(view))
         except StopSearch as stop:
             unfinished = stop.reason
-        outcomes.append(shrink_findings(validator, validator.build_outcome(unfinished)))
+        outcome = validator.build_stopped_outcome(unfinished) if unfinished else validator.build_outcome()
+        outcomes.append(_explain(outcome, partial(shrink_findings, validator)))
         if unfinished:
             break
         outcomes[-1] = outcomes[-1].add_problems(*_find_unused_captures(recording, validator))
@@ -104,17 +132,34 @@ def validate_recording(
             comparison_listener(step)
 
     outcome, comparison_start = merge_outcomes(outcomes), time.monotonic()
-    if not unfinished and (replicas := check_replicas(recording, on_comparison_progress)):
+    compare = partial(check_replicas, recording, on_comparison_progress)
+    if not unfinished and (
+        replicas := run_within_limits(compare, lambda reason: ReplicaComparison(unfinished=str(reason)))
+    ):
         outcome = replace(
             outcome, replicas=replicas, seconds=outcome.seconds + time.monotonic() - comparison_start
         )
     outcome = replace(outcome, server_reports=read_server_reports(recording.files.server_reports))
-    outcome = add_ingest_remarks(
-        recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
-    )
+    if unfinished:
+        outcome = add_finding_events(outcome)
+    else:
+        outcome = _explain(outcome, lambda found: add_root_cause(found, recording), add_finding_events)
+    outcome = add_ingest_remarks(recording, outcome)
     # Advice comes last, because its preconditions depend on all other results.
     outcome = add_advice(outcome, recording.conflict_kind)
-    return outcome if unfinished else add_resync_advice(outcome, recording)
+    return outcome if unfinished else _explain(outcome, lambda found: add_resync_advice(found, recording))
+
+
+def _explain(
+    outcome: Outcome, explain: Callable[[Outcome], Outcome], fallback: Callable[[Outcome], Outcome] = replace
+) -> Outcome:
+    """Return ``explain(outcome)`` or, if a limit is reached first, ``fallback(outcome)`` with a remark."""
+
+    def on_stop(reason: StopReason) -> Outcome:
+        remarks = (*outcome.remarks, f"the diagnosis is incomplete: {reason}")
+        return fallback(replace(outcome, remarks=tuple(dict.fromkeys(remarks))))
+
+    return run_within_limits(lambda: explain(outcome), on_stop, grace=RESULT_GRACE - 0.25)
 
 
 def _validate_exported_trace(
@@ -240,7 +285,8 @@ def _iter_within_limits(
 
 def check_limits(limits: Limits, start_time: float) -> None:
     """Raise `StopSearch` if the time since ``start_time`` (monotonic clock) or the memory use exceeds its limit."""
+    poll_deadline()
     if limits.seconds is not None and time.monotonic() - start_time > limits.seconds:
-        raise StopSearch(f"the time limit of {limits.seconds:g} s was reached")
+        raise StopSearch(StopReason(StopCause.TIME_LIMIT, limits.seconds))
     if limits.memory is not None and read_current_memory() > limits.memory:
-        raise StopSearch(f"the memory limit of {limits.memory:,} bytes was reached")
+        raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limits.memory))

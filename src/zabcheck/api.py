@@ -6,17 +6,21 @@ The command line, the gate, the pytest fixtures and the explorer all go through 
 from __future__ import annotations
 
 import dataclasses
+import time
 from collections.abc import Mapping
 from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.diagnostics import StopReason
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.early_stop import build_empty_result
 from zabcheck.checker.exploration.problem import Limits, Options
 from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.exploration.watchdog import RESULT_GRACE, enforce_limits, run_within_limits
 from zabcheck.checker.run import run_query
 from zabcheck.model_loader import ModelSource, load_model
 from zabcheck.option_parsing import as_tuple
@@ -60,7 +64,15 @@ def check(
         UsageError: an unknown name, an invalid scope, conflicting options, or an unreadable file.
         ContractError: the model violates the rules for models.
     """
-    return run_and_explain(prepare_query(load_model(model), scope, options, variant), engine)
+    started = time.monotonic()
+    with enforce_limits(options.limits if options else None):
+        query: Query | StopReason = run_within_limits(
+            lambda: prepare_query(load_model(model), scope, options, variant), lambda reason: reason
+        )
+        if isinstance(query, StopReason):
+            name = str(getattr(model, "name", model))
+            return build_empty_result(name, options, engine, query, time.monotonic() - started)
+        return run_and_explain(query, engine)
 
 
 def run_and_explain(
@@ -194,13 +206,14 @@ def validate(  # noqa: PLR0913 - keywords for two kinds of input
         return validate_trace(names, model, scope, variant, match_options, limits)
     if name := next((name for name, value in for_model.items() if value), None):
         raise UsageError(f"'{name}' needs 'model'", hint="pass the model that the trace is validated against")
-    from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - not needed for `check`
+    from zabcheck.traces.ingest.recording import open_recording, open_within_limits  # noqa: PLC0415 - not needed for `check`
     from zabcheck.traces.ingest.redaction import Redactor  # noqa: PLC0415 - as above
     from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
     redactor = Redactor() if redact else None
-    with redactor.redact_errors() if redactor else nullcontext():
-        recording = open_recording(names, release, None if config is None else str(config), locks, redactor)
+    config_name = None if config is None else str(config)
+    with enforce_limits(limits), redactor.redact_errors() if redactor else nullcontext():
+        recording = open_within_limits(lambda: open_recording(names, release, config_name, locks, redactor))
         return validate_recording(recording, limits)
 
 
@@ -215,14 +228,21 @@ def validate_trace(
 ) -> Outcome:
     """Implement `validate` with a model. ``listener`` is called periodically, and may raise `StopSearch`."""
     from zabcheck.traces import model_trace  # noqa: PLC0415 - not needed for `check`
+    from zabcheck.traces.rule_engine import build_unfinished_outcome  # noqa: PLC0415 - as above
     from zabcheck.traces.validate import make_poll  # noqa: PLC0415 - as above
 
-    options, poll = Options(limits=limits or Limits()), make_poll(limits or Limits(), listener)
-    model = load_model(source)
-    log = model_trace.open_step_log(paths, poll)
-    scope, variants = model_trace.merge_recorded_scope(log.header, model, scope, as_tuple(variant))
-    query = prepare_query(model, scope, options, variants)
-    return model_trace.validate_step_log(query, log, match_options, poll)
+    options = Options(limits=limits or Limits())
+    poll = make_poll(options.limits, listener)
+
+    def load_and_validate() -> Outcome:
+        model = load_model(source)
+        log = model_trace.open_step_log(paths, poll)
+        bounds, variants = model_trace.merge_recorded_scope(log.header, model, scope, as_tuple(variant))
+        query = prepare_query(model, bounds, options, variants)
+        return model_trace.validate_step_log(query, log, match_options, poll)
+
+    with enforce_limits(limits):
+        return run_within_limits(load_and_validate, build_unfinished_outcome, grace=RESULT_GRACE)
 
 
 def prepare_query(

@@ -12,6 +12,7 @@ import msgspec
 
 from zabcheck.format_versions import EXPORT, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.input_limits import ITF_NESTING
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.log_entry import EntryKind, LogEntry, Pairs, Rendered, StepLog
 from zabcheck.traces.track import Track
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 ACTION_KEYS = ("mbt::actionTaken", "action_taken", "_action", "action", "actionTaken")
 # Written by Quint's ``--mbt``: the nondeterministic choices of a step, each wrapped in an option.
 NONDET_PICKS_KEY = "mbt::nondetPicks"
-MAX_DEPTH = 200
+MAX_DEPTH = ITF_NESTING.maximum
 INITIAL_TRANSITION = "init"
 
 
@@ -46,7 +47,9 @@ class _ExportedStep(msgspec.Struct):
 def _decode_trace(text: bytes, name: str) -> _ItfTrace:
     try:
         return msgspec.json.decode(text, type=_ItfTrace)
-    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+    except RecursionError:
+        raise UnreadableError(name, None, ITF_NESTING.describe_excess("a value")) from None
+    except (msgspec.MsgspecError, ValueError) as error:
         raise UnreadableError(name, None, f"invalid ITF trace: {error}") from error
 
 
@@ -124,7 +127,7 @@ def _fill_entry(entry: LogEntry, state: dict[str, Any]) -> None:
 def _convert_value(value: Any, depth: int = 0) -> Any:
     """Convert an ITF value to plain JSON: tuples and sets to lists, maps to `Pairs`, and options to their content."""
     if depth > MAX_DEPTH:
-        raise ValueError("a value is nested too deeply")
+        raise ValueError(ITF_NESTING.describe_excess("a value"))
     if isinstance(value, list):
         return [_convert_value(item, depth + 1) for item in value]
     if not isinstance(value, dict):
@@ -195,7 +198,7 @@ def _parse_action(action: Any) -> tuple[str, tuple[int, ...]]:
 def _extract_integers(value: Any, depth: int = 0) -> Iterator[int]:
     """Yield all integers in a nested ITF value, from left to right."""
     if depth > MAX_DEPTH:
-        raise ValueError("a value is nested too deeply")
+        raise ValueError(ITF_NESTING.describe_excess("a value"))
     if isinstance(value, dict) and "#bigint" in value:
         yield _parse_bigint(value["#bigint"])
     elif isinstance(value, dict | list):
@@ -228,7 +231,7 @@ def _parse_bigint(text: Any) -> int:
 def format_itf_value(value: Any, depth: int = 0) -> str:
     """Format an ITF value canonically: sets, maps and records are sorted, so equal values give equal text."""
     if depth > MAX_DEPTH:
-        raise ValueError("a value is nested too deeply")
+        raise ValueError(ITF_NESTING.describe_excess("a value"))
 
     def format_items(values: Any) -> list[str]:
         if not isinstance(values, list):

@@ -15,7 +15,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.format_versions import TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import read_whole
-from zabcheck.input_limits import ITF_FILE_SIZE, JSON_LINE_LENGTH
+from zabcheck.input_limits import ITF_FILE_SIZE, ITF_NESTING, JSON_LINE_LENGTH
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.log_entry import EntryKind, LogEntry, Rendered, StepLog
@@ -137,7 +137,22 @@ def _parse_object(line: bytes, at: str) -> dict[str, Any]:
         raise UnreadableError(at, None, "a value is too large or nested too deeply") from None
     if not isinstance(fields, dict):
         raise UnreadableError(at, None, "the line is not a JSON object", hint=LINE_HINT)
+    if (
+        line.count(b"[") + line.count(b"{") > ITF_NESTING.maximum
+        and _measure_depth(fields) > ITF_NESTING.maximum
+    ):
+        raise UnreadableError(at, None, "a value is nested too deeply")
     return fields
+
+
+def _measure_depth(value: Any) -> int:
+    depth, level = 0, [value]
+    while level := [item for item in level if isinstance(item, (dict, list))]:
+        depth, level = (
+            depth + 1,
+            [x for item in level for x in (item.values() if isinstance(item, dict) else item)],
+        )
+    return depth
 
 
 def _parse_entry(fields: dict[str, Any], file: str, at: str) -> LogEntry | None:

@@ -17,6 +17,7 @@ from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.exploration.watchdog import raise_stop, run_within_limits
 from zabcheck.checker.suggestions import require_known
 from zabcheck.traces.log_entry import ALL_ACTIONS
 from zabcheck.traces.step_matching.binding import EntryBinder
@@ -125,7 +126,7 @@ class LogValidation:
             self.matcher, self.order, instances, required, self.query.options.limits.states, self._poll
         )
         try:
-            search.run()
+            run_within_limits(search.run, raise_stop)  # a transition may never return
         except StopSearch as stop:
             return search, stop
         except ContractError as error:

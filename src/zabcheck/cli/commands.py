@@ -8,7 +8,13 @@ from importlib import import_module
 
 from zabcheck import __version__
 from zabcheck.checker.errors import CheckerError, UsageError
-from zabcheck.cli.exit_status import CommandExit, ExitStatus, print_error
+from zabcheck.cli.exit_status import (
+    CommandExit,
+    CommandStopped,
+    ExitStatus,
+    print_error,
+    suggest_memory_remedy,
+)
 from zabcheck.cli.output import collect_write_errors, enable_ascii_fallback, open_stdout
 
 TYPE_CHECKING = False
@@ -136,13 +142,15 @@ def _run_reporting_errors(arguments: Sequence[str]) -> int:
             return _dispatch(arguments)
     except CommandExit as command_exit:
         return command_exit.status
+    except CommandStopped as stop:
+        status, message, hint = ExitStatus.UNDECIDED, str(stop), ""
     except CheckerError as error:
         status, message, hint = ExitStatus.BAD_INPUT, error.message, error.hint
     except SystemExit as error:
         status, message = ExitStatus.BAD_INPUT, f"the model raised SystemExit({error.code!r})"
         hint = "a model must not exit the process; guard scripts with `if __name__ == '__main__':`"
     except MemoryError:
-        status, message, hint = ExitStatus.UNDECIDED, "out of memory", "set --max-memory, or lower the bounds"
+        status, message, hint = ExitStatus.UNDECIDED, "out of memory", suggest_memory_remedy(arguments[0])
     except Exception as error:
         # An uncaught exception would exit with status 1, which means "violated".
         if os.environ.get("ZABCHECK_DEBUG"):

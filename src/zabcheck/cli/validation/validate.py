@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.watchdog import RESULT_GRACE
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_status_line
+from zabcheck.cli.limits import build_optional, run_phase, with_deadline
 from zabcheck.cli.options import add_memory_limit, add_recording_options, add_time_limit, prepare_redaction
 from zabcheck.cli.report_writer import (
     ReportWriter,
@@ -115,7 +117,7 @@ def _parse_and_load_model(arguments: Sequence[str]) -> tuple[Model[Any] | None, 
         if option := next((option for option in MODEL_ONLY_OPTIONS if getattr(args, option)), None):
             raise UsageError(f"{format_flag(option)} needs --model", hint="add `--model FILE`")
         return None, args
-    model = load_model(name)
+    model = run_phase("loading the model", lambda: load_model(name))
     parser.add_scope_options(model)
     reject_ensemble_options(parser, arguments)
     return model, parser.parse(arguments)
@@ -132,6 +134,7 @@ def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
     return [recipe.removeprefix("lock=").rstrip("/") or "/" for recipe in recipes]
 
 
+@with_deadline
 def run(arguments: Sequence[str]) -> int:
     """Validate one recording, or one per path with ``--each``, and return the worst exit status."""
     model, args = _parse_and_load_model(arguments)
@@ -164,7 +167,7 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.html import build_validation_page
     from zabcheck.traces.coverage import CoverageTracker
     from zabcheck.traces.event import Recording
-    from zabcheck.traces.ingest.recording import open_recording
+    from zabcheck.traces.ingest.recording import open_recording, open_within_limits
     from zabcheck.traces.model_trace import find_itf_model
     from zabcheck.traces.results.trace_match import ModelTraceOutcome
     from zabcheck.traces.validate import validate_recording
@@ -177,13 +180,17 @@ def run(arguments: Sequence[str]) -> int:
         if trace_model := model or (None if args.redact or args.follow else find_itf_model(paths)):
             outcome = validate_with_model(trace_model, paths, args, interrupts)
         elif args.follow:
-            recording, outcome = follow_logs(
-                paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit, names
-            )
+            limits = parse_limits(vars(args))
+            follow = partial(follow_logs, paths, args.release, args.config, limits, interrupts, emit, names)
+            recording, outcome = run_phase("reading the logs", follow, RESULT_GRACE)
         else:
             announce_bundled(paths)
             with _explain_missing_model(paths):
-                recording = open_recording(paths, args.release, args.config, locks, names, allow_bundled=True)
+                recording = open_within_limits(
+                    partial(
+                        open_recording, paths, args.release, args.config, locks, names, allow_bundled=True
+                    )
+                )
             with interrupts, _show_read_progress(interrupts) as listener:
                 show_step = interrupts.wrap_listener(redraw_status_line)
                 outcome = validate_recording(recording, parse_limits(vars(args)), listener, show_step)
@@ -249,11 +256,11 @@ def _select_evidence_events(recording: OpenRecording, outcome: Outcome) -> Itera
     """Yield all events of the recording or, above `MAX_EVIDENCE_EVENTS`, only those that the report shows."""
     from zabcheck.traces.diagnosis.lifecycle import ProcessStopped
 
+    shown = [event for _, event in outcome.shown if not isinstance(event, ProcessStopped)]
+    events = [recording.build_header(), *shown]
     if outcome.events <= MAX_EVIDENCE_EVENTS:
-        yield from recording.export_events()
-    else:
-        yield recording.build_header()
-        yield from (event for _, event in outcome.shown if not isinstance(event, ProcessStopped))
+        events = build_optional("some events", lambda: list(recording.export_events()), events.copy)
+    yield from events
 
 
 @contextmanager
