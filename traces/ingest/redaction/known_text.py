@@ -9,7 +9,9 @@ import errno
 import os
 import re
 
+from zabcheck import input_limits
 from zabcheck.formats.config.server_line import SERVER_SYNTAX
+from zabcheck.input_limits import InputLimit
 from zabcheck.traces.ingest.redaction.phrases import parse_phrase
 
 ELECTION_MESSAGES = (
@@ -274,6 +276,7 @@ LIBRARY_MESSAGES = (
     *("expected one argument", "the following arguments are required: PATH", "ignored explicit argument {quoted}"),
     *("unrecognized: {}", "connection {host}-{host}: {}", "{own} is treated as {own}", "internal error: {}"),
     *(f"see `zabcheck {command} --help`" for command in ("validate", "trace", "explore")),
+    *(limit.describe_excess("{}") for limit in vars(input_limits).values() if isinstance(limit, InputLimit)),
     *("; assuming {}", f"use {SERVER_SYNTAX}"),
     "{own} is newer than the catalog and is treated as {own}",
 )  # fmt: skip
