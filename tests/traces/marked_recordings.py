@@ -104,7 +104,7 @@ def write_disks(folder: Path, marker: str) -> None:
         f"Zookeeper version: 3.8.0-{marker}\nClients:\n /{marker}:1[0]\n\nZxid: 0x100000003\nMode: leader\n"
     )
     damaged = {
-        f"{marker}/s2/version-2/{name}": marker for name in ("currentEpoch", "log.1", f"log.{marker}x")
+        f"{marker}/s2/version-2/{name}": f"{marker}x" for name in ("currentEpoch", "log.1", f"log.{marker}x")
     }
     write_files(
         folder, {f"s3/{marker}.txt": report, "s2/mntr": f"zk_version\t{marker}\nzk_server_state\tfollower\n"}

@@ -111,7 +111,7 @@ class TextRedactor(PseudonymTable):
                 self._redact_server_phrases(message, origin),
             )
         for pattern, template in (*known_text.KEYWORDS.items(), *keywords):
-            if (match := pattern.search(searched)) and not pattern.search(redacted):
+            if (match := pattern.search(searched[:MAX_SEARCHED_LENGTH])) and not pattern.search(redacted):
                 redacted += f" ({match.expand(template)})"
         return prefix + redacted
 
@@ -169,6 +169,8 @@ class TextRedactor(PseudonymTable):
         """Replace text that contains no known phrase. Adjacent clauses without a recognized form share a pseudonym."""
         if text in self._known_paths:
             return self.redact_file_path(text)
+        if len(text) > MAX_SEARCHED_LENGTH:
+            return self._assign_text_pseudonym(text, origin)
         output: list[str] = []
         unknown = separator = ""
         # The sentinel ends the last run of unknown clauses.
@@ -191,8 +193,6 @@ class TextRedactor(PseudonymTable):
             return self.redact_location(text)
         if origin == "zabcheck" and (name := self._redact_own_name(text)):
             return name
-        if len(text) > MAX_SEARCHED_LENGTH:
-            return None
         if name := self.redact_class_name(text):
             return name
         is_file = FILE_SUFFIX_PATTERN.search(path) or STANDARD_FILE_PATTERN.fullmatch(path)

@@ -14,6 +14,7 @@ from zabcheck.formats.config.server_line import SERVER_SYNTAX
 from zabcheck.input_limits import InputLimit
 from zabcheck.traces.ingest.redaction.phrases import parse_phrase
 
+RATE_LOGGER_PREFIXES = ("", "Message:", "Message: ", "[{n} times] ", "[{n} times] Message: ")
 ELECTION_MESSAGES = (
     "disconnected",
     "Quit leading due to voter changed mind",
@@ -40,8 +41,7 @@ ELECTION_MESSAGES = (
     "learned about role change",
     "First packet should have been NEWLEADER",
     "Missing signature",
-    "NEWLEADER ACK from sid: {n} is from a different epoch - current {n} {}",
-    "received {n}",
+    "NEWLEADER ACK from sid: {n} is from a different epoch - current {n} received {n}",
     "Going to commit null",
     "Committing {n}, but got no proposal",
     "Committing {hex} without seeing txn",
@@ -107,13 +107,12 @@ STORAGE_MESSAGES = (
     "Highest txn zxid {n} is not covering the snapshot digest zxid {n}",
     "which might lead to inconsistent state",
     "First digest mismatch on txn: {opaque}",
-    "Digests are not matching. Value is Zxid",
-    "Message:Digests are not matching. Value is Zxid",
-    "Message: Digests are not matching. Value is Zxid",
-    "Value:{n}",
-    "Last value:{n}",
-    "[{n} times] {}",
-    "fsync-ing the write ahead log in {opaque} took {n}ms which will adversely effect operation latency",
+    *(
+        f"{prefix}Digests are not matching. Value is Zxid{suffix}"
+        for prefix in RATE_LOGGER_PREFIXES
+        for suffix in ("", ". Value:{n}", ". Last value:{n}")
+    ),
+    "fsync-ing the write ahead log in {opaque} took {n}ms which will adversely effect operation latency.",
     "File size is {n} bytes",
     "See the ZooKeeper troubleshooting guide",
 )
@@ -158,9 +157,7 @@ CLIENT_MESSAGES = (
     "Too many connections from {host} - max is {n}",
     "Too many connections max allowed is {n}",
     "Too many connections {n} - max is {n}",
-    "Error accepting new connection",
-    "Message:Error accepting new connection",
-    "Message: Error accepting new connection",
+    *(f"{prefix}Error accepting new connection" for prefix in RATE_LOGGER_PREFIXES),
     "Unable to read additional data from client",
     "ZooKeeperServer not running",
     "KeeperErrorCode = {} for {opaque}",
@@ -248,6 +245,8 @@ JVM_MESSAGES = (
     "Cannot reserve {n} bytes of direct buffer memory",
     "Requested array size exceeds VM limit",
     "Detected pause in JVM or host machine (eg GC): pause of approximately {n}ms",
+    "Detected pause in JVM or host machine (eg GC): pause of approximately {n} ms",
+    "total pause: info level: {n}, warn level: {n}",
 )
 SERVER_PHRASES = tuple(
     map(
@@ -274,17 +273,18 @@ LIBRARY_MESSAGES = (
     *("bad checksum", "Error {n} while decompressing data", "incorrect header check", "incorrect data check"),
     "Compressed file ended before the end-of-stream marker was reached",
     *("expected one argument", "the following arguments are required: PATH", "ignored explicit argument {quoted}"),
-    *("unrecognized: {}", "connection {host}-{host}: {}", "{own} is treated as {own}", "internal error: {}"),
+    *("unrecognized: {}", "connection {host}-{host}: {}", "internal error: {}"),
     *(f"see `zabcheck {command} --help`" for command in ("validate", "trace", "explore")),
     *(limit.describe_excess("{}") for limit in vars(input_limits).values() if isinstance(limit, InputLimit)),
+    *("got {quoted}", "expected a {n}-bit integer"),
     *("; assuming {}", f"use {SERVER_SYNTAX}"),
-    "{own} is newer than the catalog and is treated as {own}",
+    *("{} is treated as {}", "{} is newer than the catalog and is treated as {}"),
 )  # fmt: skip
 LIBRARY_PHRASES = tuple(map(parse_phrase, LIBRARY_MESSAGES))
-# JSON types, and the keys of zoo.cfg that define the ensemble.
+# JSON types, ZooKeeper versions, and the keys of zoo.cfg that define the ensemble.
 OWN_NAME_PATTERN = re.compile(
     r"(?:(?:int|str|float|bool|null|array|object)(?: \| |\Z))+|(?:server|group|weight)\.[0-9]{1,3}"
-    r"|dynamicConfigFile|tickTime|initLimit|syncLimit|clientPort|peerType|electionAlg|standaloneEnabled"
+    r"|3\.[0-9]{1,2}\.[0-9]{1,2}|dynamicConfigFile|tickTime|initLimit|syncLimit|clientPort|peerType|electionAlg|standaloneEnabled"
 )
 
 # Rules and advice search messages for these patterns. If only the original of a message matches, the text on the right

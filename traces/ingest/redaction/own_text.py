@@ -30,9 +30,9 @@ MESSAGE_SOURCES = (
 # The reference server writes its reasons directly to events.
 REFERENCE_SERVER_SOURCES = ("implementation/quorum/*.py", "implementation/wire/*.py")
 MODEL_SOURCES = ("model/**/*.py", "checker/dsl/values.py", "checker/counterexample/builder.py")
-# The names of inserted values that are positions, sizes, server ids or versions.
+# The names of inserted values that are positions, sizes or server ids.
 NUMERIC_NAME_PATTERN = re.compile(
-    r"[A-Z_]+|len|(?:\w+_)?(?:sid|voters|observers|number|offset|length|count|size|seq|limit|release_name)"
+    r"[A-Z_]+|len|(?:\w+_)?(?:sid|voters|observers|number|offset|length|count|size|seq|limit)"
 )
 # A phrase has at least two words, because a single word may be a user's name for something.
 # "at byte" is excluded, because it is part of a location.

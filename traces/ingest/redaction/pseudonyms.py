@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 # ZooKeeper's own file names.
 STANDARD_FILE_PATTERN = re.compile(
-    r"acceptedEpoch|currentEpoch|updatingEpoch|myid|zoo\.cfg|version-2|zookeeper_server\.pid"
+    r"acceptedEpoch|currentEpoch|updatingEpoch|myid|version-2|zoo\.cfg(?:\.dynamic(?:\.next|\.[0-9a-f]{1,9})?)?"
 )
 # Elsewhere than in a data directory, the digits could be anything.
 DATA_FILE_PATTERN = re.compile(r"(?:log|snapshot)\.[0-9a-f]{1,16}(?:\.(?:gz|snappy))?")
@@ -33,7 +33,7 @@ POSITION_SUFFIX_PATTERN = re.compile(
     r"(?::[0-9]{1,9}|, (?:frame|line|entry|state) [0-9]{1,9}| at byte [0-9]{1,12})\Z"
 )
 # A sequential znode: a name followed by the server's ten-digit counter.
-SEQUENTIAL_NODE_PATTERN = re.compile(r"(.*?)(-*\d{10})", re.DOTALL)
+SEQUENTIAL_NODE_PATTERN = re.compile(r"(.*?)(?<!-)(-*+\d{10})", re.DOTALL)
 SYSTEM_ROOT = "/zookeeper"
 # The children of `SYSTEM_ROOT` that exist in every ensemble.
 SYSTEM_NODES = ("quota", "config")
@@ -48,7 +48,7 @@ TRACK_ROOT_PATTERN = re.compile(
 TRACK_NUMBER_PATTERN = re.compile(r"(?:copy|part)?[0-9]{1,7}|left|end")
 # Rules select events by these last components.
 TRACK_KINDS = ("log", "disk", "steps")
-ENDPOINTS_PATTERN = re.compile(r"(.+):([0-9]{1,5})-(.+):([0-9]{1,5})")
+ENDPOINTS_PATTERN = re.compile(r"(.{1,255}):([0-9]{1,5})-(.{1,255}):([0-9]{1,5})")
 
 
 class PseudonymTable:
