@@ -6,7 +6,8 @@ pod or host.
 
 `files` splits a file into per-server logs, `rotation` orders rotated files, and `tail` follows a growing one.
 `lines` splits lines into fields, using a layout inferred by `layout` or `json_layout`. `patterns` lists the known
-messages, `symptoms` classifies exceptions, and `parser` turns both into events.
+messages in the form that `message_pattern` defines, and `symptoms` classifies exceptions. `parser` turns both into
+events; `incarnation` holds its state, and `emitter` orders its output.
 
 May import `formats`, msgspec and, within `traces`, the event schema.
 """

@@ -12,7 +12,6 @@ everything that depends on several lines:
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 from zabcheck.formats.errors import UnreadableError
@@ -33,24 +32,18 @@ from zabcheck.traces.event import (
     PhaseEntered,
     PhaseName,
     Refused,
-    RoleTaken,
     SessionEstablished,
     Standalone,
-    Started,
     SyncInputs,
     SyncSent,
     Unreached,
     Warned,
 )
+from zabcheck.traces.readers.logs.emitter import EventEmitter
+from zabcheck.traces.readers.logs.incarnation import Incarnation, LearnerState
 from zabcheck.traces.readers.logs.lines import WARNING_LEVELS, LogLine, ParseStats
-from zabcheck.traces.readers.logs.patterns import (
-    MAX_TEXT_CHARS,
-    OWN_ID_PATTERN,
-    STANDALONE_FALLBACK_MESSAGE,
-    MessageKind,
-    match_message,
-    parse_address,
-)
+from zabcheck.traces.readers.logs.message_pattern import MAX_TEXT_CHARS, MessageKind, parse_address
+from zabcheck.traces.readers.logs.patterns import OWN_ID_PATTERN, STANDALONE_FALLBACK_MESSAGE, match_message
 from zabcheck.traces.readers.logs.symptoms import (
     classify_line,
     extract_exception,
@@ -67,10 +60,6 @@ if TYPE_CHECKING:
 THREAD_MYID_PATTERN = re.compile(r"\[myid[=:](\d{1,18})\]")
 SYNC_THREAD_PATTERN = re.compile(r"SyncThread:(\d{1,18})$")
 
-# Bounds memory use. A leader has two threads per learner.
-MAX_LEARNER_THREADS = 10_000
-# Events held back while the lines of a process start are incomplete.
-MAX_DEFERRED_EVENTS = 100
 # An error is taken as the reason for an exit that follows within this time.
 EXIT_REASON_SECONDS = 5.0
 # A minute less than the interval at which ``DataTree`` reports continuing digest mismatches.
@@ -107,83 +96,16 @@ def extract_server_id(line: LogLine) -> int | None:
     return int(line.myid) if line.myid.isascii() and line.myid.isdigit() and len(line.myid) <= 18 else None
 
 
-@dataclass(slots=True)
-class _LearnerState:
-    """The synchronization state of one learner, as logged by the leader's LearnerHandler thread."""
-
-    sid: int | None = None
-    peer_last: Hex | None = None
-    # The learner's last zxid equals the leader's, so the DIFF is empty.
-    is_up_to_date: bool = False
-    source: Literal["memory", "disk"] | None = None
-    crosses_epoch: bool = False
-    # True from the logging of the synchronization inputs until DIFF or SNAP is sent.
-    awaits_sync: bool = False
-
-
-@dataclass(slots=True)
-class _Incarnation:
-    """The parser's state for one run of the server process."""
-
-    # The kinds of startup message seen so far.
-    startup_messages: set[MessageKind] = field(default_factory=set)
-    role: RoleName | None = None
-    # False while the role is unknown because the log begins mid-run.
-    role_known: bool = False
-    synchronizing: bool = False
-    elected_leader: int | None = None
-    exit_reason: str | None = None
-    # True after `Refused` or `Exited`.
-    has_failed: bool = False
-    is_standalone: bool = False
-    is_read_only: bool = False
-    last_error: LogLine | None = None
-    digest_report_time: float | None = None
-    # The second of the last `SessionEstablished` in the current role.
-    session_second: int | None = None
-    # By thread name, or by sid if the layout has no thread field.
-    learners: dict[str, _LearnerState] = field(default_factory=dict)
-
-    def set_role(self, role: RoleName | None) -> None:
-        """Set the role and reset the state that belongs to the previous role."""
-        self.role, self.role_known, self.synchronizing, self.exit_reason = role, True, False, None
-        self.is_read_only, self.session_second = False, None
-
-    def find_learner(self, line: LogLine, sid: int | None = None) -> _LearnerState:
-        """Return the state of the learner that the line's thread serves, or else of learner ``sid``.
-
-        If neither is known, return the only learner that awaits synchronization, or a throwaway state if that is
-        ambiguous.
-        """
-        if not line.thread and sid is None:
-            waiting = [learner for learner in self.learners.values() if learner.awaits_sync]
-            return waiting[0] if len(waiting) == 1 else _LearnerState()
-        if len(self.learners) >= MAX_LEARNER_THREADS:
-            self.learners.clear()
-        return self.learners.setdefault(line.thread or str(sid), _LearnerState())
-
-
-class ServerLogParser:
+class ServerLogParser(EventEmitter):
     """A line-by-line state machine that converts one server's log to events.
 
-    Some events are completed by a later line and stay pending until then. Each ``on_<kind>`` method handles one
-    `MessageKind`.
+    Each ``on_<kind>`` method handles one `MessageKind`.
     """
 
     def __init__(self, track: Track, stats: ParseStats | None = None) -> None:
-        self.track = track
+        super().__init__(track)
         self.stats = ParseStats() if stats is None else stats
-        self.incarnation = _Incarnation()
         self.has_parsed_line = False
-        self.output: list[Event] = []
-        # The line and release of a `Started` event. The release is logged later.
-        self.pending_start: tuple[LogLine, str | None] | None = None
-        # Events that must follow the pending `Started` event, each with its line and fields.
-        self.deferred: list[tuple[type[Base], LogLine, dict[str, Any]]] = []
-        # The line and role of a `RoleTaken` event. The leader is logged later, if at all.
-        self.pending_role: tuple[LogLine, RoleName] | None = None
-        # The line and zxid of an `Applied` event. The digest is logged later, if at all.
-        self.pending_apply: tuple[LogLine, Hex] | None = None
 
     def parse_line(self, line: LogLine) -> list[Event]:
         """Process one line and return the events that it completes."""
@@ -207,20 +129,8 @@ class ServerLogParser:
     def report_gap(self, error: UnreadableError) -> list[Event]:
         """Return the pending events and a `Missing` event for an unreadable part, and reset the parser's state."""
         events = [*self.flush(), self.track.create_event(Missing, "", what=str(error))]
-        self.incarnation, self.has_parsed_line = _Incarnation(), False
+        self.incarnation, self.has_parsed_line = Incarnation(), False
         return events
-
-    def flush(self) -> list[Event]:
-        """Return the pending events, without waiting for the lines that would complete them."""
-        self.output = []
-        self.emit_pending()
-        return self.output
-
-    def emit_pending(self) -> None:
-        """Append all pending events to the output."""
-        self.emit_pending_start()
-        self.emit_pending_role()
-        self.emit_pending_apply()
 
     def dispatch(self, line: LogLine, kind: type[Base] | MessageKind, fields: dict[str, Any]) -> None:
         """Handle a message other than a startup message: emit its event directly, or call its handler."""
@@ -242,21 +152,6 @@ class ServerLogParser:
         elif kind is Alarm:
             cause = extract_exception(line) if fields["what"] == "log thread died" else None
             self.emit(kind, line, text=cause or line.text[:MAX_TEXT_CHARS], **fields)
-        else:
-            self.emit(kind, line, **fields)
-
-    def emit(self, kind: type[Base], line: LogLine, **fields: Any) -> None:
-        """Append an event to the output, after the pending events that must precede it."""
-        self.emit_pending_start()
-        self.emit_pending_role()
-        if self.pending_apply and self.pending_apply[0].thread == line.thread:
-            self.emit_pending_apply()
-        self.output.append(self.track.create_event(kind, line.location, wall=line.wall, **fields))  # type: ignore[arg-type]
-
-    def emit_after_start(self, kind: type[Base], line: LogLine, **fields: Any) -> None:
-        """Emit an event that may occur between the lines of a process start, without completing `Started` early."""
-        if self.pending_start and len(self.deferred) < MAX_DEFERRED_EVENTS:
-            self.deferred.append((kind, line, fields))
         else:
             self.emit(kind, line, **fields)
 
@@ -322,20 +217,11 @@ class ServerLogParser:
         ):
             self.has_parsed_line = True
             self.emit_pending()
-            self.incarnation = _Incarnation(role_known=True)
+            self.incarnation = Incarnation(role_known=True)
             self.pending_start = (line, None)
         self.incarnation.startup_messages.add(kind)
         if self.pending_start and release:
             self.pending_start = (self.pending_start[0], release)
-
-    def emit_pending_start(self) -> None:
-        """Emit the pending `Started` event, if any."""
-        if self.pending_start:
-            (line, release), self.pending_start = self.pending_start, None
-            self.emit(Started, line, release=release)
-            deferred, self.deferred = self.deferred, []
-            for kind, later_line, fields in deferred:
-                self.emit(kind, later_line, **fields)
 
     def on_standalone(self, line: LogLine) -> None:
         """Emit `Standalone` once per process."""
@@ -393,12 +279,6 @@ class ServerLogParser:
             self.emit_pending_role()
             self.incarnation.set_role(role)
             self.pending_role = (line, role)
-
-    def emit_pending_role(self) -> None:
-        """Emit the pending `RoleTaken` event, if any."""
-        if self.pending_role:
-            (line, role), self.pending_role = self.pending_role, None
-            self.emit(RoleTaken, line, role=role, leader=self.incarnation.elected_leader)
 
     def on_peer_state(
         self,
@@ -507,14 +387,14 @@ class ServerLogParser:
 
     def on_learner_lost(self, line: LogLine, address: str) -> None:
         """Emit `LearnerLost` when a LearnerHandler thread exits."""
-        learner = self.incarnation.learners.pop(line.thread, _LearnerState())
+        learner = self.incarnation.learners.pop(line.thread, LearnerState())
         self.emit(LearnerLost, line, learner=learner.sid, address=address)
 
     def on_ack(self, line: LogLine, zxid: Hex) -> None:
         """Emit `Counted` for an ACK. The ACK of UPTODATE has counter 0, is not a transaction's, and is skipped."""
         if zxid & 0xFFFFFFFF and line.thread:
             own = SYNC_THREAD_PATTERN.match(line.thread)
-            sender = int(own[1]) if own else self.incarnation.learners.get(line.thread, _LearnerState()).sid
+            sender = int(own[1]) if own else self.incarnation.learners.get(line.thread, LearnerState()).sid
             self.emit(Counted, line, zxid=zxid, sender=sender)
 
     # Other messages
@@ -551,12 +431,6 @@ class ServerLogParser:
         self.emit(
             Alarm, line, what="digest mismatch", text=text, zxid=zxid, is_resolved=is_summary and is_early
         )
-
-    def emit_pending_apply(self) -> None:
-        """Emit the pending `Applied` event, if any, without a digest."""
-        if self.pending_apply:
-            (line, zxid), self.pending_apply = self.pending_apply, None
-            self.emit(Applied, line, zxid=zxid)
 
 
 STARTUP_MESSAGES = (MessageKind.READING_CONFIG, MessageKind.STARTING_PEER, MessageKind.RELEASE)

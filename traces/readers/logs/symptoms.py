@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.readers.logs.lines import CAUSED_BY, ERROR_LEVELS
-from zabcheck.traces.readers.logs.patterns import MAX_TEXT_CHARS
+from zabcheck.traces.readers.logs.message_pattern import MAX_TEXT_CHARS
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import SymptomName

@@ -23,8 +23,9 @@ from zabcheck.traces.event import (
     SyncSent,
     Warned,
 )
+from zabcheck.traces.readers.logs.incarnation import MAX_LEARNER_THREADS
 from zabcheck.traces.readers.logs.lines import ParseStats, read_log_lines
-from zabcheck.traces.readers.logs.parser import MAX_LEARNER_THREADS, extract_server_id, parse_server_log
+from zabcheck.traces.readers.logs.parser import extract_server_id, parse_server_log
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.track import Track
 

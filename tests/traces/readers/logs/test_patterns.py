@@ -33,12 +33,8 @@ from zabcheck.traces.event import (
     Warned,
 )
 from zabcheck.traces.readers.logs import parser
-from zabcheck.traces.readers.logs.patterns import (
-    MESSAGE_PATTERNS,
-    PATTERNS_BY_CLASS,
-    MessageKind,
-    match_message,
-)
+from zabcheck.traces.readers.logs.message_pattern import MessageKind
+from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, PATTERNS_BY_CLASS, match_message
 
 VOTE = {"sender": 3, "state": "leading", "leader": 3, "zxid": Hex(0x100000002), "epoch": Hex(2), "round": Hex(1),
         "my_state": "looking"}  # fmt: skip
