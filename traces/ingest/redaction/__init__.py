@@ -7,6 +7,8 @@ pseudonym, such as ``host-1`` rather than ``message-1``, but never decides that 
 `pseudonyms` maps structured values. `phrases` finds known phrases in free text; they are listed in `known_text` and
 `java_exceptions`, or extracted from zabcheck's source by `own_text`. `free_text` replaces the remainder, `redactor`
 applies a policy to each event field, and `recording` wraps a whole recording.
+
+May import the same packages as `zabcheck.traces.ingest`, and its modules `inputs` and `recording`.
 """
 
 from zabcheck.traces.ingest.redaction.recording import RedactedRecording, redact_recording, redact_stream

@@ -142,13 +142,18 @@ class TextRedactor(PseudonymTable):
     def _redact_slot(
         self, slot: Slot, value: str, candidates: Sequence[Phrase], origin: Origin, depth: int
     ) -> str:
+        is_kept = (
+            slot in (Slot.NUMBER, Slot.HEX, Slot.SIDS)
+            or (slot is Slot.FIELD and value in EVENT_FIELDS)
+            or (
+                slot is Slot.OWN_NUMBER
+                and NUMBER_LIST_PATTERN.fullmatch(value)
+                and value not in self._known_paths
+            )
+        )
+        if is_kept or not value:
+            return value
         match slot:
-            case _ if not value:
-                redacted = value
-            case Slot.NUMBER | Slot.HEX | Slot.SIDS:
-                redacted = value
-            case Slot.OWN_NUMBER if NUMBER_LIST_PATTERN.fullmatch(value) and value not in self._known_paths:
-                redacted = value
             case Slot.SESSION:
                 redacted = str(self.redact_session(Hex(value, 16)))
             case Slot.HOST:
@@ -157,8 +162,6 @@ class TextRedactor(PseudonymTable):
                 redacted = self.redact_file_path(value)
             case Slot.QUOTED:
                 redacted = f"'{self._assign_text_pseudonym(value, origin)}'"
-            case Slot.FIELD if value in EVENT_FIELDS:
-                redacted = value
             case Slot.OPAQUE | Slot.FIELD:
                 redacted = self._redact_name(value, origin) or self._assign_text_pseudonym(value, origin)
             case _:
@@ -171,20 +174,20 @@ class TextRedactor(PseudonymTable):
             return self.redact_file_path(text)
         if len(text) > MAX_SEARCHED_LENGTH:
             return self._assign_text_pseudonym(text, origin)
-        output: list[str] = []
-        unknown = separator = ""
-        # The sentinel ends the last run of unknown clauses.
-        for index, piece in enumerate([*SEPARATOR_PATTERN.split(text), "", None]):
-            if index % 2:
-                separator += piece or ""
-            elif piece is None or (piece and (name := self._redact_name(piece, origin))):
-                output += [unknown and self._assign_text_pseudonym(unknown, origin), separator]
-                output.append("" if piece is None else name)
+        clauses_and_separators = SEPARATOR_PATTERN.split(text)
+        # ``unknown`` is the current run of unknown clauses, and ``separator`` is the text after that run.
+        output = unknown = separator = ""
+        for index, piece in enumerate(clauses_and_separators):
+            if index % 2 or not piece:
+                separator += piece
+            elif name := self._redact_name(piece, origin):
+                output += (unknown and self._assign_text_pseudonym(unknown, origin)) + separator + name
                 unknown = separator = ""
-            elif piece:
-                output.append("" if unknown else separator)
-                unknown, separator = f"{unknown}{separator}{piece}" if unknown else piece, ""
-        return "".join(output)
+            elif unknown:
+                unknown, separator = unknown + separator + piece, ""
+            else:
+                output, unknown, separator = output + separator, piece, ""
+        return output + (unknown and self._assign_text_pseudonym(unknown, origin)) + separator
 
     def _redact_name(self, text: str, origin: Origin) -> str | None:
         """Redact a clause that is a known name, a path or an address. Return ``None`` for any other."""

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 # The modules whose messages reach events, notes or errors, as glob patterns below the package.
 MESSAGE_SOURCES = (
-    *("formats/**/*.py", "traces/readers/**/*.py", "traces/ingest/*.py", "traces/jsonl.py"),
+    *("formats/**/*.py", "traces/readers/**/*.py", "traces/ingest/*.py", "traces/*.py"),
     *("traces/step_matching/*.py", "cli/*.py", "cli/validation/*.py", "cli/checking/explore.py"),
     *("argument_types.py", "format_versions.py", "option_parsing.py", "checker/suggestions.py"),
     *("model/zookeeper/catalog/versions.py", "implementation/tracing/*.py"),
