@@ -55,14 +55,17 @@ def format_log(marker: str, forms: Iterable[str] = MARKER_FORMS) -> str:
         log.second += 1
         for name, message in MESSAGES:
             log.say(
-                name, message.format(text, marker.split()[0]), f"java.io.IOException: {text}", thread=marker
+                name,
+                message.format(text, marker.split(maxsplit=1)[0]),
+                f"java.io.IOException: {text}",
+                thread=marker,
             )
             log.lines[-2] = log.lines[-2].replace("INFO ", "ERROR")
     return "".join(log.lines)
 
 
 def write_logs(folder: Path, marker: str) -> None:
-    config = "".join(f"server.{sid}={marker.split()[0]}{sid}:2888:3888\n" for sid in (1, 2, 3))
+    config = "".join(f"server.{sid}={marker.split(maxsplit=1)[0]}{sid}:2888:3888\n" for sid in (1, 2, 3))
     rotated = f"{marker}/{marker}.log"
     files = {rotated: format_log(marker), f"{rotated}.3": LOG_LINE.format(1), f"{marker}.cfg": config}
     write_files(folder, files | {f"{marker}/log.{marker}": marker, marker + "2": marker})
@@ -71,7 +74,7 @@ def write_logs(folder: Path, marker: str) -> None:
 def write_collected_logs(folder: Path, marker: str) -> None:
     """Two pods share an id, and the third server logs JSON."""
     log = list(entries(format_log(marker, MARKER_FORMS[:2])))
-    name = marker.split()[0]
+    name = marker.split(maxsplit=1)[0]
     lines = [f"[pod/{name}-{pod}/zk] {line}" for pod in (0, 1) for line in relaid(log[pod:], "upstream")]
     other = "\n".join(relaid(log, "ECS")).replace("My id = 1", "My id = 3").replace("myid=1", "myid=3")
     write_files(folder, {f"{marker}.txt": "\n".join(lines) + "\n", f"{marker}/{marker}.json": other + "\n"})
@@ -120,7 +123,8 @@ def write_unusable_files(folder: Path, marker: str) -> None:
         archive.addfile(member, io.BytesIO(marker.encode().ljust(600)))
     servers = "server.1=a:1:2\nserver.2=b:1:2\n"
     configs = (
-        *(f"server.1={marker}\n", f"server.{marker}x=a:1:2\n", f"server.1=a:{marker}:2\n", f"server.1=a:1:2:{marker}\n"),
+        *(f"server.1={marker}\n", f"server.{marker}x=a:1:2\n", f"server.1=a:{marker}:2\n"),
+        f"server.1=a:1:2:{marker}\n",
         *(f"{servers}{key}={marker}\n" for key in ("dynamicConfigFile", "standaloneEnabled", "group.1", "peerType")),
     )  # fmt: skip
     write_files(folder, {f"{marker}{number}/zoo.cfg": config for number, config in enumerate(configs)})

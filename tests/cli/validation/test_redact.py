@@ -20,6 +20,7 @@ from zabcheck import UsageError, validate
 from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.model import shipped
+from zabcheck.traces import jsonl
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.step_matching.recorder import StepRecorder, record_walk
@@ -233,3 +234,24 @@ def test_steps_of_a_shipped_model_are_unchanged(name: str) -> None:
     steps = [replace(step, at="") for step in record_walk(model, model.scope(), 1, 40, seen=lambda _: True)]
     events = [StepRecorder(model).build_header(model.scope()), *steps]
     assert list(redactor.redact_events(events)) == events
+
+
+def test_an_event_file_can_be_redacted_and_validated_again(
+    tmp_path: Path, zabcheck: Callable[..., Any]
+) -> None:
+    plain, redacted = tmp_path / "plain.jsonl", tmp_path / "redacted.jsonl"
+    zabcheck("trace", outages.write("healthy", tmp_path), "--output", plain)
+    zabcheck("trace", plain, "--redact", "--output", redacted)
+    assert zabcheck("validate", redacted).status == 0
+
+
+def test_an_exported_model_trace_keeps_its_verdict(tmp_path: Path, zabcheck: Callable[..., Any]) -> None:
+    marker, model = MARKERS[0], shipped("zookeeper")
+    header = StepRecorder(model).build_header(model.scope(), made_by=marker)
+    steps = [replace(step, at=marker) for step in record_walk(model, model.scope(), 1, 3)]
+    plain, redacted = tmp_path / f"{marker}.jsonl", tmp_path / "redacted.jsonl"
+    plain.write_bytes(jsonl.lines([header, *steps]))
+    zabcheck("trace", plain, "--redact", "--output", redacted)
+    runs = [zabcheck("validate", plain, "--redact", "--verbose"), zabcheck("validate", redacted, "--verbose")]
+    assert [run.status for run in runs] == [0, 0]
+    assert find_markers(runs[0].out + redacted.read_text(encoding="utf-8"), marker) == []
