@@ -13,8 +13,8 @@ MARKER_FORMS = (
     *("{0}", "/{0}/{0}", "./{0}/x.log", r"D:\{0}\{0}", "{0}.log.{0}", "log.{0}.txt", "x.log:{0}", "{0}:2181"),
     *("{0}.example.com/<unresolved>:2181", "{0}/10.0.0.1:2888", "CN={0}, O={0}", "{0}@{0}.com", "/locks/n-{0}"),
     *("org.apache.{0}.{0}Exception: {0}", "java.io.{0}Error", "java.net.UnknownHostException: {0}: {0}"),
-    *("3.8.{0}", "x:{0}"),
-    *("Connection refused ({0})", "{0}: Connection refused", "the {0} is missing", "s{0}/log", "client/{0}", "wire/{0}"),
+    *("3.8.{0}", "x:{0}", "wire/{0}"),
+    *("Connection refused ({0})", "{0}: Connection refused", "the {0} is missing", "s{0}/log", "client/{0}"),
     *("wire/1/{0}:1-{0}:2", "{0}/steps", "'{0}' and ({0})", "--{0}", "0x{0}{0}", "x at byte {0}{0}", "{0}\n{0}"),
 )  # fmt: skip
 
