@@ -85,7 +85,7 @@ def test_zip_members_are_limited_in_total(tmp_path, monkeypatch):
 def test_work_for_archive_members_is_linear(name, tmp_path, monkeypatch):
     """Work is counted as parsed zip headers and decompressed bytes, because time depends on the machine."""
     work = []
-    parse, decompress = zipfile.ZipInfo.__init__, SeekableGzipReader._decompress
+    parse, decompress = zipfile.ZipInfo.__init__, SeekableGzipReader._decompress  # noqa: SLF001
 
     def count_bytes(reader, size):
         data = decompress(reader, size)

@@ -62,9 +62,11 @@ def initial(scope):
 def count(s):
     s.n += 1
     if s.n == 100:
-        print("begun", flush=True)
-        while True:
-            pass
+        from zabcheck.checker.exploration.watchdog import defer_preemption
+        with defer_preemption():
+            print("begun", flush=True)
+            while True:
+                pass
 """
 
 
@@ -144,7 +146,7 @@ def test_signal_during_model_import_aborts(
 def test_second_signal_aborts(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
 ) -> None:
-    """A transition that never ends keeps the search from stopping; the second Ctrl-C does not wait for it."""
+    """The first Ctrl-C waits for work such as writing a checkpoint; the second does not."""
     process = start("check", model_file(SLOW), "--engine", "interpreted")
     await_start(process)
     process.send_signal(signal.SIGINT)

@@ -49,7 +49,7 @@ def catch_everything():
     while True:
         try:  # noqa: SIM105 - as a careless retry loop is written
             time.sleep(60)
-        except:  # noqa: E722
+        except:  # noqa: E722, S110
             pass
 
 
