@@ -59,8 +59,10 @@ class _Region:
     """A running call of `run_within_limits`."""
 
     grace: float
+    memory_share: float
+    caps_allocations: bool
     # The resident set size, in bytes, above which the call is preempted.
-    memory_ceiling: float
+    memory_ceiling: float = math.inf
     reason: StopReason | None = None
     # The monotonic time before which the call is not preempted.
     not_before: float = 0.0
@@ -77,7 +79,7 @@ class _Watchdog:
         self.region: _Region | None = None
         # Grace periods start here and not at the deadline, which may pass during a long call into C.
         self.noticed_at: float | None = None
-        self.data_limit = resource.getrlimit(resource.RLIMIT_DATA)
+        self._data_limit = resource.getrlimit(resource.RLIMIT_DATA)
         self._thread_id = _thread.get_ident()
         self._uses_signal = (
             threading.current_thread() is threading.main_thread() and signal.getsignal(_SIGNAL) is not None
@@ -128,12 +130,29 @@ class _Watchdog:
             return INTERRUPTED
         return StopReason(StopCause.TIME_LIMIT, self.limits.seconds) if monotonic() >= self.deadline else None
 
-    def measure_memory(self) -> tuple[int, int | None]:
+    def _measure_memory(self) -> tuple[int, int | None]:
         """Return the resident set size and, on Linux, the size that counts toward RLIMIT_DATA, in bytes."""
         if self._statm is None:
             return read_current_memory(), None
         pages = os.pread(self._statm, 256, 0).split()
         return int(pages[1]) * resource.getpagesize(), int(pages[5]) * resource.getpagesize()
+
+    def enter(self, region: _Region | None) -> None:
+        """Make ``region`` the current one, and set its memory limits relative to the current usage."""
+        self.region = None
+        if (limit := self.limits.memory) is not None:
+            soft, hard = self._data_limit
+            resource.setrlimit(resource.RLIMIT_DATA, (soft, hard))
+            if region:
+                resident, data = self._measure_memory()
+                ceiling = region.memory_share * limit
+                region.memory_ceiling = ceiling if resident < ceiling else resident + MIN_WORKING_MEMORY
+                if data and region.caps_allocations and not _has_worker_threads():
+                    cap = ALLOCATION_CAP * limit if region.memory_share > 1 else limit
+                    size = min(data + int(max(cap - resident, 2 * MIN_WORKING_MEMORY)), sys.maxsize)
+                    if soft == resource.RLIM_INFINITY or size < soft:
+                        resource.setrlimit(resource.RLIMIT_DATA, (size, hard))
+        self.region = region
 
     def _should_preempt(self, frame: FrameType | None) -> bool:
         """Return whether to raise `_Preempted` in ``frame`` now. If so, record the reason in the region."""
@@ -142,7 +161,7 @@ class _Watchdog:
             return False
         if reason and self.noticed_at is None:
             self.noticed_at = now
-        if self.limits.memory is not None and self.measure_memory()[0] > region.memory_ceiling:
+        if self.limits.memory is not None and self._measure_memory()[0] > region.memory_ceiling:
             reason = StopReason(StopCause.MEMORY_LIMIT, self.limits.memory)
         elif self.noticed_at is None or now < self.noticed_at + region.grace:
             return False
@@ -174,6 +193,13 @@ class _ThreadState(threading.local):
 
 
 _current = _ThreadState()
+
+
+def _has_worker_threads() -> bool:
+    """Return whether the program has other threads, whose allocations must not fail because of this one's limit."""
+    return any(
+        not thread.daemon and thread is not threading.current_thread() for thread in threading.enumerate()
+    )
 
 
 def _iter_frames(frame: FrameType | None) -> Iterator[tuple[FrameType, str]]:
@@ -243,33 +269,22 @@ def run_within_limits(
         work: may be preempted at any line, so ``on_stop`` must not trust the objects that it modifies.
         on_stop: runs after the local variables of ``work`` are freed.
         grace: the seconds that ``work`` may continue after the deadline or Ctrl-C.
-        memory_share: the multiple of the memory limit at which ``work`` is preempted.
+        memory_share: the multiple of the memory limit at which ``work`` is preempted. Below 1, no allocation may
+            pass the limit itself.
         caps_allocations: false if ``work`` reserves address space that it does not use, such as thread stacks.
     """
     watchdog = _current.watchdog
     if watchdog is None:
         with enforce_limits(None):
             return run_within_limits(work, on_stop, grace=grace)
-    limit, region = watchdog.limits.memory, _Region(grace, math.inf)
-    outer_region, outer_cap, tracer = (
-        watchdog.region,
-        resource.getrlimit(resource.RLIMIT_DATA),
-        sys.gettrace(),
-    )
+    limit, outer_region, tracer = watchdog.limits.memory, watchdog.region, sys.gettrace()
+    region = _Region(grace, memory_share, caps_allocations)
     try:
         try:
-            if limit is not None:
-                resident, data = watchdog.measure_memory()
-                ceiling = memory_share * limit
-                region.memory_ceiling = ceiling if resident < ceiling else resident + MIN_WORKING_MEMORY
-                room = max(ALLOCATION_CAP * limit - resident, 2 * MIN_WORKING_MEMORY)
-                _cap_data_size(watchdog, data + int(room) if data and caps_allocations else None)
-            watchdog.region = region
+            watchdog.enter(region)
             return work()
         finally:
-            watchdog.region = None
-            if limit is not None:
-                resource.setrlimit(resource.RLIMIT_DATA, outer_cap)
+            watchdog.enter(None)
             if region.reason and sys.gettrace() is not tracer:
                 sys.settrace(tracer)
     except StopSearch as stop:
@@ -283,17 +298,8 @@ def run_within_limits(
     finally:
         if outer_region:
             outer_region.not_before = monotonic() + RETRY_INTERVAL  # time to pass on a partial result
-        watchdog.region = outer_region
+        watchdog.enter(outer_region)
     return on_stop(reason)
-
-
-def _cap_data_size(watchdog: _Watchdog, size: int | None) -> None:
-    """Lower RLIMIT_DATA to ``size``, or restore it for ``None``. A program with worker threads is never capped."""
-    soft, hard = watchdog.data_limit
-    is_alone = all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
-    if size is not None and is_alone and (soft == resource.RLIM_INFINITY or size < soft):
-        soft = min(size, sys.maxsize)
-    resource.setrlimit(resource.RLIMIT_DATA, (soft, hard))
 
 
 def _is_caused_by_memory_error(error: BaseException | None) -> bool:
@@ -327,12 +333,13 @@ def defer_preemption() -> Iterator[None]:
     if watchdog is None:
         yield
         return
-    region, watchdog.region, started = watchdog.region, None, monotonic()
+    region, started = watchdog.region, monotonic()
     try:
+        watchdog.enter(None)
         yield
     finally:
         if watchdog.noticed_at is not None:
             watchdog.noticed_at += monotonic() - started
         if region:
             region.not_before = monotonic() + RETRY_INTERVAL
-        watchdog.region = region
+        watchdog.enter(region)
