@@ -5,11 +5,15 @@ import pytest
 from tests.errors import is_one_error
 from tests.implementation.servers import command
 from zabcheck.cli.main import main
+from zabcheck.formats import jute
 from zabcheck.formats.config.java_properties import load_properties
+from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
+from zabcheck.implementation.quorum.reconfig_request import prepare_reconfig
 from zabcheck.implementation.quorum_server import QuorumPeerMain
 from zabcheck.implementation.security_settings import find_security_settings
 from zabcheck.implementation.standalone import StandaloneServer
@@ -142,3 +146,13 @@ def test_insecure_starts_with_a_warning(write_config):
         finally:
             process.terminate()
     assert process.returncode == 0
+
+
+@pytest.mark.parametrize("field", [0, 2], ids=["joining", "new members"])
+def test_reconfig_rejects_a_secure_port(field):
+    fields = [jute.NULL] * 3
+    fields[field] = jute.encode_string(f"{MEMBERS};2281".replace("\n", ","))
+    request = JuteReader("a request", b"".join(fields) + jute.encode_long(-1))
+    with pytest.raises(KeeperError) as error:
+        prepare_reconfig(None, 1, request)  # rejected before the leader's state is read
+    assert error.value.code == ErrorCode.BAD_ARGUMENTS
