@@ -95,7 +95,9 @@ def format_event_details(event: Base) -> str:
         state = "" if event.state == "looking" else f", {event.state.upper()}"
         return f"vote{voter} for {event.leader}{state}, zxid {event.zxid}, epoch {event.epoch}, round {event.round}"
     if isinstance(event, Step) and event.transition:
-        return f"{event.transition}({', '.join(event.arguments.values())})"
+        # The arguments of an ITF step have no names.
+        arguments = event.arguments.values() if isinstance(event.arguments, dict) else event.arguments
+        return f"{event.transition}({', '.join(map(str, arguments))})"
     omitted = _LABEL_FIELDS if isinstance(event, (Operation, SessionState)) else frozenset()
     return f"{format_event_kind(event)} {format_event_fields(event, omitted)}"
 
