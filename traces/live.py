@@ -180,7 +180,9 @@ class LiveValidator:
         """
         memo = {id(self._validator.members): self._validator.members}
         copy = deepcopy(self._validator, memo)
-        outcome = copy.build_stopped_outcome(UNREAD_BACKLOG) if self._is_reading_backlog else copy.build_outcome()
+        outcome = (
+            copy.build_stopped_outcome(UNREAD_BACKLOG) if self._is_reading_backlog else copy.build_outcome()
+        )
         outcome = add_advice(
             outcome.add_problems(*list_ingest_problems(self.recording)), self.recording.conflict_kind
         )

@@ -16,6 +16,7 @@ from inspect import isroutine
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.dsl.origins import find_argument_origins, find_result_origins, is_result_discarded
+from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.errors import ContractError
 
 if TYPE_CHECKING:
@@ -136,6 +137,8 @@ def _find_accident(value: Any, origins: list[Origin]) -> Accident | None:
         return _find_constant_alternative(value, origins)
     if isinstance(value, str):
         return _find_message(value, origins)
+    if accident := _find_result_object(value, origins):
+        return accident
     if isinstance(value, tuple | list | set | frozenset | dict):
         return _find_conditions(value, origins)
     return _find_unevaluated(value, origins)
@@ -153,7 +156,7 @@ def _find_unevaluated(value: Any, origins: list[Origin]) -> Accident | None:
         return Accident(f"the exception {value!r}, which is always true", MESSAGE_REMEDY)
     if isinstance(value, ValuesView) and any(isinstance(item, bool) for item in value):
         return Accident("the values of a dict, which are true even if all are false", COMBINE_REMEDY)
-    if any(_is_lookup(origin.node) for origin in origins):  # tests for presence, as in HANDLERS.get(kind)
+    if any(_is_lookup(o.node) or _is_none(o.node) for o in origins):  # a test for presence
         return None
     if isroutine(value) or isinstance(value, partial | type):
         return Accident(
@@ -165,6 +168,21 @@ def _find_unevaluated(value: Any, origins: list[Origin]) -> Accident | None:
     return None
 
 
+def _find_result_object(value: Any, origins: list[Origin]) -> Accident | None:
+    """Detect ``Result(ok=False)``: a new object that has a condition as a field, and no truth of its own."""
+    cls = value.__class__
+    if hasattr(cls, "__bool__") or any(_is_none(origin.node) for origin in origins):
+        return None
+    for origin in origins:
+        if isinstance(origin.node, ast.Call) and getattr(origin.node.func, "id", "") == cls.__name__:
+            fields = value if hasattr(cls, "_fields") else getattr(value, "__dict__", {}).values()
+            if any(isinstance(field, bool) for field in fields):
+                return Accident(
+                    f"a {cls.__name__} object, which is always true", MESSAGE_REMEDY, origin.where
+                )
+    return None
+
+
 def _is_lookup(node: ast.expr) -> bool:
     return isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == "get"
 
@@ -173,7 +191,8 @@ def _find_constant_alternative(value: object, origins: list[Origin]) -> Accident
     """Detect ``x == 1 or 2``."""
     if value and any(isinstance(origin.node, ast.Compare) for origin in origins):
         for origin in origins:
-            if origin.is_alternative and type(origin.constant) is type(value) and origin.constant == value:
+            is_literal = isinstance(origin.node, ast.Constant) or isinstance(value, Enum)  # not a switch
+            if origin.is_alternative and is_literal and is_same_value(origin.constant, value):
                 return Accident(
                     f"the constant {ast.unparse(origin.node)} after `or`, which is always true",
                     "write `x in (a, b)` instead of `x == a or b`",
@@ -209,6 +228,10 @@ def _is_formatting(node: ast.expr) -> bool:
             return True
         case ast.BinOp(op=ast.Add()):
             return any(map(_is_text, _list_operands(node)))
+        case ast.Call() if not _is_lookup(node):  # such as dedent("...") or " ".join([...])
+            return any(_is_message(part) for part in ast.walk(node) if isinstance(part, ast.Constant)) and (
+                getattr(node.func, "id", "") != "because"
+            )
     return False
 
 
@@ -233,7 +256,11 @@ def _is_message(node: ast.expr) -> bool:
 
 def _find_conditions(value: Collection[Any], origins: list[Origin]) -> Accident | None:
     """Detect a collection of conditions, or a condition paired with a message."""
-    suspects = [origin for origin in origins if not isinstance(origin.node, ast.Attribute | ast.Subscript)]
+    # Return early if possible, because the items of a dict in the state would count as reads.
+    harmless = (ast.Attribute, ast.Subscript, ast.Compare, ast.UnaryOp, ast.Constant)
+    suspects = [origin for origin in origins if not isinstance(origin.node, harmless)]
+    if not isinstance(value, list):
+        suspects = [origin for origin in suspects if not isinstance(origin.node, ast.Name)]
     if origins and not suspects:
         return None
     items = value.values() if isinstance(value, dict) else value
@@ -271,11 +298,12 @@ def _collects_conditions(origin: Origin, origins: list[Origin], value: object, h
         is_starred = any(isinstance(part, ast.Starred) for part in node.elts)
         return has_condition or _is_message(node.elts[-1]) or (is_constant and not is_starred)
     match node:
-        case ast.List() | ast.Dict() | ast.BinOp(op=ast.Add(), left=ast.List() | ast.ListComp()):
+        case ast.Dict():
             return has_condition
         case ast.Call(func=ast.Name(id="map" | "list" | "set" | "dict") | ast.Attribute(attr="values")):
             return has_condition
-    return False
+    # The state holds no lists, so this one was built from conditions unless it copies a field.
+    return has_condition and isinstance(value, list) and not isinstance(node, ast.Attribute | ast.Subscript)
 
 
 def _is_condition(node: ast.expr) -> bool:

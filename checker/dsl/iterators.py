@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 ENDLESS = (itertools.count, itertools.cycle, itertools.repeat)
+MAX_SCANNED_ITEMS = 100
 
 # The iterators that serve as a domain, by id(): the iterator, the only declaration that may use it, and its items.
 _consumed: dict[int, tuple[object, str, list[Any]]] = {}
@@ -86,8 +87,9 @@ def _list_references(name: str, value: Any, module: str | None) -> Iterable[tupl
         return [(name, value.__func__)]
     if isinstance(value, partial):
         return [(name, part) for part in (value.func, *value.args, *value.keywords.values())]
-    if type(value) is dict:
-        return [(name, item) for item in value.values() if is_exhaustible(item)]
+    if type(value) in (dict, list, tuple):
+        items = itertools.islice(value.values() if type(value) is dict else value, MAX_SCANNED_ITEMS)
+        return [(name, item) for item in items if is_exhaustible(item)]
     if (
         not isinstance(value, FunctionType | type)
         or value.__module__ != module
@@ -98,16 +100,27 @@ def _list_references(name: str, value: Any, module: str | None) -> Iterable[tupl
         return [(f"{value.__name__}.{key}", item) for key, item in vars(value).items()]
     code, namespace = value.__code__, value.__globals__
     cells = zip(code.co_freevars, value.__closure__ or (), strict=True)
+    names = list(_list_names(code))
+    variables = [
+        (key, namespace[key]) for opname, key in names if opname == "LOAD_GLOBAL" and key in namespace
+    ]
+    attributes = {key for opname, key in names if opname == "LOAD_ATTR"}
     return [
-        *((key, namespace[key]) for key in _list_globals(code) if key in namespace),
+        *variables,
+        *(
+            (f"{key}.{attribute}", item)
+            for key, owner in variables
+            for attribute, item in getattr(owner, "__dict__", {}).items()
+            if attribute in attributes and is_exhaustible(item)
+        ),
         *((key, content) for key, cell in cells for content in gc.get_referents(cell)),
         *(("", default) for default in (*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values())),
     ]
 
 
-def _list_globals(code: CodeType) -> Iterator[str]:
-    """Yield the global names that a code object and its nested functions read."""
-    yield from (i.argval for i in dis.get_instructions(code) if i.opname == "LOAD_GLOBAL")
+def _list_names(code: CodeType) -> Iterator[tuple[str, str]]:
+    """Yield each instruction that uses a global or an attribute, with that name. Nested functions are included."""
+    yield from ((i.opname, i.argval) for i in dis.get_instructions(code) if i.opcode in dis.hasname)
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _list_globals(constant)
+            yield from _list_names(constant)

@@ -32,6 +32,7 @@ from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
 from zabcheck.checker.dsl.registration import (
     DeclarationLog,
     get_default_name,
+    require_known_needs,
     require_ordinary_function,
     require_property_keywords,
     require_repeatable,
@@ -425,6 +426,10 @@ class Model(Generic[C]):
             self._log.require_all_inherited(self.name, self.properties)
         for declaration in (*self.transitions.values(), *self.properties.values()):
             require_repeatable(declaration)
+        for prop in self.properties.values():
+            require_known_needs(prop.label, prop.function, prop.needs, self.scope)
+        for name, variant in self.variants.items():
+            require_known_needs(f"variant '{name}'", variant.apply, variant.needs, self.scope)
         require_no_shared_iterator(self._initial, "the @model.initial function", self.initial_location)
 
     @property

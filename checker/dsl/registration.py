@@ -95,6 +95,17 @@ def require_property_keywords(given: Iterable[str], *, is_liveness: bool) -> Non
             )
 
 
+def require_known_needs(label: str, function: Callable[..., Any], needs: Iterable[str], scope: type) -> None:
+    """Raise `ContractError` if ``needs`` names an option that the scope class lacks."""
+    for name in needs:
+        if not hasattr(scope, name) and name not in getattr(scope, "__dataclass_fields__", ()):
+            raise ContractError(
+                f"{label} needs the unknown scope option '{name}'",
+                where=locate_function(function),
+                remedy=format_suggestion(name, dir(scope)) or "name a field of the scope in needs=",
+            )
+
+
 def require_ordinary_function(declaration: Declaration) -> None:
     """Raise `ContractError` if calling the declared function would not run its body."""
     for function in _list_functions(declaration):

@@ -15,11 +15,12 @@ from zabcheck.checker.dsl.declarations import (
     PropertyKind,
     Transition,
 )
+from zabcheck.checker.dsl.iterators import is_exhaustible, reject_iterator
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.dsl.values import encode_canonical, explain_invalid_value
 from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.evaluator import call_model_function, find_false_constraint
-from zabcheck.checker.suggestions import format_suggestion, require_known
+from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -113,6 +114,9 @@ def build_selection(
     ``excluded`` returns why the search cannot decide a property, or ``""``. Naming such a property is a `UsageError`.
     """
     model.require_complete()
+    for name, value in getattr(scope, "__dict__", {}).items():
+        if is_exhaustible(value):
+            reject_iterator("the scope", model.initial_location, name)
     declared = frozenset(d.label for d in (*model.transitions.values(), *model.properties.values()))
     names = tuple(map(model.property_name, names))
     for name in names:
@@ -184,12 +188,5 @@ def _weaken_goal(constraints: tuple[Transition, ...], goal: Callable[..., Any]) 
 
 def _describe_unmet_needs(prop: Property, scope: object) -> str:
     """Return ``needs --option value`` for the options that ``prop`` needs and ``scope`` lacks, or ``""``."""
-    for name in prop.needs:
-        if not hasattr(scope, name):
-            raise ContractError(
-                f"{prop.label} needs the unknown scope option '{name}'",
-                where=prop.where,
-                remedy=format_suggestion(name, dir(scope)) or "name a field of the scope in needs=",
-            )
     unmet = find_unmet(scope, prop.needs)
     return f"needs {format_flags(unmet)}" if unmet else ""

@@ -120,9 +120,7 @@ def search_within_limits(
         )
 
     def search_and_build_result() -> CheckResult:
-        stats = run_within_limits(
-            search, on_stop, grace=grace, memory_share=share, caps_allocations=False
-        )
+        stats = run_within_limits(search, on_stop, grace=grace, memory_share=share, caps_allocations=False)
         return _build_result_within_limits(problem, stats, build)
 
     problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)

@@ -19,6 +19,12 @@ def collect(s):
     checks = []
     checks.append(s.x < 2)
     return checks
+Result = typing.NamedTuple("Result", [("ok", bool), ("reason", str)])
+Outcome = make_dataclass("Outcome", ["ok"])
+STRICT = 1
+def unpack(s):
+    checks, _ = [s.x < 2], 0
+    return checks
 def explain(s):
     text = "x is " + str(s.x)
     return text
@@ -53,6 +59,11 @@ ACCIDENTS = [
     "{n: s.x < n for n in (1, 2)}",
     "list(map(bool, (s.x, 1)))",
     "collect(s)",
+    "unpack(s)",
+    "[s.x < 2] + [True]",
+    'Result(s.x < 2, "large")',
+    "Outcome(s.x < 2)",
+    '" ".join(["x is", str(s.x)])',
     "s.flags.values()",
     "(s.x < n for n in (1, 2))",
     "map(bool, (s.x,))",
@@ -91,6 +102,9 @@ DATA = [
     "{n: s.name for n in (1, 2) if s.x < n}",
     "range(s.x, 2)",
     "find_name(s)",
+    "list(s.bits[s.x :])",
+    "s.x != 2 and (s.x == 0 or STRICT)",
+    "judge if s.x < 2 else None or False",
     'because("large") if s.x >= 2 else True',
     's.x < 2 or because(f"x is {s.x}")',
 ]

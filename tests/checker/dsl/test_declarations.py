@@ -73,6 +73,12 @@ MISTAKES = {
         def is_small(s): return all(s.x < 2 for _ in Config.nodes)
         model.invariant(name="p")(lambda s: is_small(s))  # here
     """,
+    "iterator in an object": """
+        config = type("Config", (), {})()
+        config.nodes = iter((1, 2))
+        model.invariant(name="p")(lambda s: all(s.x < 2 for _ in config.nodes))  # here
+    """,
+    "unknown need of a variant": "model.variant('v', 'a', needs={'limt': 1})(lambda scope: scope)  # here",
     "iterator as an argument": "model.invariant(name='p', over=lambda scope: [iter('a')])(lambda s, i: True)  # here",
     "unlisted error": CLIENT
     + "model.transition(name='t')(lambda s: process.resume(process.begin(), Answer(error='Timeot')))  # here",
