@@ -94,6 +94,9 @@ def check_result(result: object, function: Callable[..., Any], label: str, locat
             where=locate(),
             remedy="return True, False or because(...) on every path through the function",
         )
+    if not any(origin.is_alternative for origin in origins):
+        # Unlike a guard, a predicate cannot be false through None, except before `or`.
+        origins = [origin for origin in origins if not _is_none(origin.node)]
     if accident := _find_accident(result, origins):
         raise ContractError(
             f"{label} returned {accident.description}",

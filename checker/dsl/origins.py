@@ -163,6 +163,10 @@ def _can_complete(statements: list[ast.stmt]) -> bool:
             return False
         case [ast.If(body=body, orelse=orelse)]:
             return _can_complete(body) or _can_complete(orelse)
+        case [ast.Try(body=body, orelse=orelse, handlers=handlers)]:
+            return _can_complete(body + orelse) or any(_can_complete(handler.body) for handler in handlers)
+        case [ast.Match(cases=cases)] if ast.unparse(cases[-1].pattern) == "_":
+            return any(_can_complete(case.body) for case in cases)
     return True
 
 

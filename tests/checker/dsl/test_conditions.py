@@ -165,7 +165,8 @@ def test_locates_the_return_statement(tmp_path):
         def small(s):
             if s.x < 2:
                 return s.name
-            return "too large"  # here
+            if s.x >= 2:
+                return "large"  # here
     """
     expect_refusal(tmp_path, source)
 
