@@ -125,9 +125,9 @@ def check_argument(condition: object, name: str) -> None:
 def _is_missing_value(origins: list[Origin]) -> bool:
     """Return whether ``None`` can only be data, as in ``s.leader and ok``, and not a forgotten ``return``."""
     nodes = [origin.node for origin in origins]
-    return any(isinstance(node, ast.Attribute | ast.Subscript) for node in nodes) and not any(
-        map(_is_none, nodes)
-    )
+    return any(
+        isinstance(node, ast.Attribute | ast.Subscript) or _is_lookup(node) for node in nodes
+    ) and not any(map(_is_none, nodes))
 
 
 def _is_none(node: ast.expr) -> bool:
@@ -155,6 +155,8 @@ def _find_unevaluated(value: Any, origins: list[Origin]) -> Accident | None:
         return Accident(f"a {name} object, which is always true", "define the function without `async`")
     if isinstance(value, Iterator):
         return Accident(f"a {name} object, which is always true", "evaluate it with all(...) or any(...)")
+    if value is ... or value is NotImplemented:
+        return Accident(f"{value}, which is always true", "give a condition")
     if isinstance(value, BaseException):
         return Accident(f"the exception {value!r}, which is always true", MESSAGE_REMEDY)
     if isinstance(value, ValuesView) and any(isinstance(item, bool) for item in value):
@@ -215,7 +217,9 @@ def _find_message(value: str, origins: list[Origin]) -> Accident | None:
         return None
     for origin in origins:
         text = origin.constant if isinstance(origin.constant, str) else None
-        if value and (text == value or _is_formatting(origin.node)):
+        is_indirect = isinstance(origin.node, ast.Name | ast.Subscript) or _is_lookup(origin.node)
+        is_prose = " " in value and is_indirect and text is None and not origin.is_local_data
+        if value and (text == value or is_prose or _is_formatting(origin.node)):
             return Accident(f"the string {value!r}, which is always true", MESSAGE_REMEDY, origin.where)
         if not value and _is_message(origin.node) and any(other.constant == "" for other in origins):
             return Accident("an empty message, which is false", MESSAGE_REMEDY, origin.where)
@@ -293,7 +297,7 @@ def _collects_conditions(origin: Origin, origins: list[Origin], value: object, h
         # [n for n in nodes if ...] selects members; it is true if there is one.
         is_filtered = any(generator.ifs for generator in node.generators)
         is_selection = isinstance(element, ast.Constant) or (is_filtered and isinstance(element, ast.Name))
-        return _is_condition(element) or (has_condition and not is_selection)
+        return _is_condition(element) or _is_message(element) or (has_condition and not is_selection)
     if isinstance(node, ast.Tuple | ast.List | ast.Set) and node.elts:
         if not value or any(_is_none(other.node) for other in origins):  # a helper returns a result or None
             return False
@@ -301,6 +305,8 @@ def _collects_conditions(origin: Origin, origins: list[Origin], value: object, h
         is_starred = any(isinstance(part, ast.Starred) for part in node.elts)
         return has_condition or _is_message(node.elts[-1]) or (is_constant and not is_starred)
     match node:
+        case ast.List() if isinstance(value, list):  # filled later, perhaps with messages
+            return has_condition or any(isinstance(item, str) and " " in item for item in value)
         case ast.Dict():
             return has_condition
         case ast.Call(func=ast.Name(id="map" | "list" | "set" | "dict") | ast.Attribute(attr="values")):

@@ -31,6 +31,7 @@ class Origin:
     is_variable: bool = False  # assigned to a variable first, so the value may have been modified since
     is_alternative: bool = False  # the last operand of `or`
     constant: object = None  # the value of a literal, or of a name such as `Role.LEADER`
+    is_local_data: bool = False  # a part of a parameter or local variable, such as `s.log[0]`
 
 
 @dataclass(frozen=True)
@@ -203,7 +204,29 @@ def _trace(
                 yield from _trace_results(callee_context, visited)
             return
     constant = node.value if isinstance(node, ast.Constant) else _resolve(node, context)
-    yield Origin(node, f"{context.file}:{node.lineno}", is_variable, is_alternative, constant)
+    where = f"{context.file}:{node.lineno}"
+    yield Origin(node, where, is_variable, is_alternative, constant, _is_local_data(node, context))
+
+
+def _is_local_data(node: ast.expr, context: _Context) -> bool:
+    """Return whether an expression takes a part of a local object, directly or by iterating or unpacking."""
+    if isinstance(node, ast.Name):
+        return any(
+            _has_local_root(source, context)
+            for statement in _walk_body(context.function)
+            if isinstance(statement, ast.For | ast.Assign | ast.NamedExpr)
+            for source in [statement.iter if isinstance(statement, ast.For) else statement.value]
+            for target in (statement.targets if isinstance(statement, ast.Assign) else [statement.target])
+            if any(getattr(part, "id", None) == node.id for part in ast.walk(target))
+        )
+    return _has_local_root(node, context)
+
+
+def _has_local_root(node: ast.expr, context: _Context) -> bool:
+    """Return whether a chain of attributes, subscripts and calls starts at a name that is not a module's variable."""
+    while isinstance(node, ast.Attribute | ast.Subscript | ast.Call):
+        node = node.func if isinstance(node, ast.Call) else node.value
+    return isinstance(node, ast.Name) and _resolve(node, context) is None
 
 
 def _list_assigned(name: str, context: _Context) -> list[ast.expr]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import traceback
 from copy import copy
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
@@ -257,7 +257,7 @@ def run_transition(
         with attribute_errors_to(transition):
             if (result := instance.function(state, *instance.arguments)) is not None:
                 raise ContractError(
-                    f"{transition.label} returned {result!r}",
+                    f"{transition.label} returned {'a state' if is_dataclass(result.__class__) else repr(result)}",
                     where=transition.where,
                     remedy="a transition modifies the state in place and returns None; use require() for guards",
                 )

@@ -25,6 +25,15 @@ STRICT = 1
 def unpack(s):
     checks, _ = [s.x < 2], 0
     return checks
+MESSAGES = {2: "too large"}
+def ensure(condition, message): return condition or message
+def unpack_message(s):
+    ok, message = judge(s)
+    return ok or message
+def find_text(s):
+    for text in s.bits[1:]:
+        return s.x < 2 and text
+    return False
 def explain(s):
     text = "x is " + str(s.x)
     return text
@@ -59,6 +68,12 @@ ACCIDENTS = [
     "{n: s.x < n for n in (1, 2)}",
     "list(map(bool, (s.x, 1)))",
     "collect(s)",
+    "unpack_message(s)",
+    'ensure(s.x < 2, "too large")',
+    "s.x < 2 or MESSAGES[s.x]",
+    "MESSAGES.get(s.x, True)",
+    '[f"{n} is exceeded" for n in (1, 2) if s.x > n] or True',
+    "...",
     "unpack(s)",
     "[s.x < 2] + [True]",
     'Result(s.x < 2, "large")',
@@ -102,6 +117,8 @@ DATA = [
     "{n: s.name for n in (1, 2) if s.x < n}",
     "range(s.x, 2)",
     "find_name(s)",
+    "find_text(s)",
+    "s.x < 2 or s.flags.get(3)",
     "list(s.bits[s.x :])",
     "s.x != 2 and (s.x == 0 or STRICT)",
     "judge if s.x < 2 else None or False",

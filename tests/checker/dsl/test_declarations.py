@@ -32,6 +32,7 @@ MISTAKES = {
     "generator property": "@model.invariant()  # here\ndef small(s): yield s.x < 2",
     "async trigger": "async def ready(s): pass\nmodel.eventually(name='p', when=ready)(lambda s: True)  # here",
     "new state": "@model.transition()  # here\ndef step(s): return State(s.x)",
+    "same state": "@model.transition()  # here\ndef step(s): return s",
     "inside a transition": """
         @model.transition()
         def step(s):
