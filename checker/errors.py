@@ -99,9 +99,15 @@ def locate_function(function: Callable[..., Any]) -> str:
     return f"{owner}.{getattr(function, '__qualname__', function)}"
 
 
+def is_model_frame(filename: str, function: str) -> bool:
+    """Return whether a frame runs the model's source, not the checker, an ABC mixin or a method of ``@dataclass``."""
+    is_generated = filename == "<string>" and function.startswith("__")
+    return not (is_generated or filename.startswith((CHECKER_DIR, "<frozen ")))
+
+
 def locate_caller() -> str:
     """Return ``file:line`` of the innermost caller outside the checker."""
     frame: FrameType | None = sys._getframe()  # noqa: SLF001 - cheaper than extracting a traceback
-    while frame and frame.f_code.co_filename.startswith(CHECKER_DIR):
+    while frame and not is_model_frame(frame.f_code.co_filename, frame.f_code.co_name):
         frame = frame.f_back
     return f"{frame.f_code.co_filename}:{frame.f_lineno}" if frame else "model"

@@ -25,8 +25,10 @@ from zabcheck.checker.dsl.primitives import (
     set_step_context,
 )
 from zabcheck.checker.dsl.values import Exact, make_unique_renderer
-from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError, locate_caller
+from zabcheck.checker.errors import CheckerError, ContractError, is_model_frame, locate_caller
 from zabcheck.checker.evaluation import ignored_fields
+from zabcheck.checker.evaluation.dict_order import get_ordered_paths
+from zabcheck.checker.evaluation.model_calls import call_property, call_transition
 from zabcheck.checker.evaluation.state_schema import StateSchema
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 
@@ -179,9 +181,7 @@ class attribute_errors_to:  # noqa: N801 - used like a function
                 where=declaration.where,
                 remedy="check the function for unbounded recursion",
             ) from error
-        frames = [
-            f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
-        ]
+        frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
         where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
         raise ContractError(
             f"{declaration.label} raised {type(error).__name__}: {error}",
@@ -226,7 +226,7 @@ def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> ob
     """Return a property's result on ``states`` (two for a step property). A false guard makes the result false."""
     with attribute_errors_to(prop):
         try:
-            result = instance.function(*states, *instance.arguments)
+            result = call_property(instance, states)
         except NotEnabled:
             return False
         if result is True or result is False:
@@ -255,7 +255,7 @@ def run_transition(
     require(false_constraint is (transition if transition.is_constraint else None))
     if false_constraint is None:
         with attribute_errors_to(transition):
-            if (result := instance.function(state, *instance.arguments)) is not None:
+            if (result := call_transition(instance, state)) is not None:
                 raise ContractError(
                     f"{transition.label} returned {'a state' if is_dataclass(result.__class__) else repr(result)}",
                     where=transition.where,
@@ -313,7 +313,7 @@ class Evaluator:
         where, subject = model.initial_location, "the @model.initial function"
         roots = model.initial_states(scope)
         root = call_model_function(subject, lambda: next(roots), where)
-        self.schema = StateSchema(root, scope, where, ignores=ignores)
+        self.schema = StateSchema(root, scope, where, ignores=ignores, ordered_paths=get_ordered_paths(model))
         self._remaining_initial = iter(
             lambda: call_model_function(subject, lambda: next(roots, None), where), None
         )
