@@ -18,9 +18,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if arguments is None and not all(word.startswith("-") for word in sys.argv[1:2]):
             _reexec_with_fixed_hash_seed()
         from zabcheck.cli.commands import run
+        from zabcheck.cli.output import discard_unwritten_stderr
 
         status = run(sys.argv[1:] if arguments is None else list(arguments))
         if arguments is None:
+            discard_unwritten_stderr()
             _restore_default_sigint()
         return status
     except KeyboardInterrupt:
