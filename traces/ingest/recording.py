@@ -128,8 +128,12 @@ class OpenRecording:
 
     def export_events(self) -> Iterator[Base]:
         """Yield the recording in its stored form: the header, then every event of every view once."""
-        yield structs.replace(self.build_header(), logs=self.log_counts)
-        yield from self.read_events()
+        if self.model_name is not None:
+            yield from self.read_events()  # only the stored header names the model
+            return
+        header = structs.replace(self.build_header(), logs=self.log_counts)
+        yield header
+        yield from (event for event in self.read_events() if event.track != header.track)
         yield from chain.from_iterable(self.read_extra_logs())
 
     def read_extra_logs(self) -> list[Iterator[Base]]:
