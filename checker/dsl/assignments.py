@@ -132,17 +132,17 @@ def require_unassigned(proxy: Any) -> None:
         )
 
 
-class GuardedAccessor:
-    """A `StateAccessor` wrapper that calls ``on_write``, which may raise, before each write."""
+class DetachedAccessor:
+    """The `StateAccessor` of a detached proxy: a snapshot that rejects writes once the proxy has been assigned."""
 
-    def __init__(self, accessor: StateAccessor, on_write: Callable[[], None]) -> None:
-        self.unguarded, self._on_write = accessor, on_write
+    def __init__(self, accessor: StateAccessor, proxy: Any) -> None:
+        self._accessor, self._proxy = accessor, proxy
         self.read, self.project, self.snapshot = accessor.read, accessor.project, accessor.snapshot
 
     def write(self, index: int, value: Any) -> None:
-        self._on_write()
-        self.unguarded.write(index, value)
+        require_unassigned(self._proxy)
+        self._accessor.write(index, value)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        self._on_write()
-        self.unguarded.apply(index, function, args)
+        require_unassigned(self._proxy)
+        self._accessor.apply(index, function, args)

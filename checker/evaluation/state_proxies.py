@@ -9,11 +9,10 @@ drops the old object does not depend on its values.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
-from functools import partial
 from operator import getitem
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.checker.dsl.assignments import GuardedAccessor, log_assignment, require_unassigned
+from zabcheck.checker.dsl.assignments import DetachedAccessor, log_assignment, require_unassigned
 from zabcheck.checker.dsl.proxy_classes import (
     StateProxy,
     assign_non_field,
@@ -44,10 +43,7 @@ class SchemaNode:
     """An inner node of the state tree (a record, fixed-key map or cell), which builds and assigns its proxies.
 
     ``fields`` maps the members that hold values to their field indices; ``children`` holds the other members.
-    ``alias`` is the label of another node that is the same object in the initial state.
     """
-
-    alias = ""
 
     def __init__(self, label: str, fields: dict[Any, int], children: dict[Any, SchemaNode]) -> None:
         self.label = label
@@ -69,17 +65,8 @@ class SchemaNode:
 
     def bind(self, proxy: Any, accessor: StateAccessor) -> None:
         """Make ``proxy`` read and write its fields through ``accessor``."""
-        if self.alias:
-            accessor = GuardedAccessor(accessor, self._reject_aliased_write)
         object.__setattr__(proxy, "_accessor_", accessor)
         object.__setattr__(proxy, "_detached_", False)
-
-    def _reject_aliased_write(self) -> NoReturn:
-        raise ContractError(
-            f"cannot modify '{self.label}', which is the same object as '{self.alias}' in the initial state",
-            where=locate_caller(),
-            remedy="create a separate object for each place; to refer to a record, store its key",
-        )
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the structure of this node."""
@@ -102,17 +89,14 @@ class SchemaNode:
         if proxy._detached_:  # no longer part of the state, so it can hold any object
             require_unassigned(proxy)
             return value
-        if self.alias:
-            self._reject_aliased_write()
         log_assignment(value, (id(self), name))
         return self.children[name].assign(old, value, proxy._accessor_)
 
     def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
         """Yield ``(accessor, field index, new value)`` for each write that assigning ``value`` requires."""
         self.require_same_shape(value)
-        accessor = proxy._accessor_.unguarded if self.alias else proxy._accessor_
         for name, index in self.fields.items():
-            yield accessor, index, self.get_member(value, name)
+            yield proxy._accessor_, index, self.get_member(value, name)
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             if new is not old:
@@ -124,7 +108,7 @@ class SchemaNode:
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             children[name] = old if new is old else child.detach_proxy(old, new, now, past)
-        self.bind(proxy, GuardedAccessor(past, partial(require_unassigned, proxy)))
+        self.bind(proxy, DetachedAccessor(past, proxy))
         object.__setattr__(proxy, "_detached_", True)
         return self.create_proxy(now, children)
 

@@ -134,7 +134,6 @@ class StateSchema:
                 remedy="return an instance of a @dataclass without frozen=True from the @model.initial function",
             )
         self._register_templates(state, ())
-        self._aliases = self._find_aliases()
         for path, block, node in self._walk_fields(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
             self.fields.append(StateField(path, block, cell, self._is_marked("durable", path)))
@@ -192,15 +191,6 @@ class StateSchema:
                     remedy="use ints, strings, enum members or Ids as keys",
                 )
             self._register_templates(child, (*path, key))
-
-    def _find_aliases(self) -> dict[tuple[Any, ...], str]:
-        """Return, for each path whose object is also at another path, the label of that other path."""
-        first_paths: dict[int, tuple[Any, ...]] = {}
-        aliases = {}
-        for path, node in self._templates.items():
-            if (first := first_paths.setdefault(id(node), path)) is not path:
-                aliases[path], aliases[first] = StateField(first, ()).label, StateField(path, ()).label
-        return aliases
 
     def _walk_fields(
         self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...], *, is_image: bool = False
@@ -356,11 +346,6 @@ class StateSchema:
 
     def _build_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
         """Build the schema node of the record, dict or cell at ``path``."""
-        schema_node = self._create_node(node, path)
-        schema_node.alias = self._aliases.get(path, "")
-        return schema_node
-
-    def _create_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
         label = StateField(path, ()).label if path else "the state"
         if is_record(node):
             fields: dict[str, int] = {}
