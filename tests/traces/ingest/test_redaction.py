@@ -37,6 +37,9 @@ NUMERIC_SLOTS = (Slot.NUMBER, Slot.HEX, Slot.SIDS, Slot.OWN_NUMBER)
         ("Failed to bind to /fe80:0:0:0:1cc0:3e8c:119f:c2e1%eth0:3888", "Failed to bind to host-1:3888"),
         ("zk-2.prod.example.com: Name or service not known", "host-1: Name or service not known"),
         ("Unresolved address 1zk/<unresolved>:3888", "Unresolved address host-1/<unresolved>:3888"),
+        ("Failed connect to 2001:db8::4242", "Failed connect to host-1"),
+        ("Failed connect to 2001:db8:0:0:0:0:0:4242", "Failed connect to host-1"),
+        ("acme (payroll)", "reason-1"),
         ("No name matching zk-2 found", "No name matching host-1 found"),
         (
             "Certificate for <zk-2> doesn't match any of the subject alternative names: [10.0.0.9, zk-3, ZK-2]",

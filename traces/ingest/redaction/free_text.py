@@ -178,7 +178,9 @@ class TextRedactor(PseudonymTable):
         # ``unknown`` is the current run of unknown clauses, and ``separator`` is the text after that run.
         output = unknown = separator = ""
         for index, piece in enumerate(clauses_and_separators):
-            if index % 2 or not piece:
+            if index % 2 and piece.startswith(")") and unknown.count("(") > unknown.count(")"):
+                unknown, separator = f"{unknown}{separator})", piece[1:]
+            elif index % 2 or not piece:
                 separator += piece
             elif name := self._redact_name(piece, origin):
                 output += (unknown and self._assign_text_pseudonym(unknown, origin)) + separator + name

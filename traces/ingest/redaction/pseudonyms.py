@@ -39,7 +39,10 @@ SYSTEM_ROOT = "/zookeeper"
 SYSTEM_NODES = ("quota", "config")
 # These hosts identify nobody, and advice depends on them.
 LOCAL_HOSTS = ("localhost", "0.0.0.0")  # noqa: S104 - compared, not bound
-ADDRESS_PATTERN = re.compile(r"(.*?)(/<unresolved>)?(:[0-9]{1,5})?", re.DOTALL)
+# The host, Java's marker and the port. Without brackets, only an IPv6 address in full form can have a port.
+ADDRESS_PATTERN = re.compile(
+    r"([^:]*?|[^:]*\[.*\]|(?:[^:]+:){7}[^:]+|.*)(/<unresolved>)?(:[0-9]{1,5})?", re.DOTALL
+)
 RELEASE_PATTERN = re.compile(r"(3\.[0-9]{1,2})(\.[0-9]{1,2}(?![0-9]))?(-(?:SNAPSHOT|alpha|beta)\Z)?")
 # The first component of the tracks that zabcheck's readers create, and the components that follow it.
 TRACK_ROOT_PATTERN = re.compile(
