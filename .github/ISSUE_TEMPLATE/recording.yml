@@ -4,7 +4,7 @@ body:
   - type: markdown
     attributes:
       value: |
-        Issues are public. `--redact` replaces hosts, paths and values in zabcheck's output, but can miss some, so review it.
+        Issues are public. `--redact` replaces hosts, paths and values in zabcheck's output with pseudonyms.
         The recording itself is not redacted: attach the report, not the logs.
   - type: textarea
     id: printed

@@ -2032,7 +2032,8 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
             "OWN_ID=OWN_ID_PATTERN ROLE=ROLE_PATTERNS Row=MessagePattern START=STARTUP_PATTERNS "
             "STARTING=STARTING_PEER_MESSAGE STARTS=PREFIXES_BY_CLASS STEERED=DEBUGGER_ROUND_MESSAGE "
             "STORAGE=STORAGE_PATTERNS TABLE=MESSAGE_PATTERNS TELLING=MIN_DISTINCTIVE_PREFIX "
-            "TEXTS=KNOWN_MESSAGE_PATTERN TEXT_LIMIT=MAX_TEXT_CHARS THREAD=KNOWN_THREAD_PATTERN "
+            "TEXTS=KNOWN_MESSAGE_PATTERN THREAD=KNOWN_THREAD_PATTERN "
+            "TEXT_LIMIT=zabcheck.traces.readers.logs.message_pattern:MAX_TEXT_CHARS "
             "address=parse_address d=capture_decimal decimal_hex=parse_long_as_hex epoch_of=parse_zxid_epoch "
             "h=capture_hex last_part=strip_directory limited=truncate_text number=parse_long "
             "recognise=match_message row=define_message sids=parse_sids tells_all=logs_sync_details "
@@ -2233,7 +2234,8 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.traces.server_log": (
         "zabcheck.traces.readers.logs.parser",
         (
-            "INTRODUCTIONS=STARTUP_MESSAGES MEANINGS=MESSAGE_HANDLERS MOST_THREADS=MAX_LEARNER_THREADS "
+            "INTRODUCTIONS=STARTUP_MESSAGES MEANINGS=MESSAGE_HANDLERS "
+            "MOST_THREADS=zabcheck.traces.readers.logs.incarnation:MAX_LEARNER_THREADS "
             "MYID=THREAD_MYID_PATTERN OWN_ACK=SYNC_THREAD_PATTERN named_in=extract_server_id "
             "read=parse_server_log reader_of=ServerLogParser"
         ),
