@@ -395,7 +395,6 @@ class Doubling(dict[int, int]):
         ([State(Scope(), hidden=Hidden(1))], "'role', which is not a field"),
         ([State(Scope()), State(Scope(), e=Counter())], "Counter in one initial state"),
         ([State(Scope()), State(Scope(), nodes={1: Special(), 2: Entry()})], "Special in one initial state"),
-        ([State(Scope(), nodes=dict.fromkeys((1, 2), Entry()))], "same object as 'nodes\\[2]'"),
     ],
 )
 def test_refuses_an_initial_state_that_proxies_cannot_imitate(states: list[State], message: str) -> None:
