@@ -12,6 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.query import collect_explicit_values
@@ -141,7 +143,9 @@ def validate_step_log(query: Query, log: StepLog, options: MatchOptions, poll: C
             )
         limits = query.options.limits
         limits = replace(limits, states=limits.states or DEFAULT_MAX_STATES)
-        return validate_step_recording(query.model, log.unordered_events, limits, query.varied_scope)
+        # The query already has the recorded bounds, or the caller's.
+        events = [*([structs.replace(log.header, bounds={})] if log.header else []), *log.unordered_events]
+        return validate_step_recording(query.model, events, limits, query.varied_scope)
     validation = LogValidation(query, log, options, poll)
     validation.run()
     return build_log_outcome(validation)

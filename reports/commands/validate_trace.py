@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.trace_match import ModelTraceOutcome, TraceMatch
 
 _BRIEF_STEPS = 5
+_MAX_LISTED_PROPERTIES = 6
 _MAX_VALUE_CHARS = 400
 
 
@@ -83,7 +84,9 @@ def describe_match(outcome: ModelTraceOutcome) -> Iterator[Field]:
     if outcome.verdict == "conforms" and (
         held := [result.property.name for result in outcome.properties[1:]]
     ):
-        yield Field("Holds", join_with_and(held))
+        yield Field(
+            "Holds", join_with_and(held) if len(held) <= _MAX_LISTED_PROPERTIES else f"{len(held)} properties"
+        )
 
 
 def _show_steps(console: Console, outcome: ModelTraceOutcome, *, verbose: bool) -> None:

@@ -8,7 +8,8 @@ may be unobserved. A *cut* is the number of steps consumed from each track.
 `Outcome`.
 
 A *step log*, which a user's implementation writes, has JSON values, and omits steps without marking the gaps. `binding`
-and `json_values` resolve it against a model, `ordering` merges its files, and `log_search` finds a matching run.
+and `json_values` resolve it against a model, `ordering` merges its files, and `log_search` finds a matching run,
+with the help of `log_reduction` for files without times.
 `log_validation` decides the verdict, `log_mismatch` explains a rejection, and `log_outcome` builds the `Outcome`.
 
 May import `checker`, msgspec and, within `traces`, the event schema, `results` and `rules.base`.

@@ -15,12 +15,12 @@ from zabcheck.traces.step_matching.json_values import find_unknown_field, format
 from zabcheck.traces.step_matching.rejection import MAX_CANDIDATES, CandidateMismatch
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Container, Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.traces.step_matching.binding import BoundEntry
-    from zabcheck.traces.step_matching.log_search import LogMatcher, LogSearch, Node
+    from zabcheck.traces.step_matching.log_search import LogMatcher, Node
     from zabcheck.traces.step_matching.ordering import EntryOrder
 
 # The number of furthest nodes that are examined.
@@ -49,7 +49,13 @@ def format_instance(instance: Instance) -> str:
     return f"{instance.name}({arguments})"
 
 
-def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) -> EntryMismatch:
+def explain_mismatch(
+    matcher: LogMatcher,
+    order: EntryOrder,
+    furthest: Sequence[Node],
+    matched_positions: Container[tuple[int, int]],
+    unlogged: Sequence[Instance],
+) -> EntryMismatch:
     """Select the likeliest culprit: an entry that never matched, and then one that only differs in a few fields.
 
     Raises:
@@ -63,9 +69,9 @@ def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) 
             len([*matcher.iter_differences(after, bound)])
             for _, after in matcher.iter_candidates(node.ids, bound)
         ]
-        return (t, node.cut[t]) in search.matched_positions, not counts, min(counts, default=0)
+        return (t, node.cut[t]) in matched_positions, not counts, min(counts, default=0)
 
-    pairs = [(node, t) for node in search.furthest[:MAX_NODES] for t in order.list_ready(node.cut)]
+    pairs = [(node, t) for node in furthest[:MAX_NODES] for t in order.list_ready(node.cut)]
     node, track = min(pairs, key=rank)
     bound = order.tracks[track][node.cut[track]]
     if not any(matcher.iter_candidates(node.ids, bound)):
@@ -89,7 +95,7 @@ def explain_mismatch(matcher: LogMatcher, order: EntryOrder, search: LogSearch) 
         tuple(_explain_candidates(matcher, node.ids, bound)),
         tuple(enabled.values()),
         tuple(order.tracks[t][node.cut[t]] for t in order.list_ready(node.cut) if t != track),
-        _find_step_at_bound(matcher, order, search),
+        _find_step_at_bound(matcher, order, furthest, unlogged),
         missing_step,
     )
 
@@ -101,11 +107,13 @@ def _find_latest_guard(matcher: LogMatcher, node: Node, bound: BoundEntry) -> tu
     )
 
 
-def _find_step_at_bound(matcher: LogMatcher, order: EntryOrder, search: LogSearch) -> Instance | None:
+def _find_step_at_bound(
+    matcher: LogMatcher, order: EntryOrder, furthest: Sequence[Node], unlogged: Sequence[Instance]
+) -> Instance | None:
     # The last nodes have the most inferred steps, and so are the closest to a bound.
-    for node in (*search.furthest[:MAX_NODES], *search.furthest[MAX_NODES:][-MAX_NODES:]):
+    for node in (*furthest[:MAX_NODES], *furthest[MAX_NODES:][-MAX_NODES:]):
         logged = (i for t in order.list_ready(node.cut) for i in order.tracks[t][node.cut[t]].candidates)
-        for instance in (*logged, *search.unlogged):
+        for instance in (*logged, *unlogged):
             if any(refusal.is_bound for refusal in matcher.list_refusals(node.ids, instance)):
                 return instance
     return None

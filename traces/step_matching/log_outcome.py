@@ -225,6 +225,8 @@ def _list_remarks(validation: LogValidation) -> Iterator[str]:
         yield "the lines were ordered by time; if the nodes' clocks differ, use `--clock-skew`"
     if mismatch and validation.unlogged and _find_doubt(validation):
         yield "to infer fewer actions, use `--logged ACTION` or `--logged all`"
+    if mismatch and validation.stop and len(validation.order.tracks) > 1 and not validation.order.uses_times:
+        yield "to try fewer orders of the files' lines, log the key 'time'"
     if log.lines_without_step:
         yield f"lines without an action were skipped: {log.lines_without_step:,}"
     if log.files_without_step:

@@ -169,8 +169,11 @@ class LogSearch:
     def is_matched(self) -> bool:
         return self.level == self._final_level
 
-    def run(self) -> None:
-        """Search until a run matches or none can. Raise `StopSearch` at a limit."""
+    def run(self, max_stalled: int | None = None) -> None:
+        """Search until a run matches or none can. Raise `StopSearch` at a limit.
+
+        ``max_stalled`` lowers the number of states that may pass without a further match.
+        """
         for state in self._matcher.evaluator.initial:
             self._add(Node((0,) * len(self._order.tracks), self._matcher.memoized.intern_state(state)), 0)
         for number in count():
@@ -178,7 +181,7 @@ class LogSearch:
                 return
             if number % POLL_INTERVAL == 0:
                 self._poll()
-            self._check_state_limit()
+            self._check_state_limit(max_stalled)
             level = -heapq.heappop(self._levels)[1]
             queue = self._queues[level]
             _, _, should_infer, node = heapq.heappop(queue)
@@ -195,12 +198,13 @@ class LogSearch:
             else:
                 del self._queues[level]
 
-    def _check_state_limit(self) -> None:
-        if self._max_states is not None:
-            if self.states > self._max_states:
-                raise StopSearch(f"the limit of {self._max_states:,} states was reached")
-        elif self.states - self._states_at_last_match > self._max_stalled:
-            raise StopSearch(f"{self._max_stalled:,} states were searched without a further match")
+    def _check_state_limit(self, max_stalled: int | None) -> None:
+        if self._max_states is not None and self.states > self._max_states:
+            raise StopSearch(f"the limit of {self._max_states:,} states was reached")
+        if max_stalled is None and self._max_states is None:
+            max_stalled = self._max_stalled
+        if max_stalled is not None and self.states - self._states_at_last_match > max_stalled:
+            raise StopSearch(f"{max_stalled:,} states were searched without a further match")
 
     def _consume_entries(self, node: Node, level: int) -> None:
         cut = node.cut

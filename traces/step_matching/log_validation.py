@@ -22,8 +22,10 @@ from zabcheck.checker.suggestions import require_known
 from zabcheck.traces.log_entry import ALL_ACTIONS
 from zabcheck.traces.step_matching.binding import EntryBinder
 from zabcheck.traces.step_matching.log_mismatch import explain_mismatch
-from zabcheck.traces.step_matching.log_search import POLL_INTERVAL, LogMatcher, LogSearch
+from zabcheck.traces.step_matching.log_reduction import MAX_REDUCED_ENTRIES, ReducedLogSearch
+from zabcheck.traces.step_matching.log_search import MAX_STALLED_STATES, POLL_INTERVAL, LogMatcher, LogSearch
 from zabcheck.traces.step_matching.ordering import EntryOrder
+from zabcheck.traces.step_matching.search import SearchLimitError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.log_mismatch import EntryMismatch
     from zabcheck.traces.step_matching.log_search import Node
 
+STALLED_STATES_BEFORE_REDUCTION = 5000
 SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
 
 
@@ -109,7 +112,20 @@ class LogValidation:
             evaluator = Evaluator(self.query.model, self.query.varied_scope, self._selection, ignores=False)
             self.matcher = LogMatcher(evaluator)
         self.order = EntryOrder(entries, self.options.clock_skew)
-        safe, self.stop = self._search([prop.name for prop in self.properties])
+        required = [prop.name for prop in self.properties]
+        is_reducible = (
+            len(self.order.tracks) > 1
+            and not (self.unlogged or self.order.uses_times)
+            and len(entries) <= MAX_REDUCED_ENTRIES
+        )
+        safe, self.stop = self._search(
+            required, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None
+        )
+        if self.stop and is_reducible:
+            if self._decide_by_reduction():
+                self.stop = None
+                return
+            safe, self.stop = self._search(required)
         if self.stop is None and not safe.is_matched and safe.has_pruned_violation:
             unsafe, unsafe_stop = self._search((), tolerates_errors=True)
             if unsafe.level > safe.level:
@@ -118,15 +134,37 @@ class LogValidation:
                 return
         self._conclude(safe, has_mismatch=not safe.is_matched)
 
+    def _decide_by_reduction(self) -> bool:
+        """Return whether the reduced search shows that no run matches, or finds one that violates no property."""
+        max_states = self.query.options.limits.states or MAX_STALLED_STATES
+        search = ReducedLogSearch(self.matcher, self.order, max_states, self._poll)
+        try:
+            match = run_within_limits(search.run, raise_stop)
+            node = search.build_furthest_node()
+            if match is not None and any(map(self.matcher.find_violations, node.list_run())):
+                return False
+        except (
+            SearchLimitError,
+            StopSearch,
+            ContractError,
+        ):  # the unreduced search reports those that apply to it
+            return False
+        finally:
+            self.states += search.states
+        if match is None:
+            self.mismatch = explain_mismatch(self.matcher, self.order, [node], search.matched_positions, ())
+        self.matching_run = node.list_run()
+        return True
+
     def _search(
-        self, required: Collection[str], *, tolerates_errors: bool = False
+        self, required: Collection[str], *, tolerates_errors: bool = False, max_stalled: int | None = None
     ) -> tuple[LogSearch, StopSearch | None]:
         instances = [instance for name in self.unlogged for instance in self.binder.instances[name]]
         search = LogSearch(
             self.matcher, self.order, instances, required, self.query.options.limits.states, self._poll
         )
         try:
-            run_within_limits(search.run, raise_stop)  # a transition may never return
+            run_within_limits(lambda: search.run(max_stalled), raise_stop)  # a transition may never return
         except StopSearch as stop:
             return search, stop
         except ContractError as error:
@@ -142,7 +180,9 @@ class LogValidation:
         if not search.furthest:
             return
         if has_mismatch:
-            self.mismatch = explain_mismatch(self.matcher, self.order, search)
+            self.mismatch = explain_mismatch(
+                self.matcher, self.order, search.furthest, search.matched_positions, search.unlogged
+            )
         self.matching_run = (self.mismatch.node if self.mismatch else search.furthest[0]).list_run()
 
     def _find_violations(self, level: int) -> None:

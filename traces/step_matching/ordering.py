@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import heapq
 import math
+import re
 from datetime import UTC, datetime
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
@@ -71,7 +72,7 @@ class EntryOrder:
                 hint='use a number, or an RFC 3339 timestamp such as "2026-01-31T12:00:00.123Z"',
             )
         first = self._first_timed = self._first_timed or entry
-        if isinstance(first.time, str) != isinstance(entry.time, str):
+        if (":" in str(first.time)) != (":" in str(entry.time)):
             raise UsageError(
                 f"{entry.at}: the time has a different format than in {first.at}",
                 hint="use either numbers or RFC 3339 timestamps in all files",
@@ -99,9 +100,13 @@ def _convert_time(time: Any) -> Decimal | None:
     """Return a number exactly, since nanoseconds since 1970 exceed a float's precision, and a timestamp in seconds."""
     if type(time) is int or (type(time) is float and math.isfinite(time)):
         return Decimal(str(time))
+    if not isinstance(time, str):
+        return None
+    if re.fullmatch(r"[0-9]{1,30}(\.[0-9]{1,30})?", time):
+        return Decimal(time)
     try:
-        moment = datetime.fromisoformat(time)
-    except (TypeError, ValueError):
+        moment = datetime.fromisoformat(time.partition("[")[0])  # Java appends the zone's name in brackets
+    except ValueError:
         return None
     elapsed = moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH
     return Decimal(elapsed.days * 86400 + elapsed.seconds) + Decimal(elapsed.microseconds) / 10**6

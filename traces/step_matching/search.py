@@ -96,6 +96,15 @@ class _RestartError(Exception):
     """Unwinds the search so that it restarts with a different, randomized track order."""
 
 
+class Trail(NamedTuple):
+    """A path from an initial state, as a linked list: its last step, the step's track, and the resulting state."""
+
+    parent: Trail | None
+    track: int
+    step: PathStep | None
+    ids: StateIds
+
+
 @dataclass
 class SearchFrame:
     """A node on the depth-first stack, with its exploration state."""
@@ -103,6 +112,7 @@ class SearchFrame:
     cut: Cut
     # The model state, as interned field values.
     ids: StateIds
+    trail: Trail
     # By track.
     attempts: dict[int, MatchAttempt] = field(default_factory=dict)
     # -1 before the first track is chosen.
@@ -138,6 +148,8 @@ class TraceSearch:
         self.memoized = MemoizedEvaluator(step_tracks.evaluator)
         # A sample of the dead-end states that got furthest, by cut.
         self.furthest: dict[Cut, list[State]] = {}
+        # The matching path, or else the path to the first of those states.
+        self.furthest_trail = Trail(None, -1, None, ())
         # Recorded steps that matched in at least one state.
         self.matched_positions: set[TrackPosition] = set()
         self._best_progress = (-1, -1)
@@ -186,7 +198,7 @@ class TraceSearch:
 
     def _search_from(self, root: StateIds) -> list[PathStep] | None:
         """Return a path from the state ``root`` that consumes every track, or ``None`` if there is none."""
-        start = SearchFrame((0,) * len(self._tracks), root)
+        start = SearchFrame((0,) * len(self._tracks), root, Trail(None, -1, None, root))
         if start.cut == self._final_cut:
             return []
         if (start.cut, root) in self._failed:
@@ -201,13 +213,15 @@ class TraceSearch:
                 if self._forbids and frame.taken and self._forbids(frame.ids, frame.taken, after):
                     continue
                 cut = self._advance_cut(frame)
+                trail = Trail(frame.trail, frame.current_track, frame.taken, after)
                 if cut == self._final_cut:
+                    self.furthest_trail = trail
                     return [f.taken for f in stack if f.taken is not None]
                 cached = self._failed.get((cut, after))
                 if cached is not None:
                     self._merge_child_summary(frame, cached)
                 else:
-                    stack.append(SearchFrame(cut, after))
+                    stack.append(SearchFrame(cut, after, trail))
                     self._visit(stack[-1])
             elif not self._switch_track(frame):
                 stack.pop()
@@ -432,7 +446,7 @@ class TraceSearch:
             sum(frame.cut),
         )
         if progress > self._best_progress:
-            self._best_progress = progress
+            self._best_progress, self.furthest_trail = progress, frame.trail
             self.furthest.clear()
         if progress == self._best_progress and sum(map(len, self.furthest.values())) < MAX_FURTHEST_STATES:
             self.furthest.setdefault(frame.cut, []).append(self.memoized.decode_state(frame.ids))

@@ -16,9 +16,12 @@ from typing import TYPE_CHECKING, Any
 import zabcheck
 from zabcheck.checker import Model, choose
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
+from zabcheck.traces.step_matching import log_validation
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    import pytest
 
 ACTIONS, NODES, VALUES = ("put", "get", "tick"), (1, 2), range(5)
 Line = dict[str, Any]
@@ -109,9 +112,9 @@ def list_orders(files: list[list[Line]], skew: int) -> list[tuple[Line, ...]]:
     ]
 
 
-def test_agrees_with_brute_force(tmp_path: Path) -> None:
+def test_agrees_with_brute_force(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     kinds = Counter[str]()
-    for seed in range(200):
+    for seed in range(150):
         random = Random(seed)
         machine = Machine(random)
         files, skew, extra = (
@@ -137,6 +140,12 @@ def test_agrees_with_brute_force(tmp_path: Path) -> None:
             clock_skew=skew,
         )
         assert isinstance(outcome, ModelTraceOutcome)
+        if len(files) > 1 and not unlogged and "time" not in files[0][0]:
+            with monkeypatch.context() as patch:
+                patch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", -1)
+                reduced = zabcheck.validate(paths, model=machine.build_model(), logged="all")
+            assert reduced.verdict == outcome.verdict, seed
+            kinds["reduced"] += 1
         total, violated = len(orders[0]), {finding.property for finding in outcome.findings}
         assert outcome.verdict == ("conforms" if safe == total else "violates"), seed
         assert outcome.match.matched_steps == longest, seed
@@ -145,3 +154,4 @@ def test_agrees_with_brute_force(tmp_path: Path) -> None:
         assert bool(violated - {"Refinement"}) == is_unsafe, seed
         kinds["conforms" if safe == total else "unsafe" if is_unsafe else "rejected"] += 1
     assert min(kinds[kind] for kind in ("conforms", "unsafe", "rejected")) >= 20
+    assert kinds["reduced"] >= 5

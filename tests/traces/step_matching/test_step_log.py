@@ -224,7 +224,8 @@ def test_a_fully_logged_trace_takes_one_state_per_step() -> None:
 @pytest.mark.parametrize(
     ("earlier", "later"),
     [
-        (1.5, 2),
+        (1.5, "2"),
+        ("2026-01-31 12:00:00,123", "2026-01-31T12:00:01Z[UTC]"),
         (1_700_000_000_000_000_000, 1_700_000_000_000_000_001),
         ("2026-01-31T13:00:00.123456789+01:00", "2026-01-31T12:00:01Z"),
     ],
@@ -241,6 +242,29 @@ def test_merges_nodes_by_time(earlier: Any, later: Any) -> None:
     )
     assert validate(save("all.jsonl", second, first)).verdict == "violates"
     assert validate([save("b.jsonl", second), save("a.jsonl", first)]).verdict == "conforms"
+
+
+@dataclass
+class Counters:
+    counts: dict[int, int]
+
+
+def test_rejects_untimed_files_without_trying_every_interleaving() -> None:
+    model = Model("counters", "independent counters", NoScope)
+    model.initial(lambda _: Counters(dict.fromkeys(range(4), 0)))
+
+    @model.transition(over=lambda _: range(4))
+    def count(s: Counters, owner: int) -> None:
+        s.counts[owner] += 1
+
+    for node in range(4):
+        values = [value for value in range(1, 60) if (node, value) != (2, 30)]
+        save(
+            f"logs/{node}.jsonl",
+            *({"action": "count", "node": node, "state": {f"counts.{node}": value}} for value in values),
+        )
+    outcome = validate("logs", model)
+    assert (outcome.verdict, outcome.match.next_at) == ("violates", "logs/2.jsonl:30")
 
 
 def test_reads_a_quint_trace() -> None:
