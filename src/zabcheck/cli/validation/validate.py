@@ -177,7 +177,12 @@ def run(arguments: Sequence[str]) -> int:
     for paths in [(path,) for path in args.paths] if args.each else [tuple(args.paths)]:
         shown_paths = paths if names is None else tuple(map(names.redact_file_path, paths))
         recording: OpenRecording | None = None
-        if trace_model := model or (None if args.redact or args.follow else find_itf_model(paths)):
+        if trace_model := model or (None if args.follow else find_itf_model(paths)):
+            if names is not None:
+                raise UsageError(
+                    "--redact does not support the ITF trace of a model",
+                    hint="export the trace as .jsonl instead",
+                )
             outcome = validate_with_model(trace_model, paths, args, interrupts)
         elif args.follow:
             limits = parse_limits(vars(args))
