@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 # Further findings are left as they are. They tend to share a cause with the first ones.
 MAX_SHRUNK_FINDINGS = 20
+# A finding with more events is left as it is, because each deletion validates all the others again.
+MAX_SHRUNK_EVENTS = 64
 
 
 def shrink_findings(validator: Validator, outcome: Outcome) -> Outcome:
@@ -35,7 +37,11 @@ def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
     events.
     """
     events = finding.events
-    if finding.doubt or not _reproduces_finding(validator, events, finding):
+    if (
+        finding.doubt
+        or len(events) > MAX_SHRUNK_EVENTS
+        or not _reproduces_finding(validator, events, finding)
+    ):
         return finding
     for event in finding.events:
         candidate = tuple(other for other in events if other is not event)
@@ -52,11 +58,8 @@ def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding:
     """
     tracks = {event.track for event in events}
     rank = {track: index for index, track in enumerate(validator.track_lengths)}
-    context = [
-        other
-        for other in validator.context_events
-        if other.track in tracks and not any(other is kept for kept in events)
-    ]
+    kept = set(map(id, events))
+    context = [other for other in validator.context_events if other.track in tracks and id(other) not in kept]
     fresh = Validator(validator.members, detect_gaps=False)
     fresh.feed(sorted([*context, *events], key=lambda other: (rank.get(other.track, 0), other.seq)))
     return any(

@@ -13,6 +13,7 @@ from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLate
 from zabcheck.traces.results.finding import Anomaly, Finding
 from zabcheck.traces.results.trace_property import TraceProperty
 from zabcheck.traces.rules.role_tracker import RoleTracker
+from zabcheck.traces.rules.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Mapping
@@ -27,6 +28,8 @@ if TYPE_CHECKING:
 EventHandlers: TypeAlias = "Mapping[type[Base], Callable[[Any], None]]"
 # Limit on the findings kept per property (further ones are only counted), and on the anomalies kept per kind.
 MAX_FINDINGS = 1000
+# Limit on the similar events, such as activations, that one finding cites.
+MAX_CITED_EVENTS = 50
 
 
 def declare_property(
@@ -77,7 +80,7 @@ class ValidationContext:
         self.possible_log_gaps: dict[int, Doubt] = {}
         # By pair of sids: the second server's log clock minus the first's, in seconds. Set after the last event.
         self.clock_offsets: dict[tuple[int | None, int | None], float] = {}
-        self.discarded_ranges: list[range] = []  # zxids that the initial history of a later epoch omits
+        self.discarded = ZxidSet()  # zxids that the initial history of a later epoch omits
         self.first_events: dict[str, Base] = {}  # by track
         self.last_events: dict[str, Base] = {}  # by track
         self.log_tracks: dict[int | None, str] = {}  # by sid
@@ -94,6 +97,14 @@ class ValidationContext:
         self._check_counts[property_name] += 1
         if alias:
             self._alias_check_counts[alias] += 1
+
+    def record_passes(self, property_name: str, count: int) -> None:
+        """Count several passed checks that were decided together."""
+        self._check_counts[property_name] += count
+
+    def get_violation_limit(self, property_name: str) -> int:
+        """Return how many conclusive violations of a failed check are worth building: those kept, but at least one."""
+        return max(MAX_FINDINGS - self._violation_counts[property_name], 1)
 
     def record_failure(
         self,
@@ -186,8 +197,7 @@ class ValidationContext:
 
     def is_discarded(self, zxid: int) -> bool:
         """Return whether the initial history of a later epoch omits this transaction."""
-        number = int(zxid)  # for a subclass of int, such as Hex, `in range` is a linear search
-        return any(number in zxids for zxids in self.discarded_ranges)
+        return zxid in self.discarded
 
     def find_evidence_gap(self, source: str, *servers: int | None) -> Doubt | None:
         """Return a gap in a source (such as ``"log"``) of these servers or of the whole recording, if there is one."""

@@ -98,7 +98,7 @@ class ConnectionTable(Generic[ConnectionT]):
         """Return the connection of which the track is one direction."""
         return self._connections.get(track.rpartition("/")[0])
 
-    def record_gap(self, track: str) -> LearnerConnection | None:
+    def record_gap(self, track: str) -> ConnectionT | None:
         """Mark the track's connection as broken and return it. One without packets so far will be midstream."""
         connection = self.find_by_track(track)
         if connection is not None:

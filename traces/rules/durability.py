@@ -9,7 +9,7 @@ that continue into later epochs.
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import (
@@ -36,6 +36,7 @@ from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.disk_consistency import LOG_GAP_BUG
 from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY
+from zabcheck.traces.rules.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -120,7 +121,7 @@ class DurabilityRule(Rule):
         evidence_by_zxid = dict(self._client_commit_evidence)
         for epoch, leadership in self._epoch_rule.get_activations().items():
             if leadership.initial_zxid is not None:
-                self.context.discarded_ranges.append(range(leadership.initial_zxid + 1, epoch << 32))
+                self.context.discarded.add_range(leadership.initial_zxid + 1, epoch << 32)
             if leadership.initial_zxid and leadership.activated:
                 events = (leadership.first_sync_inputs or leadership.vote, leadership.activated)
                 evidence_by_zxid[leadership.initial_zxid] = tuple(event for event in events if event)
@@ -192,7 +193,7 @@ class DurabilityRule(Rule):
         # The lookup only counts as a check if some disk may have the transaction.
         may_be_on_disk = len(lacking) < len(finals)
         if diverged:
-            self.context.discarded_ranges.append(range(zxid, zxid + 1))
+            self.context.discarded.add_range(zxid, zxid + 1)
             violation = self._build_loss_violation(zxid, evidence, diverged[0])
             self.context.record_failure(COMMIT_DURABILITY, violation, check_count=int(may_be_on_disk))
         elif may_be_on_disk:
@@ -245,17 +246,27 @@ class DurabilityRule(Rule):
 
     def _match_known_bug(self, zxid: int) -> str | None:
         """Return the known bug that best explains the loss of a committed transaction, if any."""
-        for finding in self.context.findings:
-            if finding.kind is FindingKind.UNDER_REPLICATED_COMMIT and finding.zxid == zxid:
-                return STALE_ACK_BUG
+        if zxid in self._under_replicated_zxids:
+            return STALE_ACK_BUG
         if self.context.get_verdict(ACK_DURABILITY) == "violated":
             return "ZOOKEEPER-4646"
         # A later leader was elected with a newer epoch but without this transaction.
-        votes = [
-            leadership.vote for leadership in self._epoch_rule.get_activations().values() if leadership.vote
-        ]
-        epoch_ahead_of_log = any(vote.epoch > zxid >> 32 and vote.zxid < zxid for vote in votes)
-        return "ZOOKEEPER-4643" if epoch_ahead_of_log else None
+        return "ZOOKEEPER-4643" if zxid in self._zxids_skipped_by_votes else None
+
+    @cached_property
+    def _under_replicated_zxids(self) -> set[int | None]:
+        return {
+            item.zxid for item in self.context.findings if item.kind is FindingKind.UNDER_REPLICATED_COMMIT
+        }
+
+    @cached_property
+    def _zxids_skipped_by_votes(self) -> ZxidSet:
+        """The zxids between the last zxid and the epoch of a vote that won an election."""
+        zxids = ZxidSet()
+        for leadership in self._epoch_rule.get_activations().values():
+            if vote := leadership.vote:
+                zxids.add_range(vote.zxid + 1, vote.epoch << 32)
+        return zxids
 
     def _explain_stale_disk_copies(self, holders: frozenset[int], lacking: list[DiskHistory]) -> Doubt | None:
         """Return a doubt if disks copied in an earlier epoch than their logs reach could complete a quorum."""

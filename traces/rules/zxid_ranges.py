@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import OrderedDict, deque
 
 MAX_RANGES = 10_000  # a correct leader produces one range per epoch; the oldest ranges are evicted
@@ -36,6 +37,21 @@ class EpochStartTracker:
     def is_unusual_epoch_start(previous: int, zxid: int) -> bool:
         """Return whether ``zxid`` starts a later epoch with a counter other than 1."""
         return zxid >> 32 > previous >> 32 and zxid & 0xFFFFFFFF != 1
+
+
+class ZxidSet:
+    """A union of half-open zxid ranges, with membership tests in logarithmic time."""
+
+    def __init__(self) -> None:
+        self._bounds: list[int] = []  # ascending; starts at even indexes and stops at odd ones
+
+    def add_range(self, start: int, stop: int) -> None:
+        if start < stop:
+            low, high = bisect_left(self._bounds, start), bisect_right(self._bounds, stop)
+            self._bounds[low:high] = [start] * (low % 2 == 0) + [stop] * (high % 2 == 0)
+
+    def __contains__(self, zxid: int) -> bool:
+        return bisect_right(self._bounds, zxid) % 2 == 1
 
 
 class ZxidRanges:

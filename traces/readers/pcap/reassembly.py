@@ -211,7 +211,8 @@ class TcpReassembler:
             flow.fin_sequence = start + segment.length
         if segment.data and start + len(segment.data) > flow.next_sequence:
             self._buffer_payload(flow, start, segment.data)
-        yield from self._drain_in_order(flow)
+        if start <= flow.next_sequence or not flow.out_of_order:  # a later segment cannot fill the gap
+            yield from self._drain_in_order(flow)
         if (
             start > flow.next_sequence + MAX_BUFFERED_BYTES
             or flow.buffered_bytes > MAX_BUFFERED_BYTES

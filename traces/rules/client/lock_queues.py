@@ -8,7 +8,7 @@ because one session may have several contenders, such as threads with different 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import OrderedDict, defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 NOBODY_TWICE = "NobodyTwice"
-SEQUENTIAL_PATH = re.compile(r"(.*/[^/]*?)-*\d{10}")  # the client's prefix, then the server's sequence number
+# The client's prefix without trailing hyphens, then the server's sequence number.
+SEQUENTIAL_PATH = re.compile(r"(.*/(?:[^/]*[^/-])?)-*\d{10}")
 CLOSE_SESSION = -11  # ZooDefs.OpCode.closeSession
 
 
@@ -29,8 +30,32 @@ def _get_parent_path(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 
-# By session and name prefix: the path of each live node, with the record that created it.
-QueueNodes = dict[tuple[int, str], dict[str, Record]]
+class QueueNodes:
+    """The live queue nodes in one transaction log."""
+
+    def __init__(self) -> None:
+        # By session, name prefix and path: the record that created the node.
+        self._by_session: dict[int, dict[str, OrderedDict[str, Record]]] = defaultdict(dict)
+        # By path: the session and name prefix. A log with a gap may create one path several times.
+        self._owners: dict[str, list[tuple[int, str]]] = defaultdict(list)
+
+    def add(self, session: int, prefix: str, path: str, record: Record) -> Record | None:
+        """Add a node, and return the record of the same contender's oldest live node, if it had one."""
+        nodes = self._by_session[session].setdefault(prefix, OrderedDict())
+        oldest = next(iter(nodes.values()), None)
+        nodes[path] = record
+        self._owners[path].append((session, prefix))
+        return oldest
+
+    def delete(self, path: str) -> None:
+        for session, prefix in self._owners.pop(path, ()):
+            if nodes := self._by_session[session].get(prefix):
+                nodes.pop(path, None)
+                if not nodes:
+                    del self._by_session[session][prefix]
+
+    def close_session(self, session: int) -> None:
+        self._by_session.pop(session, None)
 
 
 @dataclass
@@ -56,7 +81,7 @@ class LockQueueRule(Rule):
         super().__init__(context)
         self._locks: dict[str, Lock] = {}
         self._used_lock_paths: set[str] = set()
-        self._queues_by_track: dict[str, QueueNodes] = defaultdict(lambda: defaultdict(dict))
+        self._queues_by_track: dict[str, QueueNodes] = defaultdict(QueueNodes)
         self._duplicates: dict[tuple[int, str], DuplicateNode] = {}  # by zxid and path of the second node
 
     def get_handlers(self) -> EventHandlers:
@@ -72,23 +97,21 @@ class LockQueueRule(Rule):
             return
         queues = self._queues_by_track[event.track]
         for path in event.gone:
-            for nodes in queues.values():
-                nodes.pop(path, None)
+            queues.delete(path)
         session = int(event.session or 0)
         if event.type == CLOSE_SESSION:
-            for key in [key for key in queues if key[0] == session]:
-                del queues[key]
+            queues.close_session(session)
         for path in event.made:
-            lock, name = self._locks.get(_get_parent_path(path)), SEQUENTIAL_PATH.fullmatch(path)
-            if lock and name:
+            if (lock := self._locks.get(_get_parent_path(path))) and (
+                name := SEQUENTIAL_PATH.fullmatch(path)
+            ):
                 self._used_lock_paths.add(lock.path)
-                nodes = queues[session, name[1]]
-                if nodes:  # decided by `finish`, when it is known whether both records were committed
-                    duplicate = DuplicateNode(lock, next(iter(nodes.values())), event)
+                if first := queues.add(session, name[1], path, event):
+                    # Decided by `finish`, when it is known whether both records were committed.
+                    duplicate = DuplicateNode(lock, first, event)
                     self._duplicates.setdefault((int(event.zxid), path), duplicate).occurrences += 1
                 else:
                     self.context.record_pass(NOBODY_TWICE)
-                nodes[path] = event
 
     def finish(self) -> None:
         """Report the duplicates that were not discarded, and the lock paths that no transaction used."""
@@ -102,8 +125,7 @@ class LockQueueRule(Rule):
         """Report a duplicate node, unless a later epoch discarded one of the two transactions."""
         lock, first, second = duplicate.lock, duplicate.first, duplicate.second
         if self.context.is_discarded(first.zxid) or self.context.is_discarded(second.zxid):
-            for _ in range(duplicate.occurrences):
-                self.context.record_pass(NOBODY_TWICE)
+            self.context.record_passes(NOBODY_TWICE, duplicate.occurrences)
             return
         first_path = next(created for created in first.made if _get_parent_path(created) == lock.path)
         detail = DuplicateLockNode(second.session, path, first_path, first.zxid)

@@ -7,10 +7,11 @@ zxid intervals of conflicting claims must not overlap.
 
 from __future__ import annotations
 
-from collections import defaultdict
-from dataclasses import dataclass, field
+import heapq
+from bisect import bisect_right
+from collections import OrderedDict, defaultdict
 from functools import partial
-from itertools import product
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
@@ -22,30 +23,42 @@ from zabcheck.traces.results.details.clients import (
     StaleFinalVersion,
 )
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.client.claims import ClaimInterval, ClientClaims
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 EXCLUSION_PROPERTIES = ("MutualExclusion", "OneCollector")
 OTHER_PROPERTIES = ("FirstInFirstOut", "NobodyPassesEarly", "UniqueNames", "NoWayBack", "LastValue")
 
 
-@dataclass
-class ClaimInterval:
-    """A claim, and the last zxid at which it was certainly valid."""
+class ActiveIntervals:
+    """The intervals that contain the current zxid of a sweep in ascending order, grouped by client."""
 
-    claim: Claim
-    end_zxid: int
-    end_event: Claim | Operation  # the evidence for `end_zxid`
-    is_asserted: bool = True  # false once the client withdraws the claim
+    def __init__(self) -> None:
+        # Ordered dicts, because iterating over a plain dict also visits its deleted entries.
+        self._by_client: OrderedDict[str, OrderedDict[int, ClaimInterval]] = OrderedDict()
+        self._ends: list[tuple[int, int, str]] = []  # a heap of (end zxid, position, client)
 
+    def add(self, position: int, interval: ClaimInterval) -> None:
+        self._by_client.setdefault(interval.claim.client, OrderedDict())[position] = interval
+        heapq.heappush(self._ends, (interval.end_zxid, position, interval.claim.client))
 
-@dataclass
-class ClientClaims:
-    """The claims of one client, from the part of its history read so far."""
+    def advance_to(self, zxid: int) -> None:
+        """Remove the intervals that end before ``zxid``."""
+        while self._ends and self._ends[0][0] < zxid:
+            _, position, client = heapq.heappop(self._ends)
+            del self._by_client[client][position]
+            if not self._by_client[client]:
+                del self._by_client[client]
 
-    open_intervals: list[ClaimInterval] = field(default_factory=list)  # not yet released
-    latest_by_path: dict[str, Claim] = field(default_factory=dict)
+    def iter_other_clients(self, client: str) -> Iterator[tuple[int, ClaimInterval]]:
+        """Yield the positions and intervals of all clients except ``client``."""
+        for other, intervals in self._by_client.items():
+            if other != client:
+                yield from intervals.items()
 
 
 class RecipeSafetyRule(Rule):
@@ -75,22 +88,17 @@ class RecipeSafetyRule(Rule):
     def _on_session_state(self, event: SessionState) -> None:
         """End all of a client's claims when its session expires."""
         if event.state == "LOST":
-            self._clients[event.client].open_intervals.clear()
+            self._clients[event.client].close_all()
 
     def _on_claim(self, event: Claim) -> None:
         """Open an interval for a new claim, or stop extending the intervals of a withdrawn claim."""
         client = self._clients[event.client]
         if not event.holds:
-            for interval in client.open_intervals:
-                if (interval.claim.of, interval.claim.belief) == (event.of, event.belief):
-                    interval.is_asserted = False
+            client.withdraw(event)
             return
-        interval = ClaimInterval(event, int(event.seen), event)
-        client.open_intervals.append(interval)
-        self._intervals_by_path[event.of].append(interval)
         if event.promise == "LastValue":
             self._check_version_monotonic(client.latest_by_path.get(event.of), event)
-        client.latest_by_path[event.of] = event
+        self._intervals_by_path[event.of].append(client.open(event))
 
     def _check_version_monotonic(self, previous: Claim | None, claim: Claim) -> None:
         """Check that a client never adopts an older configuration version than it had."""
@@ -107,9 +115,7 @@ class RecipeSafetyRule(Rule):
     def _on_operation(self, event: Operation) -> None:
         """Extend or close the client's claims, and index its creates and writes for later checks."""
         client = self._clients[event.client]
-        client.open_intervals = [
-            interval for interval in client.open_intervals if not self._advance_interval(interval, event)
-        ]
+        client.apply_operation(event)
         if event.op == "end":
             for claim in client.latest_by_path.values():
                 self._check_final_version(claim, event)
@@ -119,21 +125,6 @@ class RecipeSafetyRule(Rule):
             latest = self._latest_writes.get(event.path)
             if latest is None or (event.version or 0) > (latest.version or 0):
                 self._latest_writes[event.path] = event
-
-    @staticmethod
-    def _advance_interval(interval: ClaimInterval, event: Operation) -> bool:
-        """Extend an interval as far as an operation proves it valid, and return whether the interval is over.
-
-        It is over if the session changed or the operation may have deleted the claim's znode.
-        """
-        if event.session != interval.claim.session:
-            return True
-        releases = event.op == "delete" and f"{event.path}/".startswith(f"{interval.claim.of.rstrip('/')}/")
-        if releases and event.ok and event.zxid:
-            interval.end_zxid, interval.end_event = int(event.zxid) - 1, event
-        elif not releases and interval.is_asserted and event.ok is not None and event.seen:
-            interval.end_zxid, interval.end_event = int(event.seen), event
-        return releases
 
     def _check_final_version(self, claim: Claim, end: Operation) -> None:
         """Check that a stopping client has adopted the last configuration write, if it saw that write's zxid."""
@@ -151,6 +142,8 @@ class RecipeSafetyRule(Rule):
 
     def finish(self) -> None:
         """Compare the claims of all clients on each path, according to the recipe's property."""
+        for client in self._clients.values():
+            client.close_all()
         for path, intervals in self._intervals_by_path.items():
             property_name = intervals[0].claim.promise
             if property_name in EXCLUSION_PROPERTIES:
@@ -158,27 +151,26 @@ class RecipeSafetyRule(Rule):
             elif property_name == "FirstInFirstOut":
                 self._check_fifo_order(intervals)
             elif property_name == "NobodyPassesEarly":
-                for interval, registration in product(intervals, self._first_creates[path].values()):
-                    self._check_barrier(interval.claim, registration)
+                self._check_barrier(intervals, list(self._first_creates[path].values()))
             elif property_name == "UniqueNames":
                 self._check_unique_names(intervals)
 
     def _check_mutual_exclusion(self, property_name: str, intervals: list[ClaimInterval]) -> None:
         """Check that no claims of different clients on one path overlap, unless both are shared."""
-        active: list[ClaimInterval] = []
-        for interval in sorted(intervals, key=lambda interval: interval.claim.seen):
+        active, exclusive = ActiveIntervals(), ActiveIntervals()
+        for position, interval in enumerate(sorted(intervals, key=lambda interval: interval.claim.seen)):
             claim = interval.claim
-            active = [other for other in active if other.end_zxid >= claim.seen]
-            overlaps = [
-                _build_overlap_violation(other, claim)
-                for other in active
-                if other.claim.client != claim.client and not (other.claim.shared and claim.shared)
-            ]
-            if overlaps:
-                self.context.record_failure(property_name, *overlaps)
+            rivals = exclusive if claim.shared else active
+            rivals.advance_to(claim.seen)
+            limit = self.context.get_violation_limit(property_name)
+            if overlaps := sorted(islice(rivals.iter_other_clients(claim.client), limit)):
+                violations = (_build_overlap_violation(other, claim) for _, other in overlaps)
+                self.context.record_failure(property_name, *violations)
             else:
                 self.context.record_pass(property_name)
-            active.append(interval)
+            active.add(position, interval)
+            if not claim.shared:
+                exclusive.add(position, interval)
 
     def _check_fifo_order(self, intervals: list[ClaimInterval]) -> None:
         """Check that each claim starts after all claims with a lower sequence number have ended."""
@@ -193,18 +185,20 @@ class RecipeSafetyRule(Rule):
             if latest is None or interval.end_zxid > latest.end_zxid:
                 latest = interval
 
-    def _check_barrier(self, claim: Claim, registration: Operation) -> None:
-        """Check that a client passed the barrier no earlier than a participant's registration."""
-        self.check(
-            "NobodyPassesEarly",
-            int(registration.zxid or 0) <= claim.seen,
-            lambda: Violation(
-                BarrierPassedEarly(
-                    claim.client, claim.belief, claim.seen, registration.client, registration.zxid
-                ),
-                events=(registration, claim),
-            ),
-        )
+    def _check_barrier(self, intervals: list[ClaimInterval], registrations: list[Operation]) -> None:
+        """Check that each client passed the barrier no earlier than each participant's registration."""
+        registrations.sort(key=_get_zxid)
+        zxids = list(map(_get_zxid, registrations))
+        for claim in (interval.claim for interval in intervals):
+            passed = bisect_right(zxids, claim.seen)
+            self.context.record_passes("NobodyPassesEarly", passed)
+            if later := registrations[
+                passed : passed + self.context.get_violation_limit("NobodyPassesEarly")
+            ]:
+                violations = (_build_barrier_violation(claim, registration) for registration in later)
+                self.context.record_failure(
+                    "NobodyPassesEarly", *violations, check_count=len(registrations) - passed
+                )
 
     def _check_unique_names(self, intervals: list[ClaimInterval]) -> None:
         """Check that no two clients claim the same number from the naming recipe."""
@@ -216,6 +210,17 @@ class RecipeSafetyRule(Rule):
                 first.client == claim.client,
                 partial(_build_duplicate_name_violation, first, claim),
             )
+
+
+def _get_zxid(operation: Operation) -> int:
+    return int(operation.zxid or 0)
+
+
+def _build_barrier_violation(claim: Claim, registration: Operation) -> Violation:
+    detail = BarrierPassedEarly(
+        claim.client, claim.belief, claim.seen, registration.client, registration.zxid
+    )
+    return Violation(detail, events=(registration, claim))
 
 
 def _build_overlap_violation(earlier: ClaimInterval, claim: Claim) -> Violation:

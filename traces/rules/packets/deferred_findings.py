@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 MAX_DEFERRED_FINDINGS = 1000  # applies to pending and confirmed findings separately; further ones are dropped
 
 
-@dataclass
+@dataclass(eq=False)
 class _PendingFinding:
     """A failed check, and the tracks that must continue without a gap before it is reported."""
 
@@ -35,7 +35,9 @@ class DeferredFindings:
 
     def __init__(self, context: ValidationContext) -> None:
         self._context = context
-        self._pending: list[_PendingFinding] = []
+        # The dicts without values serve as ordered sets.
+        self._pending: dict[_PendingFinding, None] = {}
+        self._waiting_by_track: dict[str, dict[_PendingFinding, None]] = {}
         self._confirmed: list[_PendingFinding] = []
         self._loss_by_capture: dict[str, CaptureLoss] = {}
 
@@ -45,27 +47,31 @@ class DeferredFindings:
         if not finding.awaited_tracks:
             self._confirm(finding)
         elif len(self._pending) < MAX_DEFERRED_FINDINGS:
-            self._pending.append(finding)
+            self._pending[finding] = None
+            for track in finding.awaited_tracks:
+                self._waiting_by_track.setdefault(track, {})[finding] = None
 
     def on_track_progress(self, track: str) -> None:
         """Note that a track continued without a gap, and confirm the findings that waited only for that track."""
-        for finding in self._pending:
+        for finding in self._waiting_by_track.pop(track, ()):
             finding.awaited_tracks.discard(track)
             if not finding.awaited_tracks:
+                del self._pending[finding]
                 self._confirm(finding)
-        self._pending = [finding for finding in self._pending if finding.awaited_tracks]
 
     def on_track_loss(self, track: str, cause: CaptureLossCause = CaptureLossCause.FRAMES_MISSING) -> None:
         """Drop the findings that wait for a track with a gap, and add one anomaly per affected property."""
         self._loss_by_capture.setdefault(get_capture_name(track), CaptureLoss(track, cause))
         flagged: set[str] = set()
-        for finding in self._pending:
+        for finding in self._waiting_by_track.pop(track, ()):
+            del self._pending[finding]
+            for other in finding.awaited_tracks - {track}:
+                del self._waiting_by_track[other][finding]
             name, violation = finding.property_name, finding.violation
-            if track in finding.awaited_tracks and name not in flagged:
+            if name not in flagged:
                 flagged.add(name)
                 dropped = FindingDropped(name, violation.detail, cause)
                 self._context.add_anomaly(AnomalyKind.UNDECIDED, dropped, *violation.events)
-        self._pending = [finding for finding in self._pending if track not in finding.awaited_tracks]
 
     def finish(self) -> None:
         """Report all remaining findings, as inconclusive if their capture has a gap anywhere."""
@@ -76,6 +82,7 @@ class DeferredFindings:
                 finding.property_name, violation._replace(doubt=violation.doubt or loss)
             )
         self._pending.clear()
+        self._waiting_by_track.clear()
         self._confirmed.clear()
 
     def _confirm(self, finding: _PendingFinding) -> None:

@@ -95,6 +95,7 @@ class LeaderEpochRule(CaptureQuorumRule):
         self._latest_leaderships: dict[tuple[str, int], CapturedLeadership] = {}  # by capture and leader
         self._first_proposals: OrderedDict[int, Sent] = OrderedDict()  # by zxid
         self._first_newleaders: dict[int, tuple[int, Sent]] = {}  # by epoch, with the leader's sid
+        self._highest_committer: CapturedLeadership | None = None
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -150,8 +151,7 @@ class LeaderEpochRule(CaptureQuorumRule):
                 get_capture_name(leaderinfo.track), leader, leaderinfo.zxid >> 32, leaderinfo
             )
             leadership.start_captured = False
-            connection.leadership = leadership
-            leadership.connections.append(connection)
+            leadership.attach(connection)
 
     def _attach_midstream_connection(self, connection: LearnerSyncState, ping: Sent) -> None:
         """Attach a connection to the leadership that a PING names.
@@ -159,11 +159,11 @@ class LeaderEpochRule(CaptureQuorumRule):
         Only an active leader pings, with its last proposed zxid. A proposal could belong to a DIFF of an older epoch.
         """
         if connection.leader is not None and ping.zxid is not None:
-            connection.leadership = leadership = self._get_or_create_leadership(
+            leadership = self._get_or_create_leadership(
                 get_capture_name(ping.track), connection.leader, ping.zxid >> 32, ping
             )
             leadership.is_active = leadership.sync_started = True
-            leadership.connections.append(connection)
+            leadership.attach(connection)
 
     def _get_or_create_leadership(
         self, capture: str, leader: int, epoch: int, leaderinfo: Sent
@@ -241,8 +241,7 @@ class LeaderEpochRule(CaptureQuorumRule):
                     EPOCH_SUPPORT, members, leadership, followers, event, QuorumResponse.FOLLOWERINFO
                 )
         waiting.pop(connection.name, None)
-        connection.leadership = leadership
-        leadership.connections.append(connection)
+        leadership.attach(connection)
 
     def _report_superseded_epoch(self, later: CapturedLeadership, epoch: int, event: Sent) -> None:
         """Report that a leader sent a packet in ``epoch`` after it had started a later leadership."""
@@ -343,22 +342,29 @@ class LeaderEpochRule(CaptureQuorumRule):
                 doubt = CommitMayPrecedeRollback(learner) if zxid <= connection.last_committed else None
                 self._check_commit_quorum(leadership, zxid, leadership.last_commit_packet, doubt)
 
+    def _record_commit(self, leadership: CapturedLeadership, zxid: int, event: Sent) -> None:
+        if self._highest_committer is None or zxid > self._highest_committer.last_committed:
+            self._highest_committer = leadership
+        leadership.last_committed, leadership.last_commit_packet = zxid, event
+
+    def _find_highest_committer_before(self, epoch: int) -> CapturedLeadership | None:
+        """Return the leadership of an earlier epoch that committed the highest zxid."""
+        if self._highest_committer is None or self._highest_committer.epoch < epoch:
+            return self._highest_committer
+        earlier = (
+            other for other in self._leaderships.values() if other.epoch < epoch and other.last_committed
+        )
+        return max(earlier, key=lambda other: other.last_committed, default=None)
+
     def _check_initial_history(
         self, connection: LearnerSyncState, leadership: CapturedLeadership, event: Sent
     ) -> None:
         """Check that the history sent before NEWLEADER reaches the highest commit of all earlier epochs."""
-        earlier = [
-            other
-            for other in self._leaderships.values()
-            if other.epoch < leadership.epoch
-            and other.last_commit_packet is not None
-            and other.last_committed
-        ]
-        if not earlier or connection.sync_packet is None:
+        previous = self._find_highest_committer_before(leadership.epoch)
+        if previous is None or connection.sync_packet is None:
             return
-        previous = max(earlier, key=lambda other: other.last_committed)
         committed = previous.last_committed
-        self.context.discarded_ranges.append(range(connection.history_end + 1, leadership.epoch << 32))
+        self.context.discarded.add_range(connection.history_end + 1, leadership.epoch << 32)
         self.check(
             LEADER_LOG_COMPLETENESS,
             connection.history_end >= committed,
@@ -404,7 +410,7 @@ class LeaderEpochRule(CaptureQuorumRule):
             and initial.zxid is not None
             and initial.zxid > leadership.last_committed
         ):
-            leadership.last_committed, leadership.last_commit_packet = initial.zxid, event
+            self._record_commit(leadership, initial.zxid, event)
 
     def _activate(self, leadership: CapturedLeadership, event: Sent) -> None:
         """Mark a leadership as active at its first UPTODATE or proposal, and check the quorum for NEWLEADER."""
@@ -454,7 +460,7 @@ class LeaderEpochRule(CaptureQuorumRule):
             return
         self._check_commit_quorum(leadership, zxid, event)
         self._detect_superseded_epoch(leadership, self._find_quorum_ack_position(leadership, zxid), event)
-        leadership.last_committed, leadership.last_commit_packet = zxid, event
+        self._record_commit(leadership, zxid, event)
         leadership.acks.evict_committed(zxid)
 
     def _check_commit_quorum(

@@ -57,7 +57,8 @@ class CapturedLeadership:
     leaderinfo: Sent  # the first one or, if the epoch began before the capture, the first PING
     position: int  # at which the leadership was first seen
     start_captured: bool = False  # a quorum's FOLLOWERINFO packets were seen before the first LEADERINFO
-    connections: list[LearnerSyncState] = field(default_factory=list)
+    connections: dict[int | None, list[LearnerSyncState]] = field(default_factory=dict)  # by learner
+    broken_learners: set[int | None] = field(default_factory=set)  # with a gap in any of these connections
     epoch_ackers: set[int] = field(default_factory=set)
     sync_started: bool = False
     history_end_by_learner: dict[int, int] = field(default_factory=dict)  # at the time of its NEWLEADER
@@ -70,6 +71,10 @@ class CapturedLeadership:
     last_committed: int = 0
     last_commit_packet: Sent | None = None  # the evidence for `last_committed`
     undecided_properties: set[str] = field(default_factory=set)  # already flagged by an anomaly
+
+    def attach(self, connection: LearnerSyncState) -> None:
+        connection.leadership = self
+        self.connections.setdefault(connection.learner, []).append(connection)
 
 
 class CaptureQuorumRule(Rule):
@@ -99,7 +104,9 @@ class CaptureQuorumRule(Rule):
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
         """Mark a connection as broken or, if it was never parsed, its server as having unreadable traffic."""
         self._deferred.on_track_loss(event.track)
-        if self._connections.record_gap(event.track) is not None:
+        if (connection := self._connections.record_gap(event.track)) is not None:
+            if connection.leadership is not None:
+                connection.leadership.broken_learners.add(connection.learner)
             return
         if event.track.count("/") > 1 and (isinstance(event, Missing) or is_opaque_connection(event)):
             self._mark_unreadable(get_capture_name(event.track), event.server)
@@ -118,12 +125,11 @@ class CaptureQuorumRule(Rule):
     def _find_unobserved_voters(self, leadership: CapturedLeadership) -> frozenset[int]:
         """Return the voters that may have responded to the leader without the capture showing it."""
         capture, leader = leadership.capture, leadership.leader
-        broken = {connection.learner for connection in leadership.connections if connection.is_broken}
         readable = self._find_readable_learners(leadership)
         return frozenset(
             sid
             for sid in self.members.before_zxid().voters
-            if sid in broken
+            if sid in leadership.broken_learners
             or any(
                 self._unreadable_positions.get((capture, sender), -1) >= leadership.position
                 for sender in (sid, None)
@@ -134,9 +140,7 @@ class CaptureQuorumRule(Rule):
     @staticmethod
     def _find_readable_learners(leadership: CapturedLeadership) -> set[int | None]:
         """Return the learners whose connections to the leader are all readable."""
-        return {connection.learner for connection in leadership.connections} - {
-            connection.learner for connection in leadership.connections if connection.is_broken
-        }
+        return leadership.connections.keys() - leadership.broken_learners
 
     def _would_be_captured(self, capture: str, sid: int, leader: int) -> bool:
         """Return whether traffic between a server and the leader was captured before and none was unreadable."""
@@ -201,7 +205,12 @@ class CaptureQuorumRule(Rule):
     ) -> list[str]:
         """Return the tracks on which a later gap could hide the responses that are missing from a quorum."""
         connections = [
-            *(connection for connection in leadership.connections if not connection.is_broken),
+            *(
+                connection
+                for learner in leadership.connections.keys() - supporters
+                for connection in leadership.connections[learner]
+                if not connection.is_broken
+            ),
             *self._awaiting_leaderinfo.get((leadership.capture, leadership.leader), {}).values(),
         ]
         readable = self._find_readable_learners(leadership)

@@ -94,8 +94,12 @@ def _iter_logical_lines(text: str) -> Iterator[tuple[int, str]]:
         line = first.lstrip(BLANKS)
         if line.startswith(("#", "!")):
             continue
-        while line != "\\" and (len(line) - len(line.rstrip("\\"))) % 2:
-            line = line[:-1] + next(lines, (0, ""))[1].lstrip(BLANKS)
+        # Each part ends with an even number of backslashes, so only the last physical line decides.
+        parts = []
+        while (parts or line != "\\") and (len(line) - len(line.rstrip("\\"))) % 2:
+            parts.append(line[:-1])
+            line = next(lines, (0, ""))[1].lstrip(BLANKS)
+        line = "".join((*parts, line))
         if line not in ("", "\\"):  # a lone backslash does not start a logical line
             yield number, line
 
