@@ -55,12 +55,15 @@ def _get(items: Items, key: Any) -> Any:
 
 def _remove(items: Items, key: Any) -> Items:
     """Return ``items`` without ``key``."""
-    return type(items)(item for item in items if item[0] != key)
+    return type(items)([item for item in items if item[0] != key])
 
 
 def _put(items: Items, key: Any, value: Any) -> Items:
     """Return ``items`` with ``key`` mapped to ``value``. An existing key keeps its object and position."""
-    return type(items)((dict(items) | {key: value}).items())
+    for item in items:
+        if item[0] == key:  # reuse the other pairs, because values are compared by identity first
+            return type(items)([(item[0], value) if other is item else other for other in items])
+    return type(items)([*items, (key, value)])
 
 
 def _get_field(items: Items, key: Any, name: str) -> Any:
@@ -213,7 +216,7 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
                     where=locate_caller(),
                     remedy="define each record class once, at module level, with its own name",
                 )
-        if self._entries:
+        if key in self._entries:
             self._detach_entries(key)
         self.apply(_put, key, value)
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import dataclasses
 from enum import Enum
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from hashlib import blake2b
 from itertools import takewhile
 from operator import attrgetter, is_
@@ -95,6 +95,7 @@ def is_same_value(left: object, right: object, *, compared_only: bool = False) -
     With ``compared_only``, skip the attributes that a dataclass's generated ``__eq__`` skips.
     """
     pairs: list[tuple[Any, Any]] = [(left, right)]
+    make_parts_getter = _make_compared_parts_getter if compared_only else _make_parts_getter
     while pairs:  # iterative, because values may nest deeper than the recursion limit
         left, right = pairs.pop()
         if left is right:
@@ -102,7 +103,7 @@ def is_same_value(left: object, right: object, *, compared_only: bool = False) -
         kind: Any = left.__class__
         if kind is not right.__class__:
             return False
-        get_parts = _make_parts_getter(kind, compared_only)
+        get_parts = make_parts_getter(kind)
         if get_parts:
             left_parts, right_parts = get_parts(left), get_parts(right)
             if len(left_parts) != len(right_parts):
@@ -120,7 +121,7 @@ def is_same_value(left: object, right: object, *, compared_only: bool = False) -
 
 
 @cache
-def _make_parts_getter(kind: type, compared_only: bool = False) -> Callable[[Any], tuple[Any, ...]] | None:  # noqa: FBT001, FBT002 - a keyword slows the cache
+def _make_parts_getter(kind: type, *, compared_only: bool = False) -> Callable[[Any], tuple[Any, ...]] | None:
     """Return a function that lists the components of a tuple or dataclass; ``None`` for other types."""
     if issubclass(kind, Enum):
         return None
@@ -137,6 +138,9 @@ def _make_parts_getter(kind: type, compared_only: bool = False) -> Callable[[Any
     if compared_only or (is_generated_method(kind.__init__) and not hasattr(kind, "__post_init__")):
         return get_fields
     return lambda value: (*_list_extra_attributes(value, names), *get_fields(value))
+
+
+_make_compared_parts_getter = partial(_make_parts_getter, compared_only=True)
 
 
 def _list_extra_attributes(value: Any, field_names: Iterable[str] = ()) -> list[tuple[str, Any]]:

@@ -118,7 +118,7 @@ class DictCell(DictViews, DictOf[Any, Any]):  # type: ignore[misc]
         return self._iterate(self._arrange_keys(is_loop=False)[::-1])
 
     def _count_write(self) -> None:
-        object.__setattr__(self, "_write_count", self._write_count + 1)
+        self.__dict__["_write_count"] = self._write_count + 1
 
     def __setitem__(self, key: Any, value: Any) -> None:
         self._count_write()

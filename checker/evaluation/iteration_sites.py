@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import dataclasses
 import dis
 import linecache
 from functools import lru_cache
@@ -14,6 +15,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl import primitives
+from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.dsl.values import is_generated_method
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,9 +24,13 @@ if TYPE_CHECKING:
 
 # Functions of one iterable that ignore its order. With a key function, ties would be broken by order.
 _REDUCERS = frozenset({"all", "any", "choose", "frozenset", "len", "max", "min", "set", "sorted", "sum"})
+# Those that keep the first of several items that compare equal.
+_SELECTORS = frozenset({"frozenset", "max", "min", "set", "sorted"})
 _PURE_FUNCTIONS = (_REDUCERS - {"choose"}) | {"abs", "bool", "isinstance", "list", "range", "tuple"}
 _PURE_METHODS = frozenset({"get", "items", "keys", "values"})
-_KNOWN_FUNCTIONS = vars(builtins) | {name: vars(primitives)[name] for name in ("because", "choose")}
+_KNOWN_FUNCTIONS = vars(builtins) | {
+    name: vars(primitives)[name] for name in ("because", "choose", "require")
+}
 
 # By id of the code object, which the entry keeps alive, and instruction offset.
 _results: dict[tuple[int, int], tuple[bool, CodeType]] = {}
@@ -47,11 +54,28 @@ def _map_parents(source: str) -> dict[Any, Any]:
     return {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
 
 
+def _has_ties(cls: object) -> bool:
+    """Return whether ``cls`` is a model's class with distinguishable instances that ``<`` or ``==`` treat alike."""
+    if not isinstance(cls, type) or is_shipped_module(cls.__module__):
+        return False
+    if not dataclasses.is_dataclass(cls):
+        return issubclass(cls, (tuple, int, str)) and any(
+            hasattr(m, "__code__") for m in (cls.__lt__, cls.__eq__)
+        )
+    parameters = cls.__dataclass_params__  # type: ignore[attr-defined]
+    return (
+        (parameters.order and not parameters.frozen)
+        or not all(f.compare for f in dataclasses.fields(cls))
+        or any(hasattr(m, "__code__") and not is_generated_method(m) for m in (cls.__lt__, cls.__eq__))  # type: ignore[attr-defined]
+    )
+
+
 class _Site:
     """The instruction that starts an iteration, and the syntax around it."""
 
     def __init__(self, frame: FrameType) -> None:
         self._frame = frame
+        self._has_ties = any(map(_has_ties, list(frame.f_globals.values())))
         linecache.checkcache(frame.f_code.co_filename)
         self._parents = _map_parents("".join(linecache.getlines(frame.f_code.co_filename)))
 
@@ -77,14 +101,16 @@ class _Site:
         """Return whether a loop, comprehension or call ignores the order of its input."""
         match node:
             case ast.For():
-                return set(self._classify_statements(node.body)) in ({True}, {False})
+                return set(self._classify_statements(node.body)) in ({"true"}, {"false"}, {"guard"}, {"sum"})
             case ast.SetComp():
-                return self._is_pure(node)
+                return self._is_pure(node) and not self._has_ties
             case ast.GeneratorExp() | ast.ListComp():
                 return self._is_pure(node) and self._is_used_without_order(node)
             case ast.Call(args=[_]) if all(k.arg in ("default", "reverse") for k in node.keywords):
                 name = self._resolve(node.func)
-                return name in _REDUCERS or (name in ("list", "tuple") and self._is_used_without_order(node))
+                if name in ("list", "tuple"):
+                    return self._is_used_without_order(node)
+                return name in _REDUCERS and not (name in _SELECTORS and self._has_ties)
         return False
 
     def _is_used_without_order(self, node: ast.AST) -> bool:
@@ -96,20 +122,42 @@ class _Site:
             return self._ignores_order(parent if isinstance(parent, ast.For) else self._parents[parent])
         return False
 
-    def _classify_statements(self, statements: list[ast.stmt]) -> Iterator[bool | None]:
-        """Yield the truth value of each ``return`` of a search loop, and ``None`` for any other effect."""
+    def _classify_statements(self, statements: list[ast.stmt]) -> Iterator[str]:
+        """Yield the kind of each effect in a loop's body. Effects of one kind commute, except "other"."""
         for statement in statements:
             match statement:
                 case ast.If(test=head) | ast.For(iter=head) if self._is_pure(head):
                     yield from self._classify_statements(statement.body + statement.orelse)
                 case ast.Return(value=ast.Constant(value=bool(result))):
-                    yield result
+                    yield "true" if result else "false"
                 case ast.Return(value=ast.Call(func=function)) if self._resolve(function) == "because":
-                    yield False
+                    yield "false"
+                case ast.Expr(value=ast.Call(func=function, args=[test])) if (
+                    self._resolve(function) == "require"
+                ):
+                    yield "guard" if self._is_pure(test) else "other"
+                case ast.AugAssign(target=ast.Name(id=name), op=ast.Add() | ast.Sub(), value=term):
+                    yield (
+                        "sum" if self._is_pure(term) and self._is_running_total(name, statement) else "other"
+                    )
                 case ast.Continue() | ast.Pass():
                     pass
                 case _:
-                    yield None
+                    yield "other"
+
+    def _is_running_total(self, name: str, statement: ast.AST) -> bool:
+        """Return whether ``name`` starts as an int just before the enclosing loop, and is not read in that loop."""
+        loop = statement
+        while isinstance(self._parents[loop], (ast.For, ast.If)):
+            loop = self._parents[loop]
+        block = getattr(self._parents[loop], "body", [])
+        match block[: block.index(loop)] if loop in block else []:
+            case [*_, ast.Assign(targets=[ast.Name(id=target)], value=ast.Constant(value=int()))] if (
+                target == name
+            ):
+                uses = [node for node in ast.walk(loop) if isinstance(node, ast.Name) and node.id == name]
+                return all(getattr(self._parents[use], "target", None) is use for use in uses)
+        return False
 
     def _is_pure(self, expression: ast.AST) -> bool:
         """Return whether ``expression`` has no side effects."""

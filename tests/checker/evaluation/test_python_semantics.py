@@ -264,6 +264,11 @@ ORDER_DEPENDENT = (
     "seen = []; any(seen.append(key) is None for key in s.d); return seen",
     "sum = list; return sum(s.d)",
     "return max(enumerate(s.d))",
+    "total = 0\nfor key in s.d:\n    total += total + key\nreturn total",
+    "total = ()\nfor key in s.d:\n    total += (key,)\nreturn total",
+    "s.e = {key: Proposal(1, str(key)) for key in s.d}; return set(s.e.values())",
+    "return min(Ranked(0, str(key)) for key in s.d)",
+    "for key in s.d:\n    s.e[key] = Ranked()\nmax(s.e.values()).rank = 1; return s.e[2].rank",
 )
 ORDER_INDEPENDENT = (
     "return sum(s.d.values()), sorted(s.d.items()), min(s.d), all(key in s.d for key in s.d)",
@@ -291,7 +296,7 @@ EQUALITY = (
 )
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", [pytest.param("interpreted", marks=pytest.mark.slow), ENGINES[1]])
 @pytest.mark.parametrize("code", REFERENCES + DICT_CLASSES + ORDER_DEPENDENT + EQUALITY)
 def test_results_are_those_of_plain_python(code: str, engine: str, tmp_path: Path) -> None:
     assert run_checker(code, tmp_path, engine)[0] == run_plain(code, tmp_path)
