@@ -43,6 +43,9 @@ if TYPE_CHECKING:
     from zabcheck.traces.log_entry import MatchOptions, StepLog
     from zabcheck.traces.results.outcome import Outcome
 
+# Files beside a trace that may quote its lines.
+SOURCE_SUFFIXES = (".py", ".md")
+
 
 def open_step_log(paths: Iterable[str], poll: Callable[[], None]) -> StepLog:
     """Read the trace in ``paths``: files, directories, archives, or ``-`` for standard input.
@@ -55,7 +58,10 @@ def open_step_log(paths: Iterable[str], poll: Callable[[], None]) -> StepLog:
     for name in names:
         for source in expand_inputs([name], errors):
             is_member = source.name.startswith(escape_unprintable(str(Path(name))).rstrip("/") + "/")
-            if is_member and (source.basename.startswith(".") or not TRACE_FILE_PATTERN.search(source.name)):
+            is_trace = TRACE_FILE_PATTERN.search(source.name) or (
+                not source.name.endswith(SOURCE_SUFFIXES) and looks_like_step_log(source)
+            )
+            if is_member and (source.basename.startswith(".") or not is_trace):
                 skipped.append(source.name)
             else:
                 sources.setdefault(os.path.realpath(source.name), source)
@@ -66,8 +72,7 @@ def open_step_log(paths: Iterable[str], poll: Callable[[], None]) -> StepLog:
         inputs = ", ".join(f"'{name}'" for name in names)
         if log.lines_without_step:
             raise UsageError(f"no line of {inputs} has the key 'action'", hint=LINE_HINT)
-        hint = "only files named *.jsonl, *.ndjson, *.json or *.log are read from a directory"
-        raise UsageError(f"no steps found in {inputs or 'the trace'}", hint=hint if skipped else LINE_HINT)
+        raise UsageError(f"no steps found in {inputs or 'the trace'}", hint=LINE_HINT)
     log.skipped_files = skipped
     return log
 

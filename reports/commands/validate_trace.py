@@ -34,8 +34,8 @@ def format_trace_headline(outcome: ModelTraceOutcome) -> str:
     """Return the first violation, the reason for an inconclusive verdict, or the number of steps that match."""
     match = outcome.match
     if outcome.verdict == "conforms":
-        verb = "matches" if match.total_steps == 1 else "match"
-        return f"{format_count(match.total_steps, 'step')} {verb} model {match.model}"
+        count, noun = (match.total_steps, "step") if match.total_steps else (outcome.events, "state")
+        return f"{format_count(count, noun)} {'matches' if count == 1 else 'match'} model {match.model}"
     if outcome.verdict == "inconclusive" and match.next_at:
         return f"no match was found for {match.next_at}, but {outcome.reason}"
     return outcome.reason
@@ -44,7 +44,7 @@ def format_trace_headline(outcome: ModelTraceOutcome) -> str:
 def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose: bool = False) -> Summary:
     """Build the short report: the verdict, the disagreement, and the end of the longest matching prefix."""
     headline = format_trace_headline(outcome)
-    if not any(name.rstrip("/") in headline for name in names):
+    if not any(event.at and event.at in headline for finding in outcome.findings for event in finding.events):
         headline = f"{' '.join(names)}: {headline}"
     return Summary(
         get_first_word(outcome),

@@ -88,12 +88,19 @@ def _find_doubt(validation: LogValidation) -> str:
         return validation.stop.reason
     if validation.mismatch and (instance := validation.mismatch.step_at_bound):
         return f"the model's bounds disable {format_instance(instance)}"
+    if not (validation.mismatch or validation.violations or _has_steps(validation)):
+        return "the trace only observes the initial state"
     return ""
+
+
+def _has_steps(validation: LogValidation) -> bool:
+    return any(node.step for node in validation.matching_run)
 
 
 def _list_properties(validation: LogValidation, match: TraceMatch, doubt: str) -> Iterator[PropertyOutcome]:
     """Yield the verdicts. A property holds only on a run that matches the whole trace."""
     is_matched = bool(validation.matching_run) and not match.next_at and not validation.stop
+    is_matched = is_matched and _has_steps(validation)
     refinement: PropertyVerdict = "holds" if is_matched else "inconclusive"
     yield PropertyOutcome(
         REFINEMENT_PROPERTY,
@@ -207,6 +214,8 @@ def _list_remarks(validation: LogValidation) -> Iterator[str]:
     log, mismatch = validation.log, validation.mismatch
     if not log.header:  # a recorded scope was not adjusted
         yield from validation.query.remarks
+    if names := validation.suspected_properties:
+        yield f"a run that violates {', '.join(names)} matches more of the trace"
     if mismatch and mismatch.also_blocked:
         yield "also unmatched: " + ", ".join(
             f"{format_entry(b)} at {b.entry.at}" for b in mismatch.also_blocked
@@ -232,6 +241,6 @@ def _list_remarks(validation: LogValidation) -> Iterator[str]:
     if log.files_without_step:
         yield f"no steps in {', '.join(log.files_without_step)}"
     if log.skipped_files:
-        yield f"not read, because they are not named like JSON or log files: {', '.join(log.skipped_files)}"
+        yield f"ignored as unrecognized: {', '.join(log.skipped_files)}"
     if fields := validation.binder.ignored_fields:
         yield f"not compared, because the keys are outside 'state': {', '.join(fields)}"

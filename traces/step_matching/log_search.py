@@ -12,6 +12,7 @@ from __future__ import annotations
 import heapq
 import math
 from itertools import count
+from time import process_time
 from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -36,6 +37,8 @@ if TYPE_CHECKING:
 
 # Without a state limit, the search stops after this many nodes, plus so many per entry, without a further match.
 MAX_STALLED_STATES, STALLED_STATES_PER_ENTRY = 200_000, 20
+# The same in CPU seconds, for models whose states keep growing.
+MAX_STALLED_SECONDS, STALLED_SECONDS_PER_ENTRY = 60, 0.002
 POLL_INTERVAL = 64  # expansions
 
 
@@ -156,6 +159,7 @@ class LogSearch:
         # A heap of (priority, -level) for the levels in `_queues`.
         self._levels: list[tuple[float, int]] = []
         self._states_at_last_match = 0
+        self._polled_level, self._stalled_since = -1, process_time()
         self.level = -1  # the highest reached
         self.furthest: list[Node] = []
         self.matched_positions: set[tuple[int, int]] = set()
@@ -181,6 +185,7 @@ class LogSearch:
                 return
             if number % POLL_INTERVAL == 0:
                 self._poll()
+                self._check_stalled_time()
             self._check_state_limit(max_stalled)
             level = -heapq.heappop(self._levels)[1]
             queue = self._queues[level]
@@ -205,6 +210,13 @@ class LogSearch:
             max_stalled = self._max_stalled
         if max_stalled is not None and self.states - self._states_at_last_match > max_stalled:
             raise StopSearch(f"{max_stalled:,} states were searched without a further match")
+
+    def _check_stalled_time(self) -> None:
+        if self.level > self._polled_level:
+            self._polled_level, self._stalled_since = self.level, process_time()
+        limit = MAX_STALLED_SECONDS + STALLED_SECONDS_PER_ENTRY * self._final_level
+        if self._max_states is None and process_time() - self._stalled_since > limit:
+            raise StopSearch(f"{limit:.0f} s passed without a further match")
 
     def _consume_entries(self, node: Node, level: int) -> None:
         cut = node.cut

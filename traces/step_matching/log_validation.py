@@ -75,6 +75,8 @@ class LogValidation:
         self.violations: list[Violation] = []
         # The properties that are not known to hold on `matching_run`.
         self.doubtful_properties: set[str] = set()
+        # If a limit ended the search: the properties that a longer matching run violates.
+        self.suspected_properties: list[str] = []
         self.mismatch: EntryMismatch | None = None
         self.stop = log.stop
 
@@ -126,9 +128,11 @@ class LogValidation:
                 self.stop = None
                 return
             safe, self.stop = self._search(required)
-        if self.stop is None and not safe.is_matched and safe.has_pruned_violation:
+        if not safe.is_matched and safe.has_pruned_violation:
             unsafe, unsafe_stop = self._search((), tolerates_errors=True)
-            if unsafe.level > safe.level:
+            if unsafe.level > safe.level and self.stop:
+                self.suspected_properties = list(self._scan_run(unsafe.furthest[0].list_run())[0])
+            elif unsafe.level > safe.level:
                 self._conclude(unsafe, has_mismatch=not (unsafe.is_matched or unsafe_stop))
                 self._find_violations(unsafe.level)
                 return
@@ -185,16 +189,23 @@ class LogValidation:
             )
         self.matching_run = (self.mismatch.node if self.mismatch else search.furthest[0]).list_run()
 
-    def _find_violations(self, level: int) -> None:
-        """List the first violation of the run, and each later one that no run of the same length avoids."""
+    def _scan_run(self, run: list[Node]) -> tuple[dict[str, Violation], bool]:
+        """Return the first violation of each property, and whether every state could be evaluated."""
         found: dict[str, Violation] = {}
         try:
-            for position, node in enumerate(self.matching_run):
+            for position, node in enumerate(run):
                 for name, reason in self.matcher.find_violations(node).items():
                     found.setdefault(name, Violation(name, position, reason))
-            self.doubtful_properties = set(found)
-        except ContractError:  # as in `_search`; the first violation precedes any such error
-            self.doubtful_properties = {prop.name for prop in self.properties}
+        except ContractError:  # as in `_search`, tolerated after a violation
+            if not found:
+                raise
+            return found, False
+        return found, True
+
+    def _find_violations(self, level: int) -> None:
+        """List the first violation of the run, and each later one that no run of the same length avoids."""
+        found, is_complete = self._scan_run(self.matching_run)
+        self.doubtful_properties = set(found) if is_complete else {prop.name for prop in self.properties}
         unavoidable = []
         for name, violation in found.items():
             search, stop = self._search((name,), tolerates_errors=True)

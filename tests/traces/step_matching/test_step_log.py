@@ -142,6 +142,10 @@ def test_a_trace_without_steps_is_an_error(lines: tuple[Any, ...]) -> None:
         validate(save("t.jsonl", *lines))
 
 
+def test_the_initial_state_alone_is_inconclusive() -> None:
+    assert validate(save("t.jsonl", {"state": {"is_ready": False}})).status == "inconclusive"
+
+
 def test_reads_files_as_they_are_saved() -> None:
     text = f'\ufeff{json.dumps(ELECT)}\r\n\r\n{{"msg": "hello"}}\r\n{json.dumps(ELECT)}'
     Path("t.jsonl.gz").write_bytes(gzip.compress(text.encode()))
@@ -215,6 +219,15 @@ def test_searches_an_infinite_gap_fairly(monkeypatch: pytest.MonkeyPatch) -> Non
     assert validate("t.jsonl", build_clock(), logged="all").verdict == "violates"
 
 
+def test_a_violation_that_may_be_avoidable_is_inconclusive() -> None:
+    model = build_clock()
+    model.invariant(name="never_sees_two")(lambda s: s.seen != 2)
+    save("t.jsonl", {"action": "look", "state": {"seen": 2}})
+    outcome = validate("t.jsonl", model, limits=Limits(states=50))
+    assert outcome.verdict == "inconclusive"
+    assert "never_sees_two" in outcome.remarks[0]
+
+
 def test_a_fully_logged_trace_takes_one_state_per_step() -> None:
     lines = [{"action": "tick", "state": {"now": now}} for now in range(1, 2001)]
     outcome = validate(save("t.jsonl", *lines), build_clock())
@@ -233,9 +246,9 @@ def test_a_fully_logged_trace_takes_one_state_per_step() -> None:
 def test_merges_nodes_by_time(earlier: Any, later: Any) -> None:
     first, second = ELECT | {"node": "a"}, WRITE | {"node": "b"}
     save("logs/a.jsonl", first | {"time": later})
-    save("logs/b.log", second | {"time": earlier})
+    save("logs/b.txt", second | {"time": earlier})
     save("logs/README", "notes")
-    assert validate("logs").match.next_at == "logs/b.log:1"
+    assert validate("logs").match.next_at == "logs/b.txt:1"
     assert validate("./logs/", clock_skew=1).verdict == "conforms"
     assert (
         validate(save("all.jsonl", second | {"time": later}, first | {"time": earlier})).verdict == "conforms"

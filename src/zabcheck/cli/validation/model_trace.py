@@ -46,7 +46,7 @@ def add_model_options(parser: CommandParser) -> None:
     add_option(group, "--logged ACTION...", "never infer steps of this action, or of `all` (repeatable)")
     help_text = "do not order lines of different nodes whose times differ by at most this much (default: 0)"
     add_option(group, "--clock-skew S", help_text, type=parse_skew)
-    help_text = "maximum number of states to search (default: about 200,000 without a further match)"
+    help_text = "maximum number of states to search (default: stop after 200,000, or a minute, without a further match)"
     add_option(group, "--max-states N", help_text, type=IntegerParser(1))
 
 
