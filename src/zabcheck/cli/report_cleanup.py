@@ -90,5 +90,9 @@ class RequestedReports:
         contents |= {f"--{name}": serialize(suites) for name, serialize in RENDERERS.items()}
         for option, file in self._files:
             with suppress(OSError):
-                if option in contents and isinstance(file, OutputFile) and file.is_missing:
+                if (
+                    option in contents
+                    and isinstance(file, OutputFile)
+                    and (file.is_missing or (file.is_standard_output and status == ExitStatus.UNDECIDED))
+                ):
                     file.write(contents[option])

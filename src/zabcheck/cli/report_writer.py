@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.output import (
@@ -120,6 +121,7 @@ class ReportWriter:
         """Whether any requested output (HTML, export, terminal diagram or evidence) renders a trace."""
         return self._diagram or bool(self._html or self._exports or self._evidence)
 
+    @defer_preemption()
     def write_and_show(
         self,
         document: object,
