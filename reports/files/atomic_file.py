@@ -72,6 +72,8 @@ class OutputFile:
     def open(self) -> Iterator[BinaryIO]:
         """Yield a stream to write to. A regular file is replaced only if the block exits without an exception."""
         if self.is_standard_output:
+            if sys.stdout is None:
+                raise OSError(errno.EBADF, os.strerror(errno.EBADF), self.name)
             sys.stdout.flush()
             yield sys.stdout.buffer
             sys.stdout.flush()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import TWO_PHASE_COMMIT
+from tests.cli.conftest import COUNTER, TWO_PHASE_COMMIT
 from tests.errors import is_one_error
 from tests.traces import outages
 from zabcheck.checker.native_engine import bfs
@@ -111,6 +111,19 @@ def test_failed_walk_recording_keeps_the_result(zabcheck, fill_disk):
     fill_disk("walk.jsonl")
     outcome = zabcheck("simulate", TWO_PHASE_COMMIT, "--walks", 1, "--record", "walk.jsonl", "--json", "-")
     assert (outcome.status, json.loads(outcome.out)["verdict"]) == (2, "incomplete")
+
+
+@pytest.mark.slow
+def test_gate_keeps_a_violation_whose_evidence_cannot_be_written(zabcheck, model_file):
+    """The model runs in the check's process, so it can limit the size of that process's files."""
+    limit = "import resource\nresource.setrlimit(resource.RLIMIT_FSIZE, (20_000, 20_000))\n"
+    model_file(f"{limit}{COUNTER}\n@model.invariant()\ndef small(s):\n    return s.n < 2\n")
+    Path("zabcheck.toml").write_text('[[check]]\nmodel = "mine.py"\nexpect = "holds"\n', encoding="ascii")
+    outcome = zabcheck("gate", "--jobs", 1, "--json", "-")
+    (cell,) = json.loads(outcome.out)["cells"]
+    assert (outcome.status, cell["status"]) == (1, "failed")
+    assert "small" in cell["reason"]
+    assert "cannot write" in cell["reason"]
 
 
 def test_search_removes_the_partial_checkpoints_of_killed_runs(zabcheck):

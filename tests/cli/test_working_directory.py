@@ -30,6 +30,7 @@ def data(tmp_path, monkeypatch):
     return folder
 
 
+@pytest.mark.slow
 def test_gate_imports_only_the_model_and_its_helpers(zabcheck, data, model_file, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join(["", ".", str(ROOT / "src")]))
     (data / "models").mkdir()

@@ -92,19 +92,20 @@ class GateRunner:
                 check, allocation, report.fileno(), evidence, inputs if key else None
             )
             seconds = time.monotonic() - started
-            if status == ExitStatus.BAD_INPUT:
-                reason = (
-                    error.message.removeprefix("zabcheck: ") or "the check failed without an error message"
-                )
-                return GateResult("mistaken", reason, seconds=seconds, hint=error.hint)
             report.seek(0)
             try:
                 result = json.loads(report.read())
             except ValueError:
+                result = None
+            if status == ExitStatus.BAD_INPUT:
+                return replace(_evaluate_error(check, result, error), seconds=seconds)
+            if result is None:
+                # A limit that stops a check before its search starts is reported only on standard error.
+                reason = error.message if status == ExitStatus.UNDECIDED else ""
                 return (
                     NOT_RUN
                     if self._stopped
-                    else GateResult("undecided", _describe_exit(status), seconds=seconds)
+                    else GateResult("undecided", reason or _describe_exit(status), seconds=seconds)
                 )
             evidence_files = {
                 file.name: file.read_text(encoding="utf-8") for file in sorted(evidence.glob("[!.]*"))
@@ -169,6 +170,14 @@ def _evaluate_result(check: GateCheck, result: dict[str, Any]) -> GateResult:
     """Compare a check's JSON report with its expectation."""
     status, reason = check.expected.evaluate(result)
     return GateResult(status, reason, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
+
+
+def _evaluate_error(check: GateCheck, result: dict[str, Any] | None, error: CheckerError) -> GateResult:
+    """Return the result of a check that ended in an error. A failure that it had already reported is kept."""
+    reason = error.message.removeprefix("zabcheck: ") or "the check failed without an error message"
+    if result is not None and (reported := _evaluate_result(check, result)).status == "failed":
+        return replace(reported, reason=f"{reported.reason}; {reason}")
+    return GateResult("mistaken", reason, hint=error.hint)
 
 
 @contextmanager
