@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
@@ -12,11 +12,13 @@ from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.cross_check import cross_check, has_user_code
+from zabcheck.checker.exploration.early_stop import run_query_within_limits, search_within_limits
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.exploration.simulation import RandomSimulation
 from zabcheck.checker.exploration.vacuity import select_prominent
 from zabcheck.checker.exploration.verdicts import build_result
+from zabcheck.checker.exploration.watchdog import enforce_limits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -108,17 +110,28 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
         for name in ("symmetry", "checkpoint", "resume"):
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine", hint=f"{remedy}, or omit --{name}")
+    with enforce_limits(options.limits):
+        return _run_or_resume_earlier(query, engine, simulation)
+
+
+def _run_or_resume_earlier(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+    options = query.options
     try:
         if options.checkpoint or options.resume:  # a checkpoint does not record which dicts store their order
-            return _run_once(query, engine, simulation)
-        return restart_on_dict_order(lambda: _run_once(query, engine, simulation))
+            return _run_within_limits(query, engine, simulation)
+        return restart_on_dict_order(lambda: _run_within_limits(query, engine, simulation))
     except OtherQueryError:
         # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
         for earlier in query.earlier:
             with suppress(OtherQueryError):
-                result = _run_once(replace(earlier, options=options, files=query.files), engine, simulation)
+                narrower = replace(earlier, options=options, files=query.files)
+                result = _run_within_limits(narrower, engine, simulation)
                 return replace(result, remarks=(*result.remarks, EARLIER_QUERY))
         raise
+
+
+def _run_within_limits(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+    return run_query_within_limits(query, engine, lambda: _run_once(query, engine, simulation))
 
 
 def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
@@ -131,12 +144,15 @@ def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -
         is_simulation=simulation is not None,
         coverage=query.coverage,
     )
-    stats = run_search(problem, engine, simulation)
-    for hit in stats.hits.values():
-        hit.build_path = cache(hit.build_path)  # may repeat the search, and the cross-check needs it too
-    result = build_result(problem, stats)
-    if has_user_code(query.model):
-        result = replace(result, plain_evaluations=cross_check(problem, stats, result, simulation))
+
+    def build_checked_result(stats: SearchStats) -> CheckResult:
+        result = build_result(problem, stats)
+        if has_user_code(query.model):
+            return replace(result, plain_evaluations=cross_check(problem, stats, result, simulation))
+        return result
+
+    search = partial(run_search, problem, engine, simulation)
+    result = search_within_limits(problem, engine, search, build_checked_result)
     return replace(
         result,
         vacuous=select_prominent(result, query.options.properties, query.given),
