@@ -175,7 +175,7 @@ def _import_file(path: Path) -> ModuleType:
     packages = _find_parent_packages(file)
     name = ".".join((*packages, file.stem)) if packages else f"zabcheck_user_model_{file.stem}"
     directories = [str(file.parents[len(packages)]), str(file.parent)]
-    sys.path[:] = [directories[0], *sys.path, directories[1]]
+    sys.path[:] = [directories[0], *sys.path, directories[1], str(Path.cwd())]
     # Python takes bytecode as current after an edit that keeps the size and falls within the same second.
     dont_write_bytecode, sys.dont_write_bytecode = sys.dont_write_bytecode, True
     try:
