@@ -93,6 +93,7 @@ def build_query(
         UsageError: an unknown name, an impossible bound, or a selected property that conflicts with a set bound.
     """
     require_dataclass(model.scope)
+    model.require_complete()
     Process.clear_memoized_steps()
     options = options or Options()
     options = dataclasses.replace(

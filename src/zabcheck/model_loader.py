@@ -247,7 +247,9 @@ def _compile_file(path: Path) -> CodeType:
 
 
 def _suggest_decorator_call(error: BaseException) -> str:
-    """Return a hint if a decorator that takes only keywords, such as ``@model.transition()``, lacks its parentheses."""
+    """Return a hint if a decorator lacks its parentheses, as in ``@model.transition``, or must not have them."""
+    if bare := re.match(r"Model\.(\w+)\(\) missing 1 required positional argument: 'function'", str(error)):
+        return f"write `@model.{bare[1]}`, without parentheses"
     misuse = isinstance(error, TypeError) and re.match(r"Model\.(\w+)\(\) takes 1 positional", str(error))
     return f"write `@model.{misuse[1]}()`, with parentheses and only keyword arguments" if misuse else ""
 
