@@ -2,7 +2,8 @@
 
 A condition is the result of a predicate, or the argument of a guard or assertion. Python's truth rules apply to data:
 ``return s.count`` and ``require(s.queue)`` are valid. A string or tuple can be either data or a mistake, so the
-expressions that may have produced it decide (see `origins`).
+expressions that may have produced it decide (see `origins`). Shipped models are exempt, to spare each run the
+parsing of their source.
 """
 
 from __future__ import annotations
@@ -15,13 +16,14 @@ from functools import lru_cache, partial
 from inspect import isroutine
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.origins import find_argument_origins, find_result_origins, is_result_discarded
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.errors import ContractError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
-    from types import CodeType
+    from types import CodeType, FrameType
 
     from zabcheck.checker.dsl.origins import Origin
 
@@ -42,7 +44,9 @@ class because(str):  # noqa: N801 - reads as a word in `return because(...)`
         caller = sys._getframe(1)  # noqa: SLF001 - the documented way to reach the caller
         if any(isinstance(part, bool) for part in reason):
             problem = "because() takes a message, not a condition"
-        elif _is_discarded(caller.f_code.co_filename, caller.f_code, caller.f_lasti):
+        elif not _is_shipped(caller) and _is_discarded(
+            caller.f_code.co_filename, caller.f_code, caller.f_lasti
+        ):
             problem = "the result of because() is not used"
         else:
             return
@@ -54,6 +58,10 @@ class because(str):  # noqa: N801 - reads as a word in `return because(...)`
 
     def __bool__(self) -> bool:
         return False
+
+
+def _is_shipped(frame: FrameType) -> bool:
+    return is_shipped_module(frame.f_globals.get("__name__", ""))
 
 
 @lru_cache(maxsize=1024)
@@ -85,7 +93,8 @@ def _get_origins(key: object, owner: object, find: Callable[[], list[Origin]]) -
 
 def check_result(result: object, function: Callable[..., Any], label: str, locate: Callable[[], str]) -> None:
     """Raise `ContractError` unless the result of the predicate ``function`` is a condition."""
-    if isinstance(result, because):
+    is_shipped = is_shipped_module(getattr(function, "__module__", None) or "")
+    if isinstance(result, because) or (is_shipped and result is not None):
         return
     origins = _get_origins(id(function), function, lambda: find_result_origins(function))
     if result is None and not _is_missing_value(origins):
@@ -110,6 +119,8 @@ def check_argument(condition: object, name: str) -> None:
     if condition is None or isinstance(condition, because):
         return
     caller = sys._getframe(2)  # noqa: SLF001 - the documented way to reach the caller
+    if _is_shipped(caller):
+        return
     code, offset = caller.f_code, caller.f_lasti
     origins = _get_origins(
         (id(code), offset), code, lambda: find_argument_origins(code, offset, caller.f_globals)

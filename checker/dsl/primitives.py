@@ -21,7 +21,7 @@ from zabcheck.checker.dsl.values import encode_canonical
 from zabcheck.checker.errors import ContractError, locate_caller
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -395,7 +395,7 @@ class Channel(Cell[tuple[T, ...]]):
 
     def next_is(self, *kinds: type[object]) -> bool:
         """Return whether the next message is an instance of one of ``kinds``. The step depends only on its class."""
-        wanted, bases = list_kind_keys(kinds), self.view(_head_class_name)
+        wanted, bases = list_kind_keys(cast("Hashable", kinds)), self.view(_head_class_name)
         if bases is None:
             return False
         return any(key in bases for key in wanted) or (
@@ -470,7 +470,7 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
 
     def of(self, kind: type[R], /, **having: object) -> tuple[R, ...]:
         """Return the instances of ``kind`` with the given attribute values. The step depends only on those."""
-        members = self.view(_filter_members, list_kind_keys(kind), tuple(having.items()))
+        members = self.view(_filter_members, list_kind_keys(cast("Hashable", kind)), tuple(having.items()))
         return cast("tuple[R, ...]", tuple(_sort_members(members)))
 
     def add(self, item: T) -> None:
