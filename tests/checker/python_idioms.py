@@ -44,6 +44,40 @@ class Version:
     def __eq__(self, other):
         return self.a == other.a
 
+@dataclass
+class Host:
+    a: int = 0
+    node: Node = field(default_factory=Node)
+    votes: dict = field(default_factory=dict)
+
+    def __bool__(self):
+        return self.a > 0
+
+    def __len__(self):
+        return len(self.votes)
+
+    @property
+    def level(self):
+        return self.node.a
+
+    @level.setter
+    def level(self, value):
+        self.node.a = value
+
+@dataclass
+class Gauge:
+    a: int = 0
+
+    def __setattr__(self, name, value):
+        super().__setattr__(name, min(value, 1))
+
+class Registry(dict):
+    def __missing__(self, key):
+        return key
+
+    def register(self, key):
+        self[key] = len(self)
+
 @dataclass(frozen=True)
 class Message:
     n: int
@@ -196,6 +230,79 @@ IDIOMS = {
         "defaultdict(int)",
         ("FIELD[KEY] += 1", "s.x = FIELD[KEY] % 3", "FIELD.pop(KEY, 0)"),
         ("FIELD.get(KEY, 0)", "len(FIELD)", "KEY in FIELD"),
+    ),
+    "tallies": Idiom(
+        "defaultdict(Node)",
+        (
+            "FIELD[KEY].bump()",
+            "first, second = FIELD[KEY], FIELD[KEY]\nfirst.b = VALUE\ns.x = second.b",
+            "s.x = FIELD.pop(KEY, Node()).a",
+            "if FIELD:\n    s.x = FIELD.popitem()[1].a",
+            "for node in FIELD.values():\n    node.b = VALUE",
+        ),
+        ("len(FIELD)", "sum(node.a + node.b for node in FIELD.values())"),
+    ),
+    "votes": Idiom(
+        "Counter({2: 1})",
+        (
+            "FIELD[KEY] += 1",
+            "FIELD += Counter({KEY: VALUE})",
+            "del FIELD[KEY]",
+            "FIELD = +FIELD",
+            "FIELD[i] -= 1",
+        ),
+        ("FIELD[KEY]", "(FIELD.most_common(1) or [(0, 0)])[0][0]", "FIELD == Counter([2])", "len(FIELD)"),
+    ),
+    "recent": Idiom(
+        "OrderedDict({1: Node(), 2: Node(1)})",
+        (
+            "FIELD.move_to_end(KEY)",
+            "next(iter(FIELD.values())).bump()",
+            "key, node = FIELD.popitem(last=False)\nFIELD[key] = node.bump()",
+        ),
+        ("next(reversed(FIELD))", "FIELD[KEY].a"),
+    ),
+    "registry": Idiom(
+        "Registry()",
+        ("FIELD.register(KEY)", "FIELD.pop(KEY, None)", "FIELD[KEY] = FIELD[KEY] % 2"),
+        ("FIELD[KEY]", "FIELD.get(KEY, 0)", "len(FIELD)"),
+    ),
+    "hosts": Idiom(
+        "{1: Host(), 2: Host(1)}",
+        (
+            "FIELD[KEY].votes[KEY] = VALUE",
+            "FIELD[KEY].level = VALUE",
+            "FIELD[KEY].a = VALUE",
+            "FIELD[KEY] = deepcopy(FIELD[KEY])",
+            "FIELD[KEY].votes = dict(FIELD[KEY].votes)",
+            "FIELD[1], FIELD[2] = FIELD[2], FIELD[1]",
+            "FIELD[1].votes, FIELD[2].votes = FIELD[2].votes, FIELD[1].votes",
+            "votes = FIELD[i].votes\nFIELD[i] = Host()\nvotes[1] = 1\ns.x = len(votes)",
+            "node = FIELD[i].node\nFIELD[i] = replace(FIELD[i], a=VALUE)\nnode.bump()",
+            "(FIELD[i] or FIELD[3 - i]).node.bump()",
+            "FIELD[KEY].votes.update(FIELD[KEY].votes)",
+            "FIELD = dict(sorted(FIELD.items(), key=lambda item: -item[1].a))",
+        ),
+        (
+            *("len(FIELD[KEY])", "bool(FIELD[KEY])", "FIELD[KEY].level", "FIELD[1] == FIELD[2]"),
+            *("next(iter(FIELD[KEY].votes), 0)", "FIELD[1].votes.keys() <= FIELD[2].votes.keys()"),
+            "next(iter(FIELD))",
+        ),
+    ),
+    "gauge": Idiom("Gauge()", ("FIELD.a = VALUE", "FIELD.a += 1", "FIELD = Gauge(VALUE)"), ("FIELD.a",)),
+    "roles": Idiom(
+        "{}",
+        ("FIELD[KEY] = choose([Node, Leader])()", "FIELD.pop(KEY, None)", "FIELD.get(KEY, Node()).bump()"),
+        ("type(FIELD.get(KEY)) is Leader", "isinstance(FIELD.get(KEY), Leader)", "FIELD.get(KEY, Node()).b"),
+    ),
+    "groups": Idiom(
+        "{}",
+        (
+            "FIELD[KEY] = FIELD.get(KEY, frozenset()) | {VALUE}",
+            "FIELD[KEY] = FIELD.pop(KEY, frozenset()) - {VALUE}",
+            "for key in [key for key, group in FIELD.items() if not group]:\n    del FIELD[key]",
+        ),
+        ("sum(map(len, FIELD.values()))", "next((key for key, group in FIELD.items() if 1 in group), 0)"),
     ),
     "log": Idiom(
         "()",
