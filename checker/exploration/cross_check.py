@@ -112,7 +112,8 @@ class _Sampler:
         self._predicates = _group_instances(selection.predicates)
 
     def _poll(self) -> None:
-        if time.thread_time() > self._deadline:
+        limit = self._problem.options.limits.seconds
+        if time.thread_time() > self._deadline or (limit is not None and self._problem.seconds > limit):
             raise BudgetExhausted
 
     def pair_initial_states(

@@ -6,7 +6,7 @@ import traceback
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
+from zabcheck.checker.dsl.primitives import Cell, NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, Evaluator, PathStep, evaluate_property
@@ -28,8 +28,8 @@ WORK_PER_CALL = 80
 
 ORDER_REMEDY = "iterate over sorted(...), or keep the order in a tuple or a Channel"
 GENERAL_REMEDY = (
-    "use only fields and operators such as == on the state: avoid `is`, type(), special methods such as __eq__, "
-    "attributes that are not fields, and mutable globals"
+    "use isinstance() instead of `type(x) is`, compare values with == instead of `is`, "
+    "and keep all mutable data in the fields of the state"
 )
 
 
@@ -146,8 +146,6 @@ class PlainComparison:
             return []
         try:
             outcomes, is_plain_complete = self._run_plain(pair, instance, limit)
-        except BudgetExhausted:
-            raise
         except Exception as error:  # noqa: BLE001 - any error of the model's code
             self._reject_error(pair, declared, instance, error)
             return []
@@ -242,8 +240,8 @@ class PlainComparison:
         if difference := self.find_difference(outcome.plain, after):
             label, plain, checked = difference
             text = (
-                f"leaves '{label.removeprefix('.')}' {_describe_value(plain)} on plain Python objects, "
-                f"but {_describe_value(checked)} in zabcheck"
+                f"differs in '{label.removeprefix('.')}', which becomes {_describe_value(plain)} "
+                f"on plain Python objects, but {_describe_value(checked)} in zabcheck"
             )
             self.reject(pair, model.transitions[instance.name], instance, text)
         name = min(outcome.failed ^ self.list_failed(after))
@@ -255,9 +253,10 @@ class PlainComparison:
         self, pair: StatePair, declared: Declaration, instance: Instance, error: Exception
     ) -> None:
         """Reject a function that raises only on plain objects, unless it uses an initially empty dict as a cell."""
-        if isinstance(error, AttributeError) and isinstance(error.obj, dict):  # noqa: SIM102
-            if error.name in ("value", "view", "apply"):
-                return
+        if isinstance(error, (BudgetExhausted, MemoryError)):
+            raise error
+        if isinstance(error, AttributeError) and isinstance(error.obj, dict) and error.name in vars(Cell):
+            return
         frames = [
             f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
         ]
@@ -301,10 +300,8 @@ def _evaluate_plain(instance: Instance, *states: Any) -> bool:
 
 def _describe_value(value: Any) -> str:
     if value is MISSING:
-        return "absent"
-    return (
-        f"at {value!r}" if isinstance(value, str) or explain_invalid_value(value) else f"at {render(value)}"
-    )
+        return "missing"
+    return repr(value) if isinstance(value, str) or explain_invalid_value(value) else render(value)
 
 
 def _describe_path(pair: StatePair) -> str:

@@ -10,6 +10,7 @@ import dataclasses
 import gc
 from collections import OrderedDict, defaultdict
 from collections.abc import Mapping
+from functools import cache
 from itertools import chain
 from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -135,7 +136,11 @@ class PlainStates:
 
     def _copy_node(self, node: Any, copy_member: Callable[[Any, Any], Any], *, is_guarded: bool) -> Any:
         """Copy one dict, record or cell without calling its constructor or its other methods."""
-        cls = self._get_guard_class(node.__class__) if is_guarded else node.__class__
+        cls = (
+            self._get_guard_class(node.__class__)
+            if is_guarded and self._needs_guard(node)
+            else node.__class__
+        )
         is_dict, plain_classes = isinstance(node, dict), self._value_classes
         result = (dict if is_dict else object).__new__(cls)
         if hasattr(node, "__dict__"):
@@ -156,6 +161,13 @@ class PlainStates:
                 object.__setattr__(result, name, copy_member(value, name))
         self.work += WORK_PER_NODE + len(members)
         return result
+
+    def _needs_guard(self, node: Any) -> bool:
+        """Return false for a record of numbers and names, which can keep its exact class for the sake of type()."""
+        if isinstance(node, dict):
+            return True
+        values = (getattr(node, name) for name in self._layouts[node.__class__].members)
+        return any(value is None or not isinstance(value, LEAF_TYPES) for value in values)
 
     def _substitute(self, value: Any, current: Any) -> Any:
         """Return the object that the state holds after ``value`` is assigned in place of ``current``."""
@@ -185,7 +197,7 @@ class PlainStates:
         if cls not in self._guard_classes:
             methods = self._make_dict_guards(cls) if issubclass(cls, dict) else self._make_record_guards(cls)
             namespace = {"__slots__": (), "__class__": property(lambda _: cls), **methods}
-            self._guard_classes[cls] = type(cls.__name__, (cls,), namespace)
+            self._guard_classes[cls] = _make_metaclass(type(cls))(cls.__name__, (cls,), namespace)
         return self._guard_classes[cls]
 
     def _make_record_guards(self, cls: Any) -> dict[str, Any]:
@@ -259,6 +271,16 @@ class PlainStates:
             if list(mapping) != list(other):
                 return Difference(label, tuple(mapping), tuple(other))
         return None
+
+
+@cache
+def _make_metaclass(base: type) -> type:
+    """Return a metaclass under which a guard class equals its base, so that ``type(record) == Node`` holds."""
+
+    def equal(cls: type, other: Any) -> bool:
+        return bool(cls.__base__ == other)
+
+    return type("Guard", (base,), {"__eq__": equal, "__hash__": lambda cls: hash(cls.__base__)})
 
 
 def _get_member(node: Any, key: Any) -> Any:

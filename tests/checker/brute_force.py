@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import OrderedDict
 from copy import deepcopy
 from dataclasses import dataclass, is_dataclass
-from itertools import product
 
 
 class DisabledError(Exception):
@@ -94,8 +93,9 @@ def list_successors(state, step, argument, choices=()):
 @dataclass(frozen=True)
 class Exploration:
     verdicts: dict[str, str]
-    # The number of states, for each choice of the plain dicts whose key order distinguishes states.
-    state_counts: set[int]
+    # The number of states if the key order of no plain dict distinguishes states, and if that of every dict does.
+    states: int
+    ordered_states: int
 
 
 def explore(initial, steps, invariants) -> Exploration:
@@ -113,15 +113,4 @@ def explore(initial, steps, invariants) -> Exploration:
         name: "holds" if all(map(predicate, seen.values())) else "violated"
         for name, predicate in invariants.items()
     }
-    fields = [vars(state).values() for state in seen.values()]
-    choices = [(OrderedDict, dict) if isinstance(value, dict) else (dict,) for value in fields[0]]
-    counts = {
-        len(
-            {
-                tuple(freeze(v, ordered=cls) for v, cls in zip(values, choice, strict=True))
-                for values in fields
-            }
-        )
-        for choice in product(*choices)
-    }
-    return Exploration(verdicts, counts)
+    return Exploration(verdicts, len({freeze(s, ordered=OrderedDict) for s in seen.values()}), len(seen))

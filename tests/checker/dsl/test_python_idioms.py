@@ -1,6 +1,6 @@
 """Generated models get the verdicts and state counts of a brute-force explorer, or are rejected.
 
-For a longer run with new models: ``IDIOM_EXAMPLES=5000 pytest --hypothesis-profile random THIS_FILE``.
+For a longer run with new models: ``IDIOM_EXAMPLES=5000 pytest -m slow --hypothesis-profile random THIS_FILE``.
 """
 
 from __future__ import annotations
@@ -62,11 +62,13 @@ def compare_with_brute_force(source):
             outcomes.append("rejected")
             continue
         assert {name: p.verdict for name, p in result.properties.items()} == expected.verdicts, engine
-        assert result.distinct_states in expected.state_counts, engine
+        # zabcheck stores the order of only those dicts on whose order the model depends.
+        assert expected.states <= result.distinct_states <= expected.ordered_states, engine
         outcomes.append(result.verdict)
     return outcomes
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 def test_generated_models_agree_with_brute_force(monkeypatch):
     monkeypatch.setitem(sys.modules, MODULE, None)
@@ -79,5 +81,5 @@ def test_generated_models_agree_with_brute_force(monkeypatch):
         outcomes.update(compare_with_brute_force(source))
 
     compare()
-    assert outcomes["rejected"] < 0.3 * outcomes.total(), outcomes
+    assert outcomes["rejected"] < 0.15 * outcomes.total(), outcomes
     assert min(outcomes["holds"], outcomes["violated"]) > 0.1 * outcomes.total(), outcomes

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import time
+from collections import Counter
+from collections.abc import MutableMapping
 from dataclasses import dataclass, field, replace
 
 import pytest
@@ -27,7 +29,7 @@ from zabcheck.checker.evaluation.evaluator import DirectAccessor
 from zabcheck.checker.exploration import cross_check
 from zabcheck.checker.exploration.simulation import Simulation
 from zabcheck.cli.main import main
-from zabcheck.model import EXAMPLES, MODEL_NAMES, shipped
+from zabcheck.model import MODEL_NAMES, shipped
 
 pytestmark = pytest.mark.usefixtures("cross_checked")
 
@@ -137,6 +139,11 @@ def drop_choice(s, i):
     s.out = choose(range(3 - is_plain(s)))
 
 
+def assign_record(s, i):
+    s.table[i] = Node()
+    s.out = type(s.table[i]) is Node
+
+
 def raise_error(s, i):
     s.out = 1 // (not is_plain(s))
 
@@ -153,6 +160,7 @@ def raise_error(s, i):
         add_choice,
         drop_choice,
         raise_error,
+        assign_record,
     ],
 )
 def test_rejects_a_transition_that_differs(golden, step):
@@ -219,7 +227,7 @@ def test_reaches_a_transition_that_is_enabled_only_in_deep_states():
         require(all(value == 5 for value in s.counters.values()))
         s.a.x = int(is_plain(s))
 
-    assert "transition 'finish' leaves 'a.x' at 1" in str(expect_rejection(model, "native"))
+    assert "transition 'finish' differs in 'a.x', which becomes 1" in str(expect_rejection(model, "native"))
 
 
 # -- faults of the checker --
@@ -231,6 +239,88 @@ def test_catches_a_lost_write(monkeypatch):
         DirectAccessor, "write", lambda self, i, value: value == "lost" or write(self, i, value)
     )
     expect_rejection(make_model(lambda s, i: setattr(s, "out", "lost")))
+
+
+@dataclass
+class Version:
+    number: int = 0
+    note: int = 0
+
+    def __eq__(self, other):
+        return self.number == other.number
+
+    __hash__ = None
+
+
+@dataclass
+class Store:
+    steps: int = 0
+    out: object = None
+    table: dict = field(default_factory=dict)
+    bag: Counter = field(default_factory=Counter)
+    version: Version = field(default_factory=Version)
+
+
+def read_replaced_record(s, i):
+    old = s.table.get(0)
+    s.table[0] = Node(i)
+    s.out = old and old.x
+
+
+def count_in_default_record(s, i):
+    s.table.setdefault(0, Node()).x += 1
+
+
+def update_counter(s, i):
+    s.bag.update({"m": 1})
+
+
+def read_oldest_key(s, i):
+    s.table[i] = 0
+    s.out = next(iter(s.table))
+
+
+def use_custom_equality(s, i):
+    s.out = s.version == Version(0, i)
+
+
+def do_nothing(*_):
+    pass
+
+
+# For each step, the patches that restore a fault of an earlier release.
+FAULTS = {
+    read_replaced_record: {"dsl.dict_of.DictOf._detach_entries": do_nothing},
+    count_in_default_record: {
+        "dsl.dict_of.DictOf.setdefault": MutableMapping.setdefault,
+        "evaluation.model_calls.reject_lost_writes": do_nothing,
+    },
+    update_counter: {"evaluation.dict_proxies._CounterCell.update": MutableMapping.update},
+    read_oldest_key: {"evaluation.order_probe.OrderProbe.require_order_independence": do_nothing},
+    use_custom_equality: {
+        "dsl.proxy_classes.is_generated_method": lambda method: method.__name__ == "__eq__"
+    },
+}
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("step", FAULTS)
+def test_catches_a_fault_of_the_proxies(monkeypatch, step, engine):
+    assert run_check(make_model(step, state=Store), engine).verdict == "holds"
+    for target, replacement in FAULTS[step].items():
+        monkeypatch.setattr(f"zabcheck.checker.{target}", replacement)
+    assert "transition 'take'" in str(expect_rejection(make_model(step, state=Store), engine))
+
+
+def test_catches_values_that_are_merged_although_they_differ(monkeypatch):
+    @dataclass(frozen=True)
+    class Proposal:
+        value: int = field(compare=False)
+
+    monkeypatch.setattr("zabcheck.checker.dsl.values.is_shipped_module", lambda _: True)
+    expect_rejection(
+        make_model(lambda s, i: setattr(s, "out", Proposal(i)), lambda s: not s.out or s.out.value < 2)
+    )
 
 
 @pytest.mark.parametrize("kind", ["invariant", "goal", "step_property"])
@@ -291,6 +381,11 @@ def write_before_a_false_guard(s, i):
     require(i == s.steps)
 
 
+def compare_classes(s, i):
+    s.client = Client()
+    s.out = type(s) == State, {Client: i}[type(s.client)]  # noqa: E721
+
+
 def update_ignored_fields(s, i):
     s.client.retries += i
     s.client.history.send(i)
@@ -321,7 +416,7 @@ def iterate_over_a_frozenset(s, i):
     [
         *(assign_then_write_the_copy, assign_then_write_the_source, assign_templates, alias_local_objects),
         *(assign_a_set_to_a_cell, write_before_a_false_guard, update_ignored_fields),
-        *(choose_among_keys, choose_among_many_keys, iterate_over_a_frozenset),
+        *(compare_classes, choose_among_keys, choose_among_many_keys, iterate_over_a_frozenset),
     ],
 )
 def test_accepts_documented_behavior(step):
@@ -354,7 +449,7 @@ def check_shipped_model(monkeypatch, name):
     assert result.plain_evaluations > 0
 
 
-@pytest.mark.parametrize("name", [*EXAMPLES, "lock"])
+@pytest.mark.parametrize("name", ["peterson", "paxos", "raft", "lock"])
 def test_accepts_the_examples(monkeypatch, name):
     monkeypatch.setattr(cross_check, "BASE_WORK", cross_check.BASE_WORK // 10)
     check_shipped_model(monkeypatch, name)
@@ -383,11 +478,11 @@ def test_skips_shipped_models():
 
 @needs_core
 def test_sample_is_bounded_and_the_same_for_both_engines(monkeypatch):
-    monkeypatch.setattr(cross_check, "BASE_WORK", 50_000)
-    model = make_model(lambda s, i: s.sent.add((s.steps, i)), steps=7)
+    monkeypatch.setattr(cross_check, "BASE_WORK", 30_000)
+    model = make_model(lambda s, i: s.sent.add((s.steps, i)), steps=6)
     counts = {run_check(model, engine).plain_evaluations for engine in ("interpreted", "native")}
     assert len(counts) == 1
-    assert 20 < counts.pop() < 255
+    assert 20 < counts.pop() < 254
 
 
 def test_slow_functions_end_the_sample(monkeypatch):
