@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.values import Exact, explain_invalid_value, render
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import MAX_LISTED_NAMES, format_suggestion
@@ -300,6 +301,6 @@ def decode_field(evaluator: Evaluator, index: int, value: Any, logged: Any = Non
     kind: Any = evaluator.schema.fields[index].cell
     if not issubclass(kind, Mapping) or isinstance(logged, Rendered):
         return value
-    cell = kind()
-    cell.value = value
+    cell: Any = object.__new__(kind)
+    Cell.__init__(cell, value)  # the constructors of subclasses take a dict, not the stored form
     return dict(cell.items())

@@ -75,7 +75,7 @@ def test_exported_witness_validates_unless_altered(zabcheck, golden_output) -> N
     assert main(["validate", "x.jsonl"]) == 1
 
 
-def test_exported_run_of_a_mutant_is_rejected(zabcheck, golden_output) -> None:
+def test_exported_run_of_a_mutant_violates_its_property(zabcheck, golden_output) -> None:
     mutant = ["check", "zab", "--variant", "leader-keeps-its-history", "--property", "P1s", "--quiet"]
     assert zabcheck(*mutant, "--export", "x.jsonl").status == 1
     outcome = zabcheck("validate", "x.jsonl")
