@@ -18,7 +18,7 @@ import zabcheck as api
 from tests.cli.conftest import COUNTER, ROOT
 from zabcheck.checker import native_available
 from zabcheck.checker.diagnostics import StopCause
-from zabcheck.checker.exploration.watchdog import request_stop
+from zabcheck.checker.exploration.watchdog import RESULT_GRACE, request_stop
 from zabcheck.cli import commands
 from zabcheck.cli.exit_status import suggest_memory_remedy
 from zabcheck.traces.ingest.recording import open_recording
@@ -219,3 +219,16 @@ def test_setup_stays_below_the_memory_limit(model):
     status, report, peak = run_capped("check", *model.split(), "--max-memory", "128M")
     assert (status, report["reason"]) == (3, "the memory limit of 128 MiB was reached")
     assert peak <= 128
+
+
+@pytest.mark.skipif(not native_available(), reason="the core was not built")
+def test_slow_checkpoint_is_written_after_a_stop(zabcheck, model_file, monkeypatch, tmp_path):
+    from zabcheck.checker.native_engine import bfs  # noqa: PLC0415 - needs the core
+
+    save = bfs.save_search
+    monkeypatch.setattr(bfs, "save_search", lambda *args: time.sleep(2 * RESULT_GRACE) or save(*args))
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+    body = f"    if s.n == 2:\n        __import__('signal').raise_signal({signal.SIGINT:d})"
+    checkpoint = tmp_path / "search.ckpt"
+    assert zabcheck("check", model_file(COUNTER + body), "--most", 9, "--checkpoint", checkpoint).status == 3
+    assert checkpoint.exists()

@@ -69,7 +69,9 @@ def with_limits(command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str
 
 def stop_command(reason: StopReason, phase: str = "") -> NoReturn:
     """End the command as inconclusive. ``phase`` completes "while ..."."""
-    raise CommandStopped(f"{reason} while {phase}" if phase else str(reason))
+    if phase:
+        print_stderr(f"zabcheck: note: stopped while {phase}")
+    raise CommandStopped(str(reason))
 
 
 def run_phase(phase: str, work: Callable[[], T], grace: float = DEFAULT_GRACE) -> T:
