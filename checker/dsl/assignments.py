@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import dis
 import sys
+from collections import deque
 from dataclasses import dataclass
+from operator import is_
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import Cell
@@ -27,6 +29,7 @@ _REMEDY = "assignment copies; modify the object before assigning it, or read it 
 
 # One log for each running transition. It maps the id of each assigned proxy to the proxy, and (id, destination) of
 # each assigned ordinary object to a `_Copy`.
+# A mutable constant that was read has the destination None.
 assignment_logs: list[dict[Any, Any]] = []
 
 
@@ -38,6 +41,7 @@ class _Copy:
     code: CodeType
     offset: int
     line: int
+    constant: str = ""  # the label, if the object is a constant
 
 
 def find_model_frame() -> FrameType:
@@ -58,8 +62,28 @@ def log_assignment(value: Any, destination: object) -> None:
             log[id(value), destination] = _Copy(contents, frame.f_code, frame.f_lasti, frame.f_lineno)
 
 
-def _capture(value: Any, log: dict[Any, Any]) -> Iterator[tuple[Any, dict[Any, Any]]]:
+def guard_constant(label: str, value: Any) -> property | None:
+    """Return a property that reads a mutable constant and logs the access; ``None`` for an immutable constant."""
+    if not (contents := list(_capture(value, {}))):
+        return None
+
+    def read(_proxy: Any) -> Any:
+        if assignment_logs:
+            frame = find_model_frame()
+            assignment_logs[-1][id(value), None] = _Copy(
+                contents, frame.f_code, frame.f_lasti, frame.f_lineno, label
+            )
+        return value
+
+    return property(read)
+
+
+def _capture(
+    value: Any, log: dict[Any, Any], ancestors: tuple[int, ...] = ()
+) -> Iterator[tuple[Any, dict[Any, Any]]]:
     """Yield the ordinary mutable objects in ``value`` with their members, and add its proxies to ``log``."""
+    if id(value) in ancestors:
+        return
     if isinstance(value, StateProxy):
         log[id(value)] = value
         children = value._list_children_()
@@ -70,7 +94,7 @@ def _capture(value: Any, log: dict[Any, Any]) -> Iterator[tuple[Any, dict[Any, A
         return
     for child in children:
         if type(child) not in ATOMIC_TYPES:
-            yield from _capture(child, log)
+            yield from _capture(child, log, (*ancestors, id(value)))
 
 
 def _list_members(value: Any) -> dict[Any, Any] | None:
@@ -81,6 +105,8 @@ def _list_members(value: Any) -> dict[Any, Any] | None:
         return {"value": value.value}
     if isinstance(value, dict):
         return dict(value)
+    if isinstance(value, (list, deque)):
+        return dict(enumerate(value))
     return dict.fromkeys(value) if isinstance(value, set) else None
 
 
@@ -89,6 +115,18 @@ def reject_lost_writes(log: dict[Any, Any]) -> None:
     for copy in log.values():
         for value, before in copy.contents if type(copy) is _Copy else ():
             after = _list_members(value) or {}
+            if (
+                len(after) == len(before)
+                and all(map(is_, after.values(), before.values()))
+                and after == before
+            ):
+                continue
+            if copy.constant and after != before:
+                raise ContractError(
+                    f"the constant '{copy.constant}' is modified, so the write would be lost",
+                    where=f"{copy.code.co_filename}:{copy.line}",
+                    remedy="declare the field without constant(); for a list, use a tuple or a Channel",
+                )
             changed = [name for name in before if name in after and _differs(before[name], after[name])]
             if changed or before.keys() != after.keys():
                 line = _find_write(copy, changed[0]) if changed and is_record(value) else copy.line

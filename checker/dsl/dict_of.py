@@ -186,10 +186,11 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         kind = self.view(_get_record_class_name, key)
         if not kind:
             return default if kind is None else self.view(_get, key)
-        proxy_class, proxy = _make_entry_class(_find_record_class(kind)), self._entries.get(key)
-        if type(proxy) is not proxy_class:
+        cls = _find_record_class(kind)
+        proxy: Any = self._entries.get(key)
+        if proxy.__class__ is not cls:
             accessor = _EntryAccessor()
-            proxy = self._entries[key] = instantiate(proxy_class, {"_accessor_": accessor})
+            proxy = self._entries[key] = instantiate(_make_entry_class(cls), {"_accessor_": accessor})
             accessor.cell, accessor.proxy = self, proxy
         proxy._accessor_.key = key  # an earlier evaluation may have used an equal key of another type
         return proxy
@@ -210,7 +211,7 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
                 return
             log_assignment(value, (id(self), key))
             cls, value = value.__class__, freeze_record(value)
-            if self._stored_classes.setdefault(value.kind, cls) is not cls:  # type: ignore[attr-defined]
+            if self._stored_classes.setdefault(value.kind, cls) is not cls:
                 raise ContractError(
                     f"a dict holds records of two classes that are both named {cls.__qualname__}",
                     where=locate_caller(),
@@ -262,7 +263,7 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
             return NotImplemented
         return len(self) == len(other) and all(k in other and self[k] == other[k] for k in self._sort_keys())
 
-    __hash__ = None
+    __hash__ = None  # type: ignore[assignment]
 
     def __or__(self, other: Mapping[K, V]) -> dict[K, V]:
         return {**self, **other}

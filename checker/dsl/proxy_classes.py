@@ -103,7 +103,7 @@ def make_record_class(
     names = get_field_names(cls)
     namespace: dict[str, Any] = {name: make_field_property(index) for name, index in fields.items()}
     namespace |= {
-        "__setattr__": set_attribute if cls.__setattr__ is object.__setattr__ else call_own_setattr,
+        "__setattr__": set_attribute if cls.__setattr__ is object.__setattr__ else call_own_setattr,  # type: ignore[comparison-overlap]
         "__dict__": property(_AttributeView),
         "__dir__": lambda _proxy: {*dir(cls), *names},
         "_list_children_": lambda proxy: [getattr(proxy, name) for name in children],
@@ -141,11 +141,15 @@ def reject_hidden_attributes(value: Any, names: Iterable[str], where: str = "") 
         if name not in names:
             default = getattr(cls, name, given)
             if not isinstance(default, cached_property) and not is_same_value(default, given):
-                raise ContractError(
-                    f"an instance of {cls.__name__} sets the attribute '{name}', which is not a field",
-                    where=where or locate_caller(),
-                    remedy=f"declare '{name}' as a dataclass field, with a type annotation",
-                )
+                reject_attribute(cls, name, where)
+
+
+def reject_attribute(cls: type, name: str, where: str, _proxy: object = None) -> NoReturn:
+    raise ContractError(
+        f"an instance of {cls.__name__} sets the attribute '{name}', which is not a field",
+        where=where or locate_caller(),
+        remedy=f"declare '{name}' as a dataclass field, with a type annotation",
+    )
 
 
 @cache

@@ -132,7 +132,7 @@ def _make_parts_getter(kind: type, *, compared_only: bool = False) -> Callable[[
     # zabcheck's own classes use compare=False only for fields that cannot affect a step's result.
     compared_only = compared_only or is_shipped_module(kind.__module__)
     names = [f.name for f in dataclasses.fields(kind) if f.compare or not compared_only]
-    get_fields = (
+    get_fields: Callable[[Any], tuple[Any, ...]] = (
         attrgetter(*names) if len(names) > 1 else lambda value: tuple(getattr(value, n) for n in names)
     )
     if compared_only or (is_generated_method(kind.__init__) and not hasattr(kind, "__post_init__")):

@@ -26,7 +26,7 @@ _HARMLESS_MEMBERS = frozenset(
 
 
 class _Keys(KeysView[Any]):
-    _mapping: Any
+    _mapping: dict[Any, Any]
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self._mapping)
@@ -34,11 +34,11 @@ class _Keys(KeysView[Any]):
     def __reversed__(self) -> Iterator[Any]:
         return reversed(self._mapping)
 
-    _from_iterable = set  # type: ignore[assignment]
+    _from_iterable = set
 
 
 class _Values(ValuesView[Any]):
-    _mapping: Any
+    _mapping: dict[Any, Any]
 
     def __iter__(self) -> Iterator[Any]:
         return map(self._mapping.__getitem__, self._mapping)
@@ -48,7 +48,7 @@ class _Values(ValuesView[Any]):
 
 
 class _Items(ItemsView[Any, Any]):
-    _mapping: Any
+    _mapping: dict[Any, Any]
 
     def __iter__(self) -> Iterator[Any]:
         return ((key, self._mapping[key]) for key in iter(self._mapping))
@@ -85,7 +85,7 @@ def _delegate(name: str, *, uses_order: bool = True) -> Callable[..., Any]:
     return call
 
 
-class DictCell(DictViews, DictOf[Any, Any]):  # type: ignore[misc]
+class DictCell(DictViews, DictOf[Any, Any]):
     """A ``dict`` with variable keys. `make_dict_cell` derives a class for each such dict of the state."""
 
     _empty_: ClassVar[dict[Any, Any]]  # an ordinary, empty instance of the dict's class
@@ -202,7 +202,7 @@ class _CounterCell(DictCell):
             for key, count in counts.items():
                 self[key] = self.get(key, 0) + sign * count
 
-    def update(self, items: Any = None, /, **keywords: int) -> None:  # type: ignore[override]
+    def update(self, items: Any = None, /, **keywords: int) -> None:
         self._add_counts(1, items, keywords)
 
     def subtract(self, items: Any = None, /, **keywords: int) -> None:
@@ -223,7 +223,7 @@ class _CounterCell(DictCell):
             return bool(self <= other and self >= other)
         return super().__eq__(other)
 
-    __hash__ = None
+    __hash__ = None  # type: ignore[assignment]
 
 
 def _move_to_end(items: Any, key: Any, last: bool) -> Items:  # noqa: FBT001 - apply() takes no keywords
@@ -244,7 +244,7 @@ class _OrderedDictCell(DictCell):
             not isinstance(other, OrderedDict) or list(self) == list(other)
         )
 
-    __hash__ = None
+    __hash__ = None  # type: ignore[assignment]
 
 
 _CELLS: dict[type, type[DictCell]] = {
@@ -314,7 +314,7 @@ def has_same_class(given: Any, template: dict[Any, Any]) -> bool:
     """Return whether the mapping ``given`` behaves like ``template``. A `DictOf` may replace a plain dict."""
     if given.__class__ is not type(template):
         return type(template) is dict and not isinstance(given, dict)
-    factories = [getattr(mapping, "default_factory", None) for mapping in (given, template)]
+    factories: list[Any] = [getattr(mapping, "default_factory", None) for mapping in (given, template)]
     return factories[0] == factories[1] or (
         None not in factories and is_same_value(*(f() for f in factories))
     )

@@ -66,7 +66,7 @@ def _has_ties(cls: object) -> bool:
     return (
         (parameters.order and not parameters.frozen)
         or not all(f.compare for f in dataclasses.fields(cls))
-        or any(hasattr(m, "__code__") and not is_generated_method(m) for m in (cls.__lt__, cls.__eq__))  # type: ignore[attr-defined]
+        or any(hasattr(m, "__code__") and not is_generated_method(m) for m in (cls.__lt__, cls.__eq__))  # type: ignore[operator]
     )
 
 

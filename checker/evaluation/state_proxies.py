@@ -8,11 +8,17 @@ drops the old object does not depend on its values.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+from functools import partial
 from operator import getitem
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.checker.dsl.assignments import DetachedAccessor, log_assignment, require_unassigned
+from zabcheck.checker.dsl.assignments import (
+    DetachedAccessor,
+    guard_constant,
+    log_assignment,
+    require_unassigned,
+)
 from zabcheck.checker.dsl.proxy_classes import (
     StateProxy,
     assign_non_field,
@@ -20,6 +26,7 @@ from zabcheck.checker.dsl.proxy_classes import (
     make_field_property,
     make_proxy_class,
     make_record_class,
+    reject_attribute,
     reject_cached_property,
     reject_hidden_attributes,
 )
@@ -137,9 +144,15 @@ class RecordNode(SchemaNode):
         self._proxy_class = make_record_class(
             cls, fields, self._assign_non_field, lambda: self.build_proxy(_NO_FIELDS), children
         )
+        self._unguarded_constants = {}
+        for name, value in constants.items():
+            if guard := guard_constant(f"{cls.__name__}.{name}", value):
+                setattr(self._proxy_class, name, guard)
+            else:
+                self._unguarded_constants[name] = value
 
     def create_proxy(self, accessor: StateAccessor, children: dict[str, Any]) -> Any:
-        proxy = instantiate(self._proxy_class, children | self._constants)
+        proxy = instantiate(self._proxy_class, children | self._unguarded_constants)
         self.bind(proxy, accessor)
         return proxy
 
@@ -155,6 +168,12 @@ class RecordNode(SchemaNode):
                     where=locate_caller(),
                     remedy="assign a record with the same constant, or declare the field without constant()",
                 )
+
+    def forbid_attributes(self, names: Iterable[str]) -> None:
+        """Reject reads of those instance attributes that are not fields, such as one that ``__post_init__`` adds."""
+        for name in names:
+            if name not in get_field_names(self._cls) and not hasattr(self._cls, name):
+                setattr(self._proxy_class, name, property(partial(reject_attribute, self._cls, name, "")))
 
     def _assign_non_field(self, proxy: Any, name: str, value: Any) -> None:
         """Assign to a child node or a property. Reject any other name: no data may be kept outside the state."""
@@ -255,7 +274,8 @@ class FixedMapNode(SchemaNode):
         order: UnknownOrder,
     ) -> None:
         super().__init__(order.label, fields, children)
-        self.template, self.order = template, order
+        self.template = template
+        self.order: UnknownOrder = order
         # Whether some transition assigns the keys in another order.
         self.is_reordered = order.path in order.ordered_paths
 
@@ -349,7 +369,7 @@ class NestedFixedKeyDict(dict[Any, Any], StateProxy):
     __delitem__ = pop = popitem = clear = _reject_key_change
 
 
-class _ReorderedNestedDict(DictViews, NestedFixedKeyDict):  # type: ignore[misc]
+class _ReorderedNestedDict(DictViews, NestedFixedKeyDict):
     """A `NestedFixedKeyDict` whose order is unknown."""
 
     __slots__ = ()
@@ -367,7 +387,7 @@ class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
     __slots__ = ("_accessor_", "_detached_", "_fields", "_node")
     _fields: dict[Any, int]
     _node: FixedMapNode
-    __class__ = property(lambda _proxy: dict)  # type: ignore[assignment]
+    __class__ = property(lambda _proxy: dict)
 
     def __new__(cls, *args: Any) -> Any:
         return dict(*args)

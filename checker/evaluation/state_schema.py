@@ -8,7 +8,7 @@ objects and read and write the fields through a `StateAccessor`.
 from __future__ import annotations
 
 import dataclasses
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -152,6 +152,12 @@ class StateSchema:
             return
         self._templates[path] = node
         if is_record(node):
+            if isinstance(node, (dict, list, set, deque)):
+                raise ContractError(
+                    f"{type(node).__name__} is both a dataclass and a collection",
+                    where=self._where,
+                    remedy="keep the items in a field of the dataclass",
+                )
             for mark, paths in self._marked.items():
                 paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
             constants = _find_constant_fields(node)
@@ -199,7 +205,7 @@ class StateSchema:
 
         The block is determined by the map key that is closest to the root. See `flatten` for ``is_image``.
         """
-        template = self._templates.get(path)
+        template: Any = self._templates.get(path)
         if template is not None and not is_image:
             self._require_same_class(node, template, path)
         if is_record(node):
@@ -360,7 +366,9 @@ class StateSchema:
                     children[name] = self._build_node(child, (*path, name))
                 else:
                     fields[name] = self.index[*path, name]
-            return RecordNode(label, type(node), fields, children, constants)
+            record = RecordNode(label, type(node), fields, children, constants)
+            record.forbid_attributes(getattr(node, "__dict__", ()))
+            return record
         if path in self._dynamic_dicts:
             return CellNode(label, self._dynamic_dicts[path], self.index[path], self.wrap_cell_accessor)
         if isinstance(node, dict):

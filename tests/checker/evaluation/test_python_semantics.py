@@ -20,7 +20,18 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import pytest
 
 from tests.checker.agreement import ENGINES
-from zabcheck.checker import Channel, ContractError, DictOf, Model, Options, SetOf, check, choose, require
+from zabcheck.checker import (
+    Channel,
+    ContractError,
+    DictOf,
+    Model,
+    Options,
+    SetOf,
+    check,
+    choose,
+    constant,
+    require,
+)
 from zabcheck.checker.dsl.primitives import NotEnabled
 
 if TYPE_CHECKING:
@@ -86,6 +97,7 @@ class Hidden:
 
     def __post_init__(self) -> None:
         self.role = "leader" if self.x else "follower"
+        self.term = self.x
 
 
 @dataclass(frozen=True)
@@ -100,6 +112,11 @@ class Sealed:
 
     def __post_init__(self, secret: int) -> None:
         object.__setattr__(self, "content", secret)
+
+
+@dataclass
+class Config:
+    peers: list[int] = constant()
 
 
 class Point(NamedTuple):
@@ -141,6 +158,7 @@ class State:
     ranked: Ranked = make(Ranked)
     clamped: Clamped = make(Clamped)
     hidden: Hidden = make(Hidden)
+    config: Config = make(Config, [1])
     sent: SetOf[Any] = make(SetOf)
     net: Channel[Any] = make(Channel)
     x: Any = 0
@@ -288,7 +306,7 @@ EQUALITY = (
     "s.e[1] = Ranked(0, 'a'); return s.e[1] == s.ranked, bool(s.e[1]), s.ranked < Ranked(1), s.e[1].note",
     "return s.nodes[1] == Special(1), {Entry: 'entry'}[type(s.nodes[1])], type(s.nodes[1]) == type(s.nodes[2])",
     "s.clamped.x = 9; s.e[1] = Clamped(); s.e[1].x = 8; return s.clamped.x, s.e[1].x",
-    "vars(s.nodes[1]).update(x=4); return s.nodes[1].x, s.quorum",
+    "vars(s.nodes[1]).update(x=4); return s.nodes[1].x, s.quorum, s.config.peers",
     "s.x = Proposal(1, 'x'); s.e[1] = Proposal(1, 'y'); return s.x.value, s.e[1].value, s.x == s.e[1]",
     "s.sent.add(Proposal(1, 'x')); s.sent.add(Proposal(1, 'y')); return list(s.sent)",
     "s.x = Sealed(1); s.x = Sealed(2); return s.x.content",
@@ -317,6 +335,8 @@ def test_choice_among_keys_is_order_independent(engine: str, tmp_path: Path) -> 
 # The offending statement is on the last line.
 REFUSED = {
     "s.r[1].y = 1": "has no field 'y'",
+    "s.config.peers.append(2)": "constant 'Config.peers' is modified",
+    "getattr(s.hidden, 'term', None)": "'term', which is not a field",
     "del s.r[1].x": "cannot delete",
     "entry = s.e[1] = Entry()\nentry.x = 1": "would be lost",
     "entry = Entry(); s.nodes = {1: entry, 2: Entry()}\nentry.x += 1": "would be lost",
@@ -393,9 +413,15 @@ class Doubling(dict[int, int]):
         super().__setitem__(key, 2 * value)
 
 
+@dataclass
+class Hybrid(dict[int, int]):
+    x: int = 0
+
+
 @pytest.mark.parametrize(
     ("states", "message"),
     [
+        ([State(Scope(), e=Hybrid())], "both a dataclass and a collection"),
         ([State(Scope(), e=Doubling())], "overrides the dict method __setitem__"),
         ([State(Scope(), hidden=Hidden(1))], "'role', which is not a field"),
         ([State(Scope()), State(Scope(), e=Counter())], "Counter in one initial state"),
