@@ -213,7 +213,8 @@ def remove(s: Journal, at: int) -> None:
 @journal.invariant()
 def in_place(s: Journal) -> bool:
     """Reads the whole dict."""
-    return list(s.entries) == sorted(s.entries) and len(s.entries) == sum(1 for _ in s.entries.values())
+    keys = [at for at in range(8) if at in s.entries]
+    return sorted(s.entries) == keys and len(s.entries) == sum(1 for _ in s.entries.values())
 
 
 def test_engines_agree_on_a_growing_dict() -> None:
