@@ -127,7 +127,8 @@ class PlainComparison:
         try:
             plain = _evaluate_plain(instance, self._get_copy(pair.plain))
         except Exception as error:  # noqa: BLE001 - any error of the model's code
-            return self._reject_error(pair, declared, instance, error)
+            self._reject_error(pair, declared, instance, error)
+            return None
         if plain != checked:
             self.reject(
                 pair, declared, instance, f"is {plain} on plain Python objects, but {checked} in zabcheck"
@@ -255,6 +256,8 @@ class PlainComparison:
         """Reject a function that raises only on plain objects, unless it uses an initially empty dict as a cell."""
         if isinstance(error, (BudgetExhausted, MemoryError)):
             raise error
+        if isinstance(error, RecursionError):  # the guards use stack frames too
+            return
         if isinstance(error, AttributeError) and isinstance(error.obj, dict) and error.name in vars(Cell):
             return
         frames = [

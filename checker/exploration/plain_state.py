@@ -87,7 +87,7 @@ class PlainStates:
         self._scope = scope
         self._intern = intern
         self._layouts: dict[type, _Layout] = {}
-        self._value_classes: set[type] = set(ATOMIC_TYPES)
+        self._value_classes: set[object] = set(ATOMIC_TYPES)
         self._guard_classes: dict[type, type] = {}
         self._equal_values = IdentityCache()
         # The objects that the latest guarded copy has contained, by id().
@@ -122,9 +122,9 @@ class PlainStates:
     def _get_layout(self, cls: Any) -> _Layout | None:
         """Return the layout of a record or cell class; ``None`` for any other class."""
         if cls not in self._layouts and cls not in self._value_classes:
-            if issubclass(cls, Cell):
+            if Cell in cls.__mro__:
                 self._layouts[cls] = _Layout(("_value",), ("value",))
-            elif dataclasses.is_dataclass(cls) and not cls.__dataclass_params__.frozen:
+            elif hasattr(cls, "__dataclass_params__") and not cls.__dataclass_params__.frozen:
                 fields = dataclasses.fields(cls)
                 members = tuple(f.name for f in fields if not f.metadata.get("constant"))
                 compared = tuple(name for name in members if name not in getattr(cls, "__ignored__", ()))
@@ -218,8 +218,9 @@ class PlainStates:
                 if id(mapping) in self._attached:
                     for key, value in list(dict.items(mapping)):
                         dict.__setitem__(mapping, key, self._substitute(value, before.get(key)))
-                is_lookup = name in ("setdefault", "__missing__")
-                return dict.get(mapping, args[0], result) if is_lookup else result
+                if name in ("setdefault", "__missing__"):  # these return the stored object
+                    return dict.get(mapping, args[0] if args else kwargs["key"], result)
+                return result
 
             return call
 
