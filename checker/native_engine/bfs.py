@@ -32,6 +32,7 @@ from zabcheck.checker.exploration.problem import (
     StopSearch,
     read_current_memory,
 )
+from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.checker.native_engine.fallback import FallbackMonitor
 from zabcheck.checker.native_engine.liveness_graph import NativeGraph
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
@@ -348,6 +349,7 @@ class NativeSearch:
             return False
         return True
 
+    @defer_preemption()
     def _write_checkpoint(self, path: Path) -> None:
         """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
         start_time = time.monotonic()
