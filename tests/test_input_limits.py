@@ -20,11 +20,13 @@ from zabcheck.input_limits import (
     GATE_CHECKS,
     GATE_FILE_SIZE,
     GATE_NESTING,
+    ITF_CONTAINERS,
+    ITF_NESTING,
     JSON_LINE_LENGTH,
     MEMBER_NAME_LENGTH,
     InputLimit,
 )
-from zabcheck.traces.readers import client_history
+from zabcheck.traces.readers import client_history, itf
 
 PAGE = Path(__file__).parents[1] / "docs/reference/limits.md"
 ARCHIVE_NAMES = ["a.zip", "a.tar", "a.tar.gz"]
@@ -138,6 +140,20 @@ def test_history_array_may_be_longer_than_a_line(monkeypatch):
     monkeypatch.setattr(client_history, "MAX_LINE_BYTES", 100)
     stream = io.BytesIO(b"[" + b", ".join([ENTRY] * 20) + b"]")
     assert len(list(client_history.read_client_history(stream, "h"))) == 20
+
+
+@pytest.mark.parametrize(
+    ("limit", "value"),
+    [
+        (ITF_CONTAINERS, b"[" + b"[]," * ITF_CONTAINERS.maximum + b"1]"),
+        (ITF_NESTING, b"[" * 300 + b"]" * 300),
+        (ITF_NESTING, b"[" * 100_000 + b"]" * 100_000),
+    ],
+    ids=["wide", "deep", "deeper than the decoder's stack"],
+)
+def test_oversize_itf_value_is_refused(limit, value):
+    with refused_by(limit):
+        list(itf.read_itf_trace(b'{"states":[{"x":' + value + b"}]}", "t"))
 
 
 GATE_FILES = {

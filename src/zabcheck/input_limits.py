@@ -30,9 +30,10 @@ class InputLimit(NamedTuple):
 # The rest of a longer line is skipped: a log has no invalid content.
 LOG_LINE_LENGTH = InputLimit("log line length", 64 * KIB)
 JSON_LINE_LENGTH = InputLimit("JSON line length", 16 * MIB)
-# A JSON document is decoded by one call, which neither a time limit nor Ctrl-C can interrupt.
 HISTORY_ARRAY_SIZE = InputLimit("JSON array size", 256 * MIB)
+# An ITF trace is decoded by one call, which neither a time limit nor Ctrl-C can interrupt.
 ITF_FILE_SIZE = InputLimit("ITF file size", 64 * MIB)
+ITF_CONTAINERS = InputLimit("ITF objects and arrays", 5_000_000, is_bytes=False)
 ITF_NESTING = InputLimit("ITF nesting", 200, is_bytes=False)
 CONFIG_FILE_SIZE = InputLimit("configuration file size", MIB)
 

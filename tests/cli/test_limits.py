@@ -194,7 +194,7 @@ def run_capped(*arguments):
 
 # (file name, first bytes, mebibytes of empty objects, last bytes)
 JSON_BOMBS = {
-    "ITF trace": ("t.itf.json.gz", b'{"#meta":{},"vars":["x"],"states":[', 32, b"{}]}"),
+    "ITF trace": ("t.itf.json.gz", b'{"#meta":{},"vars":["x"],"states":[', 14, b"{}]}"),
     "history array": ("h.json.gz", b"[" + HISTORY_ENTRY + b",", 200, b"{}]"),
     "history line": ("h.jsonl.gz", HISTORY_ENTRY + b'\n{"x":[', 15, b"{}]}\n"),
 }

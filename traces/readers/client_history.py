@@ -69,6 +69,15 @@ class _HistoryEntry(msgspec.Struct):
     shared: bool = False
 
 
+class _ArrayEntry:
+    """The JSON text of an array element. Unlike `msgspec.Raw`, it runs Python code, where limits can take effect."""
+
+    __slots__ = ("text",)
+
+    def __init__(self, _kind: type[Any], value: object) -> None:
+        self.text = msgspec.json.encode(value)
+
+
 _KNOWN_KEYS = frozenset((*_HistoryEntry.__struct_encode_fields__, *CLIENT_HISTORY.fields))
 _DECODER = msgspec.json.Decoder(dict[str, Any])
 
@@ -126,10 +135,10 @@ def _split_entries(lines: Iterable[bytes], name: str) -> Iterator[tuple[str, int
                 name, None, HISTORY_ARRAY_SIZE.describe_excess("the array"), hint=ARRAY_HINT
             )
     try:
-        entries = msgspec.json.decode(text, type=list[msgspec.Raw])
-    except (msgspec.MsgspecError, RecursionError) as error:
+        entries = msgspec.json.decode(text, type=list[_ArrayEntry], dec_hook=_ArrayEntry)
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
         raise UnreadableError(name, None, f"invalid JSON array: {error}", hint=ARRAY_HINT) from error
-    yield from (("entry", number, bytes(entry)) for number, entry in enumerate(entries, 1))
+    yield from (("entry", number, entry.text) for number, entry in enumerate(entries, 1))
 
 
 def read_client_history(
