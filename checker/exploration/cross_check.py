@@ -93,8 +93,7 @@ class _Sampler:
     """Selects the evaluations to compare. The selection is deterministic; the time limit can only shorten it."""
 
     def __init__(self, problem: Problem, result: CheckResult, max_level: int | None) -> None:
-        self._seconds = max(MAX_SECONDS, MAX_SHARE * result.seconds)
-        self._deadline = time.thread_time() + self._seconds
+        self._start_cpu, self._start_wall = time.thread_time(), problem.seconds
         self._problem = problem
         self._result = result
         self._max_level = max_level
@@ -111,9 +110,16 @@ class _Sampler:
         self._transitions = _group_instances((t, instance) for t, instance in steps if not t.is_constraint)
         self._predicates = _group_instances(selection.predicates)
 
+    def _has_used(self, fraction: float) -> bool:
+        """Return whether this fraction of the time is used. The share is of wall time, like the search's seconds."""
+        return (
+            time.thread_time() - self._start_cpu > fraction * MAX_SECONDS
+            and self._problem.seconds > self._start_wall * (1 + fraction * MAX_SHARE)
+        )
+
     def _poll(self) -> None:
         limit = self._problem.options.limits.seconds
-        if time.thread_time() > self._deadline or (limit is not None and self._problem.seconds > limit):
+        if self._has_used(1) or (limit is not None and self._problem.seconds > limit):
             raise BudgetExhausted
 
     def pair_initial_states(
@@ -125,14 +131,13 @@ class _Sampler:
         indices = {(len(initial) - 1) * n // (MAX_ROOTS - 1) for n in range(MAX_ROOTS)}
         indices.update(initial.index(root) for root, _ in paths if root in initial)
         pairs: dict[State, StatePair] = {}
-        cutoff = time.thread_time() + self._seconds / 4
 
         def copy_roots() -> None:
             roots = zip(initial, problem.model.initial_states(problem.scope), strict=False)
             for index, (state, root) in enumerate(roots):
                 if index in indices and not comparison.find_difference(root, state):
                     pairs[state] = StatePair(state, comparison.states.copy(root).state)
-                if time.thread_time() > cutoff:
+                if self._has_used(0.25):
                     return
 
         with suppress(CheckerError):

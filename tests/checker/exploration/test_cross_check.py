@@ -488,6 +488,7 @@ def test_sample_is_bounded_and_the_same_for_both_engines(monkeypatch):
 def test_slow_functions_end_the_sample(monkeypatch):
     plain_calls = []
     monkeypatch.setattr(cross_check, "MAX_SECONDS", 0.4)
+    monkeypatch.setattr(cross_check, "MAX_SHARE", 0)
     monkeypatch.setattr(time, "thread_time", lambda: 0.1 * len(plain_calls))
     model = make_model(invariant=lambda s: not (is_plain(s) and plain_calls.append(None)), steps=100)
     assert run_check(model).verdict == "holds"
