@@ -12,7 +12,7 @@ that, the rule only caches the checksums of zxids that some disk has not been re
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right, insort
 from dataclasses import dataclass, field
 from itertools import pairwise
 from operator import itemgetter
@@ -55,7 +55,8 @@ class DiskHistory:
     image: Image
     snapshot: Snapshot | None = None  # the newest valid one
     epoch_files: Epochs | None = None
-    # The next three fields only cover the records after the snapshot.
+    # The next four fields only cover the records after the snapshot.
+    epochs: list[int] = field(default_factory=list)  # ascending
     first_by_epoch: dict[int, Record] = field(default_factory=dict)
     last_by_epoch: dict[int, Record] = field(default_factory=dict)
     last_record: Record | None = None
@@ -63,7 +64,7 @@ class DiskHistory:
     log_file_count: int = 0  # without log files, the transactions after the snapshot are unknown
     log_file_zxids: set[int] = field(default_factory=set)
     record_count: int = 0
-    snapshot_zxids: list[int] = field(default_factory=list)  # includes unreadable snapshots
+    snapshot_zxids: list[int] = field(default_factory=list)  # ascending; includes unreadable snapshots
     # The first and last record of each run of consecutive zxids, over the whole log.
     contiguous_ranges: list[tuple[Record, Record]] = field(default_factory=list)
 
@@ -104,8 +105,8 @@ class DiskHistory:
 
     def snapshot_may_explain_gap(self, before: Record, after: Record) -> bool:
         """Return whether a SNAP may have skipped the zxids between two records, even if its snapshot was purged."""
-        purged = not any(snapshot <= before.zxid for snapshot in self.snapshot_zxids)
-        return purged or any(before.zxid < snapshot < after.zxid for snapshot in self.snapshot_zxids)
+        index = bisect_right(self.snapshot_zxids, before.zxid)
+        return index == 0 or (index < len(self.snapshot_zxids) and self.snapshot_zxids[index] < after.zxid)
 
     def extend_ranges(self, event: Record) -> None:
         """Add a record to `contiguous_ranges`, ignoring a zxid that does not advance the log."""
@@ -130,13 +131,13 @@ class DiskHistory:
 
     def find_last_record_through(self, epoch: int) -> Record | None:
         """Return the last record of this epoch or, failing that, of the nearest earlier epoch."""
-        latest = max((other for other in self.last_by_epoch if other <= epoch), default=None)
-        return None if latest is None else self.last_by_epoch[latest]
+        index = bisect_right(self.epochs, epoch)
+        return self.last_by_epoch[self.epochs[index - 1]] if index else None
 
     def find_first_record_after(self, epoch: int) -> Record | None:
         """Return the first record of the nearest later epoch."""
-        earliest = min((other for other in self.first_by_epoch if other > epoch), default=None)
-        return None if earliest is None else self.first_by_epoch[earliest]
+        index = bisect_right(self.epochs, epoch)
+        return self.first_by_epoch[self.epochs[index]] if index < len(self.epochs) else None
 
 
 class DiskConsistencyRule(Rule):
@@ -212,7 +213,7 @@ class DiskConsistencyRule(Rule):
         history = self._history_by_track.get(event.track)
         if history is None:
             return
-        history.snapshot_zxids.append(int(event.zxid))
+        insort(history.snapshot_zxids, int(event.zxid))
         if event.valid and (history.snapshot is None or event.zxid > history.snapshot.zxid):
             history.snapshot = event
         if not event.valid:
@@ -265,6 +266,7 @@ class DiskConsistencyRule(Rule):
         history.last_record = event
         if epoch not in history.first_by_epoch:
             history.first_by_epoch[epoch] = event
+            history.epochs.append(epoch)
         history.last_by_epoch[epoch] = event
 
     def _check_same_checksum(self, event: Record | Sent, zxid: int, body: int) -> None:

@@ -53,7 +53,6 @@ from zabcheck.traces.results.details.doubts import LogMayPrecedeEpoch
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import TruncIgnored, VoteZxidDecreased
 from zabcheck.traces.rule_engine import Validator
-from zabcheck.traces.rules.logs.synchronization import find_maximum_matching
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -379,14 +378,6 @@ def test_later_round_may_be_ignored_during_finalize_wait(next_round: int, findin
     story.add("s2/log", ElectionBegan, zxid=0)
     vote(story, "s2/log", 2, 2, 0, 0, round=next_round)
     assert [f.property for f in story.outcome().findings] == findings
-
-
-def test_matches_each_sync_with_a_distinct_decision() -> None:
-    """A greedy assignment would give the first sync the only decision that fits the second."""
-    assert find_maximum_matching([[0, 1], [0]]) == {0: 1, 1: 0}
-    assert find_maximum_matching([[0], [1]]) == {0: 0, 1: 1}
-    assert len(find_maximum_matching([[0], [0], [0, 1]])) == 2
-    assert find_maximum_matching([[]]) == find_maximum_matching([]) == {}
 
 
 def test_violates_accepts_former_property_name() -> None:

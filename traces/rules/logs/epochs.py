@@ -7,10 +7,11 @@ activation commits the leader's whole initial history, so each supporter must st
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
-from itertools import product
-from typing import TYPE_CHECKING
+from itertools import accumulate
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.event import (
     Activated,
@@ -43,7 +44,7 @@ from zabcheck.traces.results.details.logs import (
     VoteZxidDecreased,
     WrongFirstVote,
 )
-from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.base import MAX_CITED_EVENTS, Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -90,6 +91,14 @@ class Incarnation:
     leadership: LoggedLeadership | None = None
     truncated: bool = False  # received TRUNC or SNAP since `initial_vote`
     pending_trunc: SyncReceived | None = None  # the server has not reloaded its database since this TRUNC
+
+
+class _InitialHistory(NamedTuple):
+    """The last zxid that an activation committed, and the event that shows that zxid."""
+
+    activation: Activated
+    zxid: int
+    evidence: Base
 
 
 class EpochRule(Rule):
@@ -352,38 +361,47 @@ class EpochRule(Rule):
     def finish(self) -> None:
         """Compare each supporter's own log with the activations that counted its acknowledgement."""
         for sid, restarts in self._votes_after_load.items():
-            for restart, leadership in product(restarts, self._activations.values()):
-                self._check_history_survived_restart(sid, leadership, *restart)
+            self._check_history_survived_restarts(sid, restarts)
         for sid, activations in self._supported_activations.items():
             if sid in self._incarnations and not self.context.find_evidence_gap("log", sid):
                 self._check_newleader_count(sid, activations)
-                for vote, newleaders_before in self._initial_votes.get(sid, ()):
-                    self._check_epoch_persisted(sid, activations, vote, newleaders_before)
+                self._check_epochs_persisted(sid, sorted(activations, key=_get_epoch))
 
-    def _check_history_survived_restart(
-        self, sid: int, leadership: LoggedLeadership, loaded: Loaded, start: ElectionBegan, vote: Notified
+    def _check_history_survived_restarts(
+        self, sid: int, restarts: list[tuple[Loaded, ElectionBegan, Notified]]
     ) -> None:
-        """Check that a restarted server still has the initial history of an epoch that it supported.
+        """Check that a restarted server still has the initial history of each epoch that it supported.
 
         A vote carries the epoch on disk, so only activations up to that epoch are known to precede the restart.
         """
-        activation, initial_zxid = leadership.activated, leadership.initial_zxid
-        history_event = leadership.first_sync_inputs or leadership.vote
-        if activation is None or initial_zxid is None or history_event is None:
-            return
-        if activation.epoch > vote.epoch or sid not in activation.supporters:
-            return
-        self.check(
-            ACK_DURABILITY,
-            vote.zxid >= initial_zxid,
-            lambda: Violation(
-                AckedHistoryLost(sid, int(activation.epoch), Hex(initial_zxid), vote.zxid),
-                events=(history_event, activation, loaded, start, vote),
-                server=sid,
-                known_bug="ZOOKEEPER-4646",
-                zxid=initial_zxid,
-            ),
-        )
+        supported = [
+            _InitialHistory(leadership.activated, leadership.initial_zxid, evidence)
+            for _, leadership in sorted(self._activations.items())
+            if leadership.activated
+            and sid in leadership.activated.supporters
+            and leadership.initial_zxid is not None
+            and (evidence := leadership.first_sync_inputs or leadership.vote)
+        ]
+        highest_zxids = list(accumulate((history.zxid for history in supported), max))
+        for loaded, start, vote in restarts:
+            count = bisect_right(supported, vote.epoch, key=lambda history: history.activation.epoch)
+            first_lost = bisect_right(highest_zxids, vote.zxid, hi=count)
+            limit = self.context.get_violation_limit(ACK_DURABILITY)
+            violations = [
+                Violation(
+                    AckedHistoryLost(sid, int(activation.epoch), Hex(zxid), vote.zxid),
+                    events=(evidence, activation, loaded, start, vote),
+                    server=sid,
+                    known_bug="ZOOKEEPER-4646",
+                    zxid=zxid,
+                )
+                for activation, zxid, evidence in supported[first_lost : min(count, first_lost + limit)]
+                if vote.zxid < zxid
+            ]
+            if violations:
+                self.context.record_failure(ACK_DURABILITY, *violations, check_count=count)
+            else:
+                self.context.record_passes(ACK_DURABILITY, count)
 
     def _check_newleader_count(self, sid: int, activations: list[Activated]) -> None:
         """Check that a server received NEWLEADER at least as often as it was counted as a supporter."""
@@ -400,26 +418,32 @@ class EpochRule(Rule):
             alias="ActivationQuorum",
         )
 
-    def _check_epoch_persisted(
-        self, sid: int, activations: list[Activated], vote: Notified, newleaders_before: int
-    ) -> None:
+    def _check_epochs_persisted(self, sid: int, activations: list[Activated]) -> None:
         """Check that a server did not vote with an older epoch than one that it had already acknowledged.
 
         A supporter persists the epoch and votes with it from then on. So each activation of a later epoch than the
-        vote's needs a NEWLEADER that the server received after that vote.
+        vote's needs a NEWLEADER that the server received after that vote. ``activations`` is sorted by epoch.
         """
-        later = [activation for activation in activations if activation.epoch > vote.epoch]
-        newleaders_after = self._newleader_counts[sid] - newleaders_before
-        self.check(
-            ACK_DURABILITY,
-            newleaders_after >= len(later),
-            lambda: Violation(
-                AckedEpochLost(sid, int(vote.epoch), len(later), newleaders_after),
-                events=(*later, vote),
+        # By index: the first doubt about that activation or a later one.
+        doubts = [self.context.explain_outside_log(sid, activation) for activation in activations]
+        for index in reversed(range(len(doubts) - 1)):
+            doubts[index] = doubts[index] or doubts[index + 1]
+        for vote, newleaders_before in self._initial_votes.get(sid, ()):
+            first = bisect_right(activations, vote.epoch, key=_get_epoch)
+            later_count, newleaders_after = (
+                len(activations) - first,
+                self._newleader_counts[sid] - newleaders_before,
+            )
+            if newleaders_after >= later_count:
+                self.context.record_pass(ACK_DURABILITY)
+                continue
+            violation = Violation(
+                AckedEpochLost(sid, int(vote.epoch), later_count, newleaders_after),
+                events=(*activations[first : first + MAX_CITED_EVENTS], vote),
                 server=sid,
-                doubt=self._explain_unlogged_activation(sid, later),
-            ),
-        )
+                doubt=doubts[first],
+            )
+            self.context.record_failure(ACK_DURABILITY, violation)
 
     def _explain_unlogged_activation(self, sid: int, activations: list[Activated]) -> Doubt | None:
         """Return a doubt if one of the activations lies outside the time span of the server's log."""
@@ -457,6 +481,10 @@ class EpochRule(Rule):
     def get_activations(self) -> Mapping[int, LoggedLeadership]:
         """Return the leadership of each activated epoch."""
         return self._activations
+
+
+def _get_epoch(activation: Activated) -> int:
+    return activation.epoch
 
 
 def _build_second_activation_violation(first: LoggedLeadership, event: Activated) -> Violation:

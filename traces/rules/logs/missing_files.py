@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right, insort
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
@@ -18,12 +19,14 @@ class MissingFileDetector:
 
     def __init__(self, context: ValidationContext) -> None:
         self._context = context
-        self._created: dict[int | None, list[Hex]] = defaultdict(list)  # by sid: each file's first zxid
+        self._created: dict[int | None, list[Hex]] = defaultdict(
+            list
+        )  # by sid: each file's first zxid, sorted
         self._previous_files: dict[str, LogFile] = {}  # by track
 
     def get_handlers(self) -> EventHandlers:
         return {
-            LogFileOpened: lambda event: self._created[event.server].append(event.zxid),
+            LogFileOpened: lambda event: insort(self._created[event.server], event.zxid),
             SyncReceived: self._on_sync_received,
             LogFile: self._on_log_file,
         }
@@ -31,12 +34,14 @@ class MissingFileDetector:
     def _on_sync_received(self, event: SyncReceived) -> None:
         """Forget the files that a TRUNC deletes."""
         if event.mode == "trunc":
-            self._created[event.server] = [zxid for zxid in self._created[event.server] if zxid <= event.zxid]
+            created = self._created[event.server]
+            del created[bisect_right(created, event.zxid) :]
 
     def _on_log_file(self, event: LogFile) -> None:
         previous = self._previous_files.get(event.track, event)
         self._previous_files[event.track] = event
-        for zxid in self._created[event.server]:
-            if previous.zxid < zxid < event.zxid:
-                doubt = MissingTransactionLog(event.server or 0, zxid)
-                self._context.evidence_gaps.setdefault(("disk", event.server), doubt)
+        created = self._created[event.server]
+        index = bisect_right(created, previous.zxid)
+        if index < len(created) and created[index] < event.zxid:
+            doubt = MissingTransactionLog(event.server or 0, created[index])
+            self._context.evidence_gaps.setdefault(("disk", event.server), doubt)

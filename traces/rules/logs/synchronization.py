@@ -6,9 +6,10 @@ the model's decision for every relevant content of that log, and accepts any of 
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.model.transaction import Txn, Zxid
@@ -24,7 +25,8 @@ from zabcheck.traces.results.details.logs import (
     UnmatchedSync,
     WrongSyncDecision,
 )
-from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.base import MAX_CITED_EVENTS, Rule, Violation, declare_property
+from zabcheck.traces.rules.prefix_matching import Prefix, find_maximum_matching
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,6 +34,8 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+
+T = TypeVar("T")
 
 SYNC_DECISION = "SyncDecision"
 SYNC_AGREEMENT = "SyncAgreement"
@@ -46,6 +50,36 @@ class SyncDecision(NamedTuple):
     def allows(self, sync: SyncSent | SyncReceived) -> bool:
         """Return whether a sent or received synchronization is one of the allowed choices."""
         return any(choice.matches(sync.mode, sync.zxid) for choice in self.choices)
+
+
+class DecisionIndex:
+    """Finds the decisions that allow a synchronization without scanning all of them.
+
+    A choice is one zxid, a TRUNC to at most some zxid, or a SNAP from at least some zxid. With the bounds sorted from
+    widest to narrowest, the ranges that contain a zxid are a prefix.
+    """
+
+    def __init__(self, decisions: list[SyncDecision]) -> None:
+        self._exact: dict[tuple[str, int], list[int]] = defaultdict(list)
+        ranges: dict[str, list[tuple[int, int]]] = {"trunc": [], "snap": []}
+        for index, decision in enumerate(decisions):
+            for mode, low, high in decision.choices:
+                if low == high:
+                    self._exact[mode, low].append(index)
+                else:
+                    ranges[mode].append((-high if mode == "trunc" else low, index))
+        self._bounds = {mode: sorted(bound for bound, _ in pairs) for mode, pairs in ranges.items()}
+        self._ranged = {mode: [index for _, index in sorted(pairs)] for mode, pairs in ranges.items()}
+
+    def find_options(self, sync: SyncReceived) -> list[Prefix]:
+        """Return the indexes of the decisions that allow ``sync``, as non-empty prefixes."""
+        mode, zxid = sync.mode, sync.zxid
+        exact = self._exact.get((mode, zxid), [])
+        prefixes = [Prefix(exact, len(exact))]
+        if (mode == "trunc" and zxid >= 0) or (mode == "snap" and zxid <= UNSET):
+            length = bisect_right(self._bounds[mode], -zxid if mode == "trunc" else zxid)
+            prefixes.append(Prefix(self._ranged[mode], length))
+        return [prefix for prefix in prefixes if prefix.length]
 
 
 class SynchronizationRule(Rule):
@@ -138,8 +172,9 @@ class SynchronizationRule(Rule):
                 self._check_syncs_match_decisions(learner, received)
         for learner, decisions in self._decisions_by_learner.items():
             if learner in self.members.voters and not self.context.find_evidence_gap("log", learner):
+                election_zxids = frozenset(self._election_zxids[learner])
                 for decision in decisions:
-                    self._check_reported_zxid(learner, decision.inputs)
+                    self._check_reported_zxid(learner, decision.inputs, election_zxids)
 
     def _check_syncs_match_decisions(
         self, learner: int, received: list[tuple[SyncReceived, set[int]]]
@@ -149,28 +184,27 @@ class SynchronizationRule(Rule):
         One decision may allow several of them, so this is a bipartite matching problem.
         """
         decisions = self._decisions_by_learner.get(learner, [])
-        options = [
-            [index for index, decision in enumerate(decisions) if decision.allows(sync)]
-            for sync, _ in received
-        ]
+        decision_index = DecisionIndex(decisions)
+        options = [decision_index.find_options(sync) for sync, _ in received]
         doubts = [self._explain_unlogged_decision(sync, leaders) for sync, leaders in received]
         # A synchronization whose decision may be unlogged must not take the decision of another one.
         matching = find_maximum_matching(
-            [[] if doubt else indexes for indexes, doubt in zip(options, doubts, strict=True)]
+            [[] if doubt else prefixes for prefixes, doubt in zip(options, doubts, strict=True)]
         )
+        unmatched = sorted(set(range(len(decisions))) - set(matching.values()))
 
-        def build_violation(sync: SyncReceived, doubt: Doubt | None) -> Violation:
-            unmatched = set(range(len(decisions))) - set(matching.values())
-            choices = frozenset(choice for index in unmatched for choice in decisions[index].choices)
+        def build_violation(index: int, sync: SyncReceived, doubt: Doubt | None) -> Violation:
+            spare = _select_nearest(unmatched, bisect_left(unmatched, index))
+            choices = frozenset(choice for other in spare for choice in decisions[other].choices)
             return Violation(
                 UnmatchedSync(learner, sync.mode, sync.zxid, choices),
-                events=(*(decision.inputs for decision in decisions), sync),
+                events=(*(decision.inputs for decision in _select_nearest(decisions, index)), sync),
                 doubt=doubt,
             )
 
         for index, ((sync, _), doubt) in enumerate(zip(received, doubts, strict=True)):
             is_matched = bool(options[index]) if doubt else index in matching
-            self.check(SYNC_AGREEMENT, is_matched, partial(build_violation, sync, doubt))
+            self.check(SYNC_AGREEMENT, is_matched, partial(build_violation, index, sync, doubt))
 
     def _explain_unlogged_decision(self, sync: SyncReceived, leaders: set[int]) -> Doubt | None:
         """Return a doubt if the log of a server that may have sent the synchronization does not cover it.
@@ -187,9 +221,9 @@ class SynchronizationRule(Rule):
                 return doubt
         return None
 
-    def _check_reported_zxid(self, learner: int, inputs: SyncInputs) -> None:
+    def _check_reported_zxid(self, learner: int, inputs: SyncInputs, election_zxids: frozenset[int]) -> None:
         """Check that the last zxid which a leader logged for a learner is one with which the learner voted."""
-        election_zxids, reported = self._election_zxids[learner], int(inputs.peer_last)
+        reported = int(inputs.peer_last)
         is_known = reported in election_zxids
         if self.members.config_history and learner in self._took_role_without_election and not is_known:
             return  # a reconfiguration can assign a new role without an election
@@ -197,7 +231,7 @@ class SynchronizationRule(Rule):
             SYNC_AGREEMENT,
             is_known or reported >= UNSET,
             lambda: Violation(
-                UnknownLearnerZxid(inputs.server, learner, inputs.peer_last, frozenset(election_zxids)),
+                UnknownLearnerZxid(inputs.server, learner, inputs.peer_last, election_zxids),
                 events=(inputs,),
                 server=learner,
                 doubt=self.context.explain_outside_log(learner, inputs),
@@ -205,30 +239,10 @@ class SynchronizationRule(Rule):
         )
 
 
-def find_maximum_matching(candidates: list[list[int]]) -> dict[int, int]:
-    """Return a maximum bipartite matching that maps list indexes to one of the options listed at that index.
-
-    Tries a greedy assignment first, and falls back to Hopcroft-Karp if that leaves an index unmatched.
-    """
-    matching: dict[int, int] = {}
-    used: set[int] = set()
-    for index, options in enumerate(candidates):
-        if (free := next((option for option in options if option not in used), None)) is None:
-            break
-        matching[index] = free
-        used.add(free)
-    else:
-        return matching
-    import networkx as nx  # noqa: PLC0415 - slow to import, and rarely needed
-
-    offset = len(candidates)
-    graph: nx.Graph[int] = nx.Graph()
-    graph.add_nodes_from(range(offset))
-    graph.add_edges_from(
-        (index, offset + option) for index, options in enumerate(candidates) for option in options
-    )
-    pairs = nx.bipartite.hopcroft_karp_matching(graph, range(offset))
-    return {index: option - offset for index, option in pairs.items() if index < offset}
+def _select_nearest(items: list[T], position: int) -> list[T]:
+    """Return the `MAX_CITED_EVENTS` items around ``position``, or all if there are fewer."""
+    start = max(min(position - MAX_CITED_EVENTS // 2, len(items) - MAX_CITED_EVENTS), 0)
+    return items[start : start + MAX_CITED_EVENTS]
 
 
 def enumerate_sync_choices(switches: Switches, inputs: SyncInputs) -> Iterator[SyncChoice]:
