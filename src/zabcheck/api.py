@@ -65,10 +65,12 @@ def check(
         ContractError: the model violates the rules for models.
     """
     started = time.monotonic()
+
+    def prepare() -> Query | StopReason:
+        return prepare_query(load_model(model), scope, options, variant)
+
     with enforce_limits(options.limits if options else None):
-        query: Query | StopReason = run_within_limits(
-            lambda: prepare_query(load_model(model), scope, options, variant), lambda reason: reason
-        )
+        query = run_within_limits(prepare, lambda reason: reason)
         if isinstance(query, StopReason):
             name = str(getattr(model, "name", model))
             return build_empty_result(name, options, engine, query, time.monotonic() - started)

@@ -12,7 +12,7 @@ import msgspec
 
 from zabcheck.format_versions import EXPORT, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.input_limits import ITF_NESTING
+from zabcheck.input_limits import ITF_CONTAINERS, ITF_NESTING
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.log_entry import EntryKind, LogEntry, Pairs, Rendered, StepLog
 from zabcheck.traces.track import Track
@@ -45,6 +45,8 @@ class _ExportedStep(msgspec.Struct):
 
 
 def _decode_trace(text: bytes, name: str) -> _ItfTrace:
+    if text.count(b"{") + text.count(b"[") > ITF_CONTAINERS.maximum:
+        raise UnreadableError(name, None, ITF_CONTAINERS.describe_excess("the file"))
     try:
         return msgspec.json.decode(text, type=_ItfTrace)
     except RecursionError:
