@@ -6,7 +6,6 @@ It defines the meaning of a model. The memoizing evaluators are optimizations, a
 from __future__ import annotations
 
 import traceback
-from copy import copy
 from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain
@@ -117,8 +116,8 @@ class DirectAccessor:
 
     def snapshot(self) -> DirectAccessor:
         """Return a copy that later writes do not affect."""
-        frozen = copy(self)
-        frozen.values = list(self.values)
+        frozen = object.__new__(type(self))  # faster than copy(); some models take a snapshot in every step
+        frozen.__dict__ = self.__dict__ | {"values": list(self.values)}
         return frozen
 
 

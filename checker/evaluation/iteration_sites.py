@@ -101,7 +101,12 @@ class _Site:
         """Return whether a loop, comprehension or call ignores the order of its input."""
         match node:
             case ast.For():
-                return set(self._classify_statements(node.body)) in ({"true"}, {"false"}, {"guard"}, {"sum"})
+                return set(self._classify_statements(node.body, node)) in (
+                    {"true"},
+                    {"false"},
+                    {"guard"},
+                    {"sum"},
+                )
             case ast.SetComp():
                 return self._is_pure(node) and not self._has_ties
             case ast.GeneratorExp() | ast.ListComp():
@@ -122,12 +127,12 @@ class _Site:
             return self._ignores_order(parent if isinstance(parent, ast.For) else self._parents[parent])
         return False
 
-    def _classify_statements(self, statements: list[ast.stmt]) -> Iterator[str]:
+    def _classify_statements(self, statements: list[ast.stmt], loop: ast.For) -> Iterator[str]:
         """Yield the kind of each effect in a loop's body. Effects of one kind commute, except "other"."""
         for statement in statements:
             match statement:
                 case ast.If(test=head) | ast.For(iter=head) if self._is_pure(head):
-                    yield from self._classify_statements(statement.body + statement.orelse)
+                    yield from self._classify_statements(statement.body + statement.orelse, loop)
                 case ast.Return(value=ast.Constant(value=bool(result))):
                     yield "true" if result else "false"
                 case ast.Return(value=ast.Call(func=function)) if self._resolve(function) == "because":
@@ -137,19 +142,14 @@ class _Site:
                 ):
                     yield "guard" if self._is_pure(test) else "other"
                 case ast.AugAssign(target=ast.Name(id=name), op=ast.Add() | ast.Sub(), value=term):
-                    yield (
-                        "sum" if self._is_pure(term) and self._is_running_total(name, statement) else "other"
-                    )
+                    yield ("sum" if self._is_pure(term) and self._is_running_total(name, loop) else "other")
                 case ast.Continue() | ast.Pass():
                     pass
                 case _:
                     yield "other"
 
-    def _is_running_total(self, name: str, statement: ast.AST) -> bool:
-        """Return whether ``name`` starts as an int just before the enclosing loop, and is not read in that loop."""
-        loop = statement
-        while isinstance(self._parents[loop], (ast.For, ast.If)):
-            loop = self._parents[loop]
+    def _is_running_total(self, name: str, loop: ast.For) -> bool:
+        """Return whether ``name`` starts as an int just before ``loop``, and is not read in it."""
         block = getattr(self._parents[loop], "body", [])
         match block[: block.index(loop)] if loop in block else []:
             case [*_, ast.Assign(targets=[ast.Name(id=target)], value=ast.Constant(value=int()))] if (

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 KEYS = (1, 2, 3)
+QUICK_IF_NATIVE = (pytest.param("interpreted", marks=pytest.mark.slow), ENGINES[1])
 
 
 @dataclass(frozen=True)
@@ -314,13 +315,13 @@ EQUALITY = (
 )
 
 
-@pytest.mark.parametrize("engine", [pytest.param("interpreted", marks=pytest.mark.slow), ENGINES[1]])
+@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
 @pytest.mark.parametrize("code", REFERENCES + DICT_CLASSES + ORDER_DEPENDENT + EQUALITY)
 def test_results_are_those_of_plain_python(code: str, engine: str, tmp_path: Path) -> None:
     assert run_checker(code, tmp_path, engine)[0] == run_plain(code, tmp_path)
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
 @pytest.mark.parametrize("code", ORDER_INDEPENDENT)
 def test_order_adds_no_states_unless_it_matters(code: str, engine: str, tmp_path: Path) -> None:
     assert run_checker(code, tmp_path, engine) == (run_plain(code, tmp_path), 2 ** len(KEYS) + 1)
@@ -360,7 +361,7 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
 @pytest.mark.parametrize("code", REFUSED)
 def test_refusal_names_the_line(code: str, engine: str, tmp_path: Path) -> None:
     with pytest.raises(ContractError, match=REFUSED[code]) as raised:
