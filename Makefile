@@ -16,7 +16,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all test-servers test-clients newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check test test-all test-servers test-clients fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab with those options
@@ -38,6 +38,11 @@ test-servers: .venv-dev/installed  ## reference and Apache servers under kills a
 
 test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)
+
+FUZZ_SCALE ?= 200
+
+fuzz: .venv-dev/tests  ## the fuzz tests, with FUZZ_SCALE times as many examples and a new seed
+	ZABCHECK_FUZZ_SCALE=$(FUZZ_SCALE) $(DEV) -m pytest $(SPREAD) --hypothesis-profile random tests/fuzz $(ARGS)
 
 newest:  ## the same as `make test`, with the newest packages instead of the locked ones
 	rm -rf .venv-newest
@@ -78,8 +83,10 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
 	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py
 
-bench: .venv/installed
-	for script in benchmarks/[!_]*.py; do .venv/bin/python $$script || exit 1; done
+# growth.py imports the tests' generators, which need the test packages.
+bench: .venv/installed .venv-dev/tests
+	for script in $(filter-out %/growth.py,$(wildcard benchmarks/[!_]*.py)); do .venv/bin/python $$script || exit 1; done
+	$(DEV) benchmarks/growth.py
 
 clean:
 	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache

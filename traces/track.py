@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 E = TypeVar("E", bound="Base")
 
 
-_LOG_TRACK_PATTERN = re.compile(r"s(\d+)/(?:(\d+)/)?log")
+_LOG_TRACK_PATTERN = re.compile(r"s(\d{1,20})/(?:(\d{1,9})/)?log")
 
 
 def format_log_track(sid: int, number: int) -> str:

@@ -23,7 +23,7 @@ SIDS = (1, 2, 3)
 
 class InputKind(NamedTuple):
     write: Callable[[Path, int], None]
-    size: int  # that takes about a quarter of a second to validate
+    size: int  # large enough that the fixed cost of a run is a small part
     status: int  # the expected exit status, which shows that the input reached the rules
     options: tuple[str, ...] = ()
 
@@ -47,8 +47,8 @@ def build_logs(epochs: int, is_wrong: Callable[[int], bool]) -> list[outages.Ser
         zxid = (epoch - 1 << 32) + (epoch > 1)
         for log in logs:
             log.start(zxid)
-            log.lines.insert(-2, log.lines[-1].replace("FastLeaderElection", "ZKDatabase").split("New")[0])
-            log.lines[-3] += f"Snapshot loaded in 1 ms, highest zxid is {zxid:#x}, digest is 1\n"
+            log.say("ZKDatabase", f"Snapshot loaded in 1 ms, highest zxid is {zxid:#x}, digest is 1")
+            log.lines.insert(-2, log.lines.pop())  # before the election begins
             log.vote(log.sid, zxid=zxid, epoch=epoch - 1)
             if log.sid != 3:
                 log.vote(3, 3, log.sid, zxid=zxid, epoch=epoch - 1)
@@ -328,25 +328,25 @@ def write_captured_epochs(folder: Path, size: int) -> None:
 
 
 INPUT_KINDS = {
-    "elections": InputKind(write_elections, 100, 1),
-    "findings": InputKind(write_findings, 60, 1),
-    "rotated-logs": InputKind(write_rotated_logs, 50, 0),
-    "election-rounds": InputKind(write_election_rounds, 1000, 4),
-    "warnings": InputKind(write_warnings, 2000, 0),
+    "elections": InputKind(write_elections, 20, 1),
+    "findings": InputKind(write_findings, 15, 1),
+    "rotated-logs": InputKind(write_rotated_logs, 20, 0),
+    "election-rounds": InputKind(write_election_rounds, 400, 4),
+    "warnings": InputKind(write_warnings, 1000, 0),
     "zip-members": InputKind(write_zip_members, 1000, 0),
-    "events": InputKind(write_events, 2000, 0),
+    "events": InputKind(write_events, 1500, 0),
     "operations": InputKind(write_operations, 2500, 0),
     "lock-claims": InputKind(write_lock_claims, 3000, 0),
     "held-locks": InputKind(write_held_locks, 2500, 0),
     "shared-locks": InputKind(write_shared_locks, 2500, 0),
-    "overlapping-locks": InputKind(write_overlapping_locks, 1500, 1),
+    "overlapping-locks": InputKind(write_overlapping_locks, 500, 1),
     "barrier": InputKind(write_barrier, 2500, 0),
     "transactions": InputKind(write_transactions, 10_000, 0),
-    "log-files": InputKind(write_log_files, 80, 0),
-    "lost-writes": InputKind(write_lost_writes, 1000, 1),
+    "log-files": InputKind(write_log_files, 50, 0),
+    "lost-writes": InputKind(write_lost_writes, 500, 1),
     "lock-queue": InputKind(write_lock_queue, 4000, 0, ("--recipe", "lock=/lock")),
     "snapshots": InputKind(write_snapshots, 10_000, 0),
-    "packets": InputKind(write_packets, 700, 0),
-    "reconnections": InputKind(write_reconnections, 120, 0),
-    "captured-epochs": InputKind(write_captured_epochs, 150, 0),
+    "packets": InputKind(write_packets, 400, 0),
+    "reconnections": InputKind(write_reconnections, 80, 0),
+    "captured-epochs": InputKind(write_captured_epochs, 100, 0),
 }

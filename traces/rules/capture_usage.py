@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 # The track of a capture as a whole. Its connections have tracks below it.
-CAPTURE_TRACK_PATTERN = re.compile("wire([0-9]*)")
+CAPTURE_TRACK_PATTERN = re.compile("wire([0-9]{0,9})")
 MAX_GAPS = 100
 
 

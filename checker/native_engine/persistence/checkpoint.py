@@ -28,6 +28,10 @@ if TYPE_CHECKING:
 
 FORMAT_VERSION, HEADERLESS_FORMAT = 6, 5
 SIGNATURE = b"zabcheck checkpoint "
+# Raised by data of the wrong shape. A valid checksum rules out accidental damage, but not an edited file.
+SHAPE_ERRORS = (TypeError, ValueError, LookupError, AttributeError, ArithmeticError, RecursionError)
+# The smallest size of a bucket of the visited set.
+BUCKET_BYTES = 8
 
 
 def write_checkpoint(path: Path, header: dict[str, Any], core: Core, progress: dict[str, Any]) -> None:
@@ -94,10 +98,16 @@ class Checkpoint:
                 self._offset = file.tell()
         except OSError as error:
             raise CheckpointError(f"cannot read the checkpoint {path}: {error.strerror}") from error
-        except ValueError as error:
-            raise CheckpointError(
-                f"the checkpoint {path} is corrupt", hint="omit --resume to start over"
-            ) from error
+        except SHAPE_ERRORS as error:
+            raise self.make_corruption_error() from error
+
+    def make_corruption_error(self) -> CheckpointError:
+        return CheckpointError(f"the checkpoint {self.path} is corrupt", hint="omit --resume to start over")
+
+    def _make_memory_error(self) -> CheckpointError:
+        return CheckpointError(
+            f"not enough memory to resume the checkpoint {self.path}", hint="raise --max-memory"
+        )
 
     def _parse_version(self, line: bytes) -> int:
         match = re.fullmatch(SIGNATURE + rb"(\d+)\n", line)
@@ -124,6 +134,8 @@ class Checkpoint:
             try:
                 progress: dict[str, Any] = ValueUnpickler(file, model).load()
                 self._core_state = progress.pop("core")
+            except MemoryError as error:
+                raise self._make_memory_error() from error
             except UNPICKLING_ERRORS as error:
                 raise TableMismatchError(f"a stored value cannot be loaded ({error})") from error
             self._offset = file.tell()
@@ -134,11 +146,14 @@ class Checkpoint:
         try:
             with self.path.open("rb") as file:
                 file.seek(self._offset)
+                states, capacity = self._core_state[6:8]
+                if not 0 <= states <= capacity <= self.path.stat().st_size // BUCKET_BYTES:
+                    raise self.make_corruption_error()
                 core.load(self._core_state, file.read, memory_limit)
-                file.readinto(core.visited_memory())
+                buckets = core.visited_memory()
+                if file.readinto(buckets) != len(buckets) or file.read(1):
+                    raise self.make_corruption_error()
         except MemoryError as error:
-            raise CheckpointError(
-                f"not enough memory to resume the checkpoint {self.path}", hint="raise --max-memory"
-            ) from error
+            raise self._make_memory_error() from error
         except ValueError as error:
             raise TableMismatchError("the stored states do not match the model") from error

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
-from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
+from zabcheck.checker.native_engine.persistence.checkpoint import SHAPE_ERRORS, Checkpoint, write_checkpoint
 from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
 from zabcheck.checker.native_engine.session import NativeSession
@@ -59,8 +59,8 @@ def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, 
         CheckpointError: The file is unreadable or belongs to another query.
     """
     checkpoint = Checkpoint(path)
-    _check_header(problem, checkpoint)
     try:
+        _check_header(problem, checkpoint)
         progress = checkpoint.read_progress(problem.model)
         return _restore_core(problem, checkpoint, progress), progress
     except TableMismatchError as error:
@@ -68,6 +68,8 @@ def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, 
         if not checkpoint.header and hash_shipped_code(problem.model, problem.scope):
             raise _make_query_error(path, str(error)) from error
         raise
+    except SHAPE_ERRORS as error:
+        raise checkpoint.make_corruption_error() from error
 
 
 def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
@@ -113,6 +115,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         session.initialize_tables([])
     if checkpoint.header and progress["value_hash"] != _hash_values(session, journal):
         raise TableMismatchError("the stored values have different names")
+    if not _has_valid_counters(session, progress):
+        raise checkpoint.make_corruption_error()
     builder.evaluations = progress["evaluations"]
     checkpoint.load_into(session.local_core, session.memory_limit)
     if distributed:
@@ -120,6 +124,21 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     if not checkpoint.header:
         _check_headerless_search(session, path, progress["levels"][0])
     return session
+
+
+def _has_valid_counters(session: NativeSession, progress: dict[str, Any]) -> bool:
+    """Return whether the stored values that only the resumed search reads have the right types and ranges."""
+    levels, evaluations = progress["levels"], progress["evaluations"]
+    counts = [*levels, *evaluations.values()]
+    for depth, ids in progress["hits"].values():
+        counts += [depth, len(levels) + 1 - depth, *ids]
+        session.builder.decode_state(ids)
+    return (
+        type(levels) is list
+        and type(evaluations) is type(session.builder.evaluations)
+        and bool(levels)
+        and all(type(count) is int and 0 <= count < 2**63 for count in counts)
+    )
 
 
 def _check_headerless_search(session: NativeSession, path: Path, initial_count: int) -> None:

@@ -18,6 +18,7 @@ from zabcheck.traces.readers.logs.layout import (
     DEFAULT_LAYOUT,
     LEVEL_PATTERN,
     MESSAGE_ONLY_LAYOUT,
+    MESSAGE_SEARCH_BYTES,
     TIMESTAMP_PATTERN,
     LineFields,
     compile_prefix_pattern,
@@ -150,10 +151,10 @@ def infer_json_layout(raw: bytes) -> JsonLayout | None:
 
 def _parse_json_object(raw: bytes) -> Any:
     """Return the JSON object that follows the collector's prefix, or ``None`` if there is no valid one."""
-    start = raw.find(b"{")
+    start = raw.find(b"{", 0, MESSAGE_SEARCH_BYTES)
     try:
         document = msgspec.json.decode(raw[start:]) if start >= 0 else None
-    except (msgspec.DecodeError, RecursionError):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return None
     return document if isinstance(document, dict) else None
 
@@ -208,8 +209,8 @@ def _parse_timestamp(value: Any) -> tuple[bytes, bytes, bytes] | None:
     try:
         number = float(value)
         # Scale milliseconds, microseconds or nanoseconds to seconds.
-        while number > 1e11:
-            number /= 1000
+        for _ in range(3):
+            number /= 1000 if number > 1e11 else 1
         iso_time = datetime.fromtimestamp(number, UTC).isoformat(timespec="microseconds").encode()
     except (TypeError, ValueError, OverflowError, OSError):
         return None

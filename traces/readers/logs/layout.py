@@ -63,6 +63,10 @@ MAX_THREAD_NAME_BYTES = 400
 
 # A known message must start within this many bytes of a line.
 MESSAGE_SEARCH_BYTES = 1000
+# A class name after the message must be within this many bytes of the line's end.
+TRAILER_SEARCH_BYTES = 1000
+# The padding and brackets between a message and such a class name.
+MAX_SEPARATOR_BYTES = 100
 # Candidate messages per line, and candidate thread names per gap, that are tried.
 MAX_CANDIDATES = 8
 
@@ -81,8 +85,9 @@ LEVEL_PATTERN = re.compile(rb"(?<![\w.$])(?:TRACE|DEBUG|INFO|WARN(?:ING)?|ERROR|
 _MYID = re.compile(rb"\[myid:([^\]]{0,99})\]")
 _CLASS_NAMES = b"|".join(sorted(LOGGER_CLASSES, reverse=True))
 CLASS_NAME_PATTERN = re.compile(
-    rb"(?<![\w.$/-])(?:[\w$]+\.)*(?:%b)(?:\$[\w$]+)*(?=[@:)\]\s,|]|$)" % _CLASS_NAMES
+    rb"(?<![\w.$/-])(?:[\w$]+\.)*(?:%b)(?:\$[\w$]+)?(?=[@:)\]\s,|]|$)" % _CLASS_NAMES
 )
+_TRAILER_OPENING = re.compile(rb"[ \t]++[(\[<-]*+[ \t]*+$")
 _SEPARATOR_TOKEN = re.compile(rb"([ \t]+)|(\[[^\[\]]*\]|\([^()]*\))|([\w?.]+)|.", re.DOTALL)
 _PREFIX_TOKEN = re.compile(rb"([ \t]+)|(\[[^\[\]]*\]|\([^()]*\))|([^\s()\[\]|\"{]+)|.", re.DOTALL)
 _PREFIX_NOISE = re.compile(
@@ -229,22 +234,29 @@ def _find_closing_bracket(head: bytes, offset: int, end: int) -> int:
 
 def _find_trailing_fields(line: bytes, offset: int) -> tuple[int, list[_FieldSpan]]:
     """For layouts with the class after the message, return the message's end and the class and thread spans."""
-    for match in reversed(list(CLASS_NAME_PATTERN.finditer(line, offset))):
-        opened = re.search(rb"[ \t]+[(\[<-]*[ \t]*$", line[offset : match.start()])
+    matches = list(CLASS_NAME_PATTERN.finditer(line, max(offset, len(line) - TRAILER_SEARCH_BYTES)))
+    for match in reversed(matches):
+        opened = _TRAILER_OPENING.search(
+            line, max(offset, match.start() - MAX_SEPARATOR_BYTES), match.start()
+        )
         rest = re.fullmatch(rb"[)\]>]*(?:[ \t]+[\[(](.*)[\])])?[ \t]*", line[match.end() :])
         if opened and rest:
             tail = [_FieldSpan(*match.span(), "class_name")]
             if rest[1]:
                 tail.append(_FieldSpan(match.end() + rest.start(1), match.end() + rest.end(1), "thread"))
-            return offset + opened.start(), tail
+            return opened.start(), tail
     return len(line), []
 
 
 def _compile_layout(line: bytes, spans: list[_FieldSpan]) -> RegexLayout:
     """Compile a layout from a sample line and its field spans, generalizing the text between the fields."""
-    fragments, groups, count, prefix = [], {}, 0, None
+    fragments, groups, count, prefix = list[bytes](), {}, 0, None
     for span, (start, end) in zip([*spans, None], _find_gaps(spans, len(line)), strict=True):
-        fragments.append(_generalize_to_regex(line[start:end], _SEPARATOR_TOKEN))
+        # The message's pattern also matches the spaces after it. A second pattern for them would take quadratic time.
+        gap = (
+            line[start:end].lstrip(b" \t") if fragments[-1:] == [_FIELD_PATTERNS["text"]] else line[start:end]
+        )
+        fragments.append(_generalize_to_regex(gap, _SEPARATOR_TOKEN))
         if span is None:
             break
         groups[span.field] = count + 1
@@ -294,4 +306,5 @@ def compile_prefix_pattern(sample: bytes) -> re.Pattern[bytes] | None:
 @lru_cache(maxsize=1024)
 def extract_origin(prefix: bytes) -> str:
     """Return the container, pod or host name in a collector's prefix, without timestamps and process ids."""
-    return " ".join(re.findall(r"[\w./-]*\w", _PREFIX_NOISE.sub(b" ", prefix).decode(errors="replace")))
+    words = re.findall(r"[\w./-]+", _PREFIX_NOISE.sub(b" ", prefix).decode(errors="replace"))
+    return " ".join(filter(None, (word.rstrip("./-") for word in words)))

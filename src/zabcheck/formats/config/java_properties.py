@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats import java_compat
+from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 BLANKS = " \t\f"
 JAVA_TRIM_CHARS = "".join(map(chr, range(33)))
 # In bytes. Guards against reading an unbounded file such as a device.
-MAX_FILE_SIZE = 2**20
+MAX_FILE_SIZE = CONFIG_FILE_SIZE.maximum
 
 _KEY_VALUE = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
@@ -70,7 +71,7 @@ def load_properties(path: Path) -> dict[str, JavaProperty]:
         reason = (isinstance(error, OSError) and error.strerror) or error
         raise UsageError(f"cannot read {path}: {reason}") from error
     if len(content) > MAX_FILE_SIZE:
-        raise UsageError(f"{path} is too large for a configuration file (over 1 MiB)")
+        raise UsageError(CONFIG_FILE_SIZE.describe_excess(str(path)))
     return parse_properties(content.decode("latin-1"), str(path))
 
 
