@@ -24,6 +24,9 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Notified
     from zabcheck.traces.membership.members import RecordedEnsemble
 
+# A server keeps this many of its votes after they have arrived, because it may still repeat one in a reply.
+MAX_RECEIVED_OWN_VOTES = 32
+
 ROLE_BY_NAME = {
     "looking": Role.LOOKING,
     "following": Role.FOLLOWING,
@@ -125,7 +128,9 @@ class PossibleElectionState:
             return [with_requeued, *after.process_notification(sender, vote)]
         on_notification(server, sender, vote, NULL_OUTBOX)
         if server.role is Role.LOOKING and (server.round, server.proposal) != before:
-            after.sent_votes += (make_notification(server),)
+            forgotten = max(self.last_received_index - MAX_RECEIVED_OWN_VOTES, 0)
+            after.sent_votes = (*self.sent_votes[forgotten:], make_notification(server))
+            after.last_received_index -= forgotten
         if server.role is not Role.LOOKING:
             return [after, self]  # the server may not have dequeued the deciding notification yet
         own_vote = server.recvset.get(server.sid)

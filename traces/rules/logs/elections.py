@@ -41,6 +41,8 @@ VOTE_ORDER = "VoteOrder"
 DECISION_SUPPORT = "DecisionSupport"
 # Per server. No recording has needed more; an election that does is left unchecked.
 MAX_POSSIBLE_STATES = 64
+# Reached only by a server whose own votes stopped arriving. Its election is left unchecked too.
+MAX_SENT_VOTES = 256
 
 
 @dataclass
@@ -202,7 +204,9 @@ class ElectionRule(Rule):
             for successor in state.receive(event.sender, to_model_notification(event)):
                 successors.setdefault(successor.make_key(), successor)
         replay.states = list(successors.values())
-        if len(replay.states) > MAX_POSSIBLE_STATES:
+        if len(replay.states) > MAX_POSSIBLE_STATES or any(
+            len(state.sent_votes) > MAX_SENT_VOTES for state in replay.states
+        ):
             replay.possible_rounds = frozenset(state.server.round for state in replay.states)
             replay.previous_election_votes |= {vote for state in replay.states for vote in state.sent_votes}
             replay.has_too_many_states = True
