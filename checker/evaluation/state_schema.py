@@ -265,7 +265,7 @@ class StateSchema:
     def flatten(self, state: Any, description: str = "an initial state", *, is_image: bool = False) -> Exact:
         """Validate a state tree and return its field values. Error messages refer to the state as ``description``.
 
-        An image under a refinement mapping (``is_image``) may have other classes, and its keys may be in any order.
+        An image of another object (``is_image``), as under a refinement mapping, may have other classes and key orders.
         """
         values: list[Any] = []
         expected = iter(self.fields[:-1])

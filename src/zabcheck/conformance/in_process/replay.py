@@ -99,7 +99,7 @@ def _expand_election(ensemble: InProcessEnsemble, instance: Instance) -> str:
 
 def _find_mismatch(evaluator: Evaluator, ensemble: InProcessEnsemble, state: Values) -> str:
     """Describe the first state field that differs from the model, or else a disk mismatch; empty if there is none."""
-    actual_state = evaluator.schema.flatten(ensemble)
+    actual_state = evaluator.schema.flatten(ensemble, "the in-process ensemble", is_image=True)
     for field, value, expected in zip(evaluator.schema.fields[:-1], actual_state, state, strict=False):
         actual = to_model_value(value)
         if actual != expected:
