@@ -21,12 +21,18 @@ if TYPE_CHECKING:
 
 # Far above the size of any event; bounds memory use on bad input.
 MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
+# Zxids, session ids and checksums have 64 bits. A much longer number cannot be printed in decimal.
+MAX_HEX_BITS = 128
 
 
 def _decode_hex(kind: type[Any], value: Any) -> Any:
     """Decode a hexadecimal string to `Hex`. This is msgspec's ``dec_hook``."""
     if kind is Hex and isinstance(value, str) and value.startswith(("0x", "-0x")):
-        return Hex(value, 16)
+        if (number := Hex(value, 16)).bit_length() > MAX_HEX_BITS:
+            raise ValueError(
+                f"expected a number of at most {MAX_HEX_BITS} bits, got {number.bit_length()} bits"
+            )
+        return number
     raise ValueError(f"expected a hexadecimal number such as '0x100000003', got {value!r}")
 
 

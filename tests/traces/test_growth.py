@@ -5,6 +5,7 @@ import sys
 import pytest
 
 from tests.traces.scaled_inputs import INPUT_KINDS, write_input
+from zabcheck import validate
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.rule_engine import Validator
 
@@ -48,3 +49,11 @@ def test_each_further_item_costs_the_same(name, tmp_path, monkeypatch):
         counts.append(count_lines(recording.members, list(recording.read_events())))
     small, medium, large = counts
     assert 0 < large - medium <= 1.005 * (medium - small)  # binary searches add a little
+
+
+@pytest.mark.parametrize(("clients", "lanes"), [(8, 8), (40, 5)])
+def test_lock_timeline_follows_a_bounded_number_of_clients(clients, lanes, tmp_path):
+    write_input(INPUT_KINDS["overlapping-locks"], tmp_path / "input", clients)
+    assert validate(tmp_path / "input").followed.lanes == tuple(
+        f"client c{number}" for number in range(lanes)
+    )

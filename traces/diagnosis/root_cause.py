@@ -39,6 +39,8 @@ MAX_FINDINGS = 50
 MAX_STEPS_PER_SIDE = 20
 # Unrelated steps that are reported immediately before a step that affects the subject.
 MAX_CONTEXT_STEPS = 3
+# Each step stores the state of every client. With more clients, only those in the first findings are followed.
+MAX_LOCK_CLIENTS = 20
 
 
 def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
@@ -94,7 +96,12 @@ def _track_lifecycle(
     entries = _collect_lifecycle_inputs(timeline, zxid)
     if lock_path is not None:
         tracker = LifecycleTracker((), members.is_quorum, None, lock_path)
-        entries = [entry for entry in entries if isinstance(entry[1], (Claim, SessionState))]
+        clients = _select_lock_clients(findings, (event for _, event in entries), lock_path)
+        entries = [
+            (time, event)
+            for time, event in entries
+            if isinstance(event, (Claim, SessionState)) and event.client in clients
+        ]
         kind, name, description = "", lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
@@ -104,6 +111,15 @@ def _track_lifecycle(
     for time, event in entries:
         tracker.process_event(time, event)
     return kind, name, description, tracker
+
+
+def _select_lock_clients(findings: Sequence[Finding], events: Iterable[Base], path: str) -> set[str]:
+    """Return the clients that claim a lock or, if there are too many, those in the first findings."""
+    clients = {event.client for event in events if isinstance(event, Claim) and event.of == path}
+    if len(clients) <= MAX_LOCK_CLIENTS:
+        return clients
+    cited = (event for finding in findings[: MAX_LOCK_CLIENTS // 2] for event in finding.events)
+    return {event.client for event in cited if isinstance(event, Claim)}
 
 
 def _build_lifecycle_events(
@@ -259,14 +275,9 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
     first = relevant[0]
     if first and tracker.initial_states is not None:
         steps[first - 1].actor_states = tracker.initial_states
+    nearby = {index - distance for index in relevant for distance in range(MAX_CONTEXT_STEPS + 1)}
     kept = [
-        step
-        for index, step in enumerate(steps)
-        if index == first - 1
-        or (
-            index >= first
-            and any(0 <= relevant_index - index <= MAX_CONTEXT_STEPS for relevant_index in relevant)
-        )
+        step for index, step in enumerate(steps) if index == first - 1 or (index >= first and index in nearby)
     ]
     start = max(kept.index(faulty) - MAX_STEPS_PER_SIDE, 0)
     kept = kept[start : start + 2 * MAX_STEPS_PER_SIDE]
