@@ -483,7 +483,7 @@ class EpochRule(Rule):
         return self._activations
 
 
-def _get_epoch(activation: Activated) -> int:
+def _get_epoch(activation: Activated) -> Hex:
     return activation.epoch
 
 
