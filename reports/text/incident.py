@@ -167,8 +167,12 @@ def _describe_leadership(incident: Incident) -> Iterator[str]:
             "the server leads" if incident.leader == incident.anonymous else f"leader {incident.leader}"
         )
         yield f"{leader_name}{_format_time_clause('since', incident.since)}"
-        if followers := tuple(sid for sid in incident.followers if sid != incident.anonymous):
-            yield f"follower{'s' * (len(followers) > 1)} {join_with_and(followers)}"
+        followers = [
+            sid for sid in incident.followers if sid not in (incident.anonymous, *incident.observers)
+        ]
+        for role, sids in (("follower", followers), ("observer", incident.observers)):
+            if sids:
+                yield f"{role}{'s' * (len(sids) > 1)} {join_with_and(sids)}"
         for sid, time in incident.parted:
             yield f"server {sid} disconnected{_format_time_clause('at', time)} and did not rejoin"
         if incident.absent:

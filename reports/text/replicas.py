@@ -110,8 +110,8 @@ def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
         if replica.has_discarded_tail:
             yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
     if lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
-        verbs = "lags and was" if len(lagging) == 1 else "lag and were"
-        yield f"{_name_servers(lagging)} {verbs} advanced with the others' logs"
+        verb = "lags" if len(lagging) == 1 else "lag"
+        yield f"{_name_servers(lagging)} {verb}, so the comparison replayed the others' logs"
     for reason, text in _SKIP_REASONS.items():
         if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
             yield f"{_name_servers(skipped)} not compared: {text}"

@@ -48,6 +48,7 @@ if TYPE_CHECKING:
 SNIFF_BYTES = 1 << 16
 CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
 SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
+DATA_DIR_PATTERN = re.compile(rb"^\s*dataDir\s*[=:]", re.MULTILINE)
 # Documents may quote a log, so they are read only if there is no other input.
 DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 # Logging configuration is not evidence and is skipped silently.
@@ -90,6 +91,8 @@ class DiscoveredFiles:
     itf_traces: list[Source] = field(default_factory=list)
     configurations: list[Source] = field(default_factory=list)
     unrecognized: list[str] = field(default_factory=list)
+    # The ``unrecognized`` files that are a zoo.cfg without server lines.
+    standalone_configs: list[str] = field(default_factory=list)
     # Server id -> the locations of the servers that share it.
     duplicate_ids: dict[int, list[str]] = field(default_factory=dict)
     # The folder that contains each server's ``myid`` or log.
@@ -357,6 +360,8 @@ def _classify_file(
             logs += split_server_logs(source)
         else:
             files.unrecognized.append(source.name)
+            if CONFIG_FILE_PATTERN.search(base) and DATA_DIR_PATTERN.search(head):
+                files.standalone_configs.append(source.name)
 
 
 def _is_transaction_log(source: Source) -> bool:

@@ -265,9 +265,15 @@ def open_recording(
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
     conflict_kind, conflict = find_membership_conflict(ensembles, files)
     notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
-    if files.unrecognized:
-        relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
-        notes.append(f"ignored as unrecognized: {', '.join(relative)}")
+    root = f"{names[0].rstrip('/')}/" if names else ""
+    notes += [
+        f"{path.removeprefix(root)} has no server lines, so it configures a standalone server"
+        for path in files.standalone_configs
+    ]
+    if others := [
+        path.removeprefix(root) for path in files.unrecognized if path not in files.standalone_configs
+    ]:
+        notes.append(f"ignored as unrecognized: {', '.join(others)}")
     missing_logs = [
         missing
         for groups in files.logs.values()

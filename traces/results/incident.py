@@ -174,6 +174,8 @@ class Incident:
     """The servers that last served under an earlier leader, and are not known to have joined the current one."""
     unaccounted: tuple[UnaccountedServer, ...] = ()
     split_brain: SplitBrain | None = None
+    observers: tuple[int, ...] = ()
+    """The `followers` that do not vote."""
 
     @property
     def needs_help(self) -> bool:

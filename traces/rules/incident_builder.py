@@ -195,6 +195,9 @@ def _build_ensemble_incident(
             UnaccountedServer(sid, reason) for sid, reason in sorted(unknown.items()) if sid not in vouched
         ),
         split_brain=split_brain,
+        observers=tuple(
+            sorted({status.server for status in following if status.role == "observing"} - departed.keys())
+        ),
     )
 
 

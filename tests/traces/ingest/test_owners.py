@@ -145,3 +145,15 @@ def test_reads_a_client_history_with_comments_or_as_an_array(text: str, tmp_path
 def test_explains_a_truncated_array(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="invalid JSON array"):
         validate(write_files(tmp_path, {"history.json": json.dumps(OPERATIONS)[:-5]}))
+
+
+def test_names_a_configuration_without_servers(tmp_path: Path) -> None:
+    files = {
+        "zookeeper.log": STANDALONE_LOG,
+        "zoo.cfg": "tickTime=2000\ndataDir=/data\n",
+        "other.conf": "a=1\n",
+    }
+    assert open_recording([str(write_files(tmp_path, files))]).notes == (
+        "zoo.cfg has no server lines, so it configures a standalone server",
+        "ignored as unrecognized: other.conf",
+    )

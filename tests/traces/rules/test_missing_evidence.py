@@ -19,6 +19,7 @@ from tests.traces.evidence_mutations import keep_sources
 from tests.traces.mutations import MUTATIONS, unpacked
 from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
+from zabcheck.reports.text.incident import describe_incident
 from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record, Snapshot
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
@@ -113,6 +114,11 @@ def test_ignores_server_list_of_removed_server(stopped: bool, conflict: Conflict
 def test_infers_observer_from_its_log(cases: Path) -> None:
     members = open_recording([str(cases / "observer-no-config")]).members
     assert (members.voters, members.recorded_observers) == ((1, 2, 3), (4,))
+
+
+def test_summary_does_not_call_an_observer_a_follower(cases: Path) -> None:
+    summary = "\n".join(describe_incident(validate(cases / "observer-no-config")))
+    assert re.search(r"followers [123] and [123]; observer 4", summary)
 
 
 def test_names_missing_rotated_file(cases: Path) -> None:

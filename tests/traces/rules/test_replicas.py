@@ -215,7 +215,7 @@ def test_advances_a_lagging_server_and_says_so(tmp_path: Path) -> None:
     result = compare(tmp_path)
     assert [replica.last_zxid for replica in result.replicas] == zxids[::-1]
     assert list_replica_fields(result, None)[0][1].endswith(
-        "server 2 lags and was advanced with the others' logs"
+        "server 2 lags, so the comparison replayed the others' logs"
     )
 
 
