@@ -16,6 +16,7 @@ from msgspec import structs
 
 from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
 from zabcheck.checker.suggestions import require_known
 from zabcheck.formats.errors import UnreadableError
@@ -151,6 +152,10 @@ def validate_step_log(query: Query, log: StepLog, options: MatchOptions, poll: C
         # The query already has the recorded bounds, or the caller's.
         events = [*([structs.replace(log.header, bounds={})] if log.header else []), *log.unordered_events]
         return validate_step_recording(query.model, events, limits, query.varied_scope)
+    return restart_on_dict_order(lambda: _validate_entries(query, log, options, poll))
+
+
+def _validate_entries(query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> Outcome:
     validation = LogValidation(query, log, options, poll)
     validation.run()
     return build_log_outcome(validation)

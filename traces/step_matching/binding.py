@@ -296,11 +296,16 @@ def _suggest_value(text: str, values: list[Any]) -> str:
 def decode_field(evaluator: Evaluator, index: int, value: Any, logged: Any = None) -> Any:
     """Return a field's value as the model's functions see it: a dict for a `DictOf`, and otherwise unchanged.
 
-    An exported trace has the stored form, so the value is also unchanged if ``logged`` comes from one.
+    If ``logged`` comes from an exported trace, return the stored form that the exporting search used.
     """
     kind: Any = evaluator.schema.fields[index].cell
-    if not issubclass(kind, Mapping) or isinstance(logged, Rendered):
+    if not issubclass(kind, Mapping):
         return value
+    if isinstance(logged, Rendered):
+        # The items of a dict are rendered as a tuple if the search stored their order, and otherwise as a set.
+        if logged.startswith("⟨") and (order := getattr(kind, "_order_", None)):
+            order.reject_use(evaluator.model.initial_location)
+        return frozenset(value) if logged.startswith("{") else value
     cell: Any = object.__new__(kind)
     Cell.__init__(cell, value)  # the constructors of subclasses take a dict, not the stored form
     return dict(cell.items())

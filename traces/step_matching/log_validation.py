@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.errors import ContractError, UsageError
+from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.problem import StopSearch
@@ -47,6 +48,10 @@ class Violation:
     name: str
     position: int
     reason: str
+
+
+def _needs_restart(error: ContractError) -> bool:
+    return isinstance(error, DictOrderError) and error.path not in error.ordered_paths
 
 
 class LogValidation:
@@ -173,7 +178,7 @@ class LogValidation:
             return search, stop
         except ContractError as error:
             # An exhaustive check never expands a violating state, so a transition may well fail there.
-            if not tolerates_errors:
+            if not tolerates_errors or _needs_restart(error):
                 raise
             return search, StopSearch(error.message)
         finally:
@@ -196,8 +201,8 @@ class LogValidation:
             for position, node in enumerate(run):
                 for name, reason in self.matcher.find_violations(node).items():
                     found.setdefault(name, Violation(name, position, reason))
-        except ContractError:  # as in `_search`, tolerated after a violation
-            if not found:
+        except ContractError as error:  # as in `_search`, tolerated after a violation
+            if not found or _needs_restart(error):
                 raise
             return found, False
         return found, True

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.stepping.stepper import PropertyStatus, StepNotEnabled, Stepper
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
 
@@ -42,11 +43,10 @@ class Schedule:
         self._query = query
         self._steps = steps
         self._item = item
-        self._stepper = Stepper(query.model, query.scope, variants=query.variants)
-        if not 0 <= initial < len(self._stepper.initial):
+        if not 0 <= initial < (count := len(self._build_stepper().initial)):
             raise UsageError(
                 f"initial state {initial} does not exist",
-                hint=f"the highest index is {len(self._stepper.initial) - 1}",
+                hint=f"the highest index is {count - 1}",
             )
         self._initial = initial
 
@@ -85,17 +85,20 @@ class Schedule:
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:
         """Return the first violation of ``name`` or ``None``, the number of steps taken, and why replay stopped."""
         with fail_on_checker_error():
-            self._require_known_steps()
-            state = self._stepper.initial[self._initial]
-            for number, step in enumerate(("", *self._steps)):
-                try:
-                    state = self._stepper.take_step(state, step).state if number else state
-                except StepNotEnabled as reason:
-                    return None, number - 1, f"{step}: {reason}"
-                if (status := self._stepper.get_status(state, name)).violated:
-                    return status, number, ""
-            return None, len(self._steps), ""
+            return restart_on_dict_order(lambda: self._replay_with(self._build_stepper(), name))
 
-    def _require_known_steps(self) -> None:
+    def _build_stepper(self) -> Stepper:
+        return Stepper(self._query.model, self._query.scope, variants=self._query.variants)
+
+    def _replay_with(self, stepper: Stepper, name: str) -> tuple[PropertyStatus | None, int, str]:
         for step in self._steps:
-            self._stepper.resolve_step(step)
+            stepper.resolve_step(step)  # rejects an unknown step, even after a disabled one
+        state = stepper.initial[self._initial]
+        for number, step in enumerate(("", *self._steps)):
+            try:
+                state = stepper.take_step(state, step).state if number else state
+            except StepNotEnabled as reason:
+                return None, number - 1, f"{step}: {reason}"
+            if (status := stepper.get_status(state, name)).violated:
+                return status, number, ""
+        return None, len(self._steps), ""

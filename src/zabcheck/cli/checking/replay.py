@@ -18,6 +18,7 @@ from zabcheck.checker.counterexample.replay import (
 )
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
 from zabcheck.checker.result import KnownBug
 from zabcheck.checker.stepping.stepper import Stepper
@@ -167,7 +168,7 @@ def _replay_or_search(
     The returned path, which servers execute, is the new counterexample if the search found one.
     """
     model, scope = query.model, query.varied_scope
-    replayed = replay_trace(model, scope, recorded)
+    replayed = restart_on_dict_order(lambda: replay_trace(model, scope, recorded))
     result = replayed.result
     if result.trace is not None and result.is_witness:
         return replayed
