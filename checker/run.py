@@ -8,8 +8,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.errors import OtherQueryError, UsageError
-from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
+from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.cross_check import cross_check, has_user_code
 from zabcheck.checker.exploration.early_stop import run_query_within_limits, search_within_limits
@@ -152,14 +153,25 @@ def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -
         return result
 
     search = partial(run_search, problem, engine, simulation)
-    result = search_within_limits(problem, engine, search, build_checked_result)
+    with collect_sampled_dicts() as sampled:
+        result = search_within_limits(problem, engine, search, build_checked_result)
+    order_remarks = () if result.counterexample else tuple(map(_describe_sampled_dict, sorted(sampled)))
     return replace(
         result,
         vacuous=select_prominent(result, query.options.properties, query.given),
         scope=result.scope | dict(query.files),
         chosen=query.chosen,
         subject=query.subject,
-        remarks=(*result.remarks, *query.remarks),
+        remarks=(*result.remarks, *map(str, order_remarks), *query.remarks),
+        typed_remarks=(*result.typed_remarks, *order_remarks),
+    )
+
+
+def _describe_sampled_dict(label: str) -> Remark:
+    return Remark(
+        RemarkKind.NOT_COVERED,
+        f"some insertion orders of '{label}' were not tested; iterate over sorted(...), "
+        "or use a collections.OrderedDict to search all of them",
     )
 
 

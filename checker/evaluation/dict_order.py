@@ -7,7 +7,11 @@ stores it.
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cache
+from itertools import permutations
+from math import factorial
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -16,12 +20,16 @@ from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.iteration_sites import is_order_independent
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 T = TypeVar("T")
 Path = tuple[Any, ...]
 
-# A larger dict is tested with only this many of its keys in the first position.
+# All orders of a dict are tested if it has at most this many keys.
+MAX_EXHAUSTIVE_KEYS = 6
+# Per dict and evaluator: the orders of more than three keys that are tested before the test falls back to rotations.
+MAX_EXHAUSTIVE_ORDERS = 30_000
+# Otherwise, at most this many keys are tested in the first position.
 MAX_ROTATIONS = 8
 
 # One log for each running model function: for each dict that it iterated over, the largest size and the first line.
@@ -29,6 +37,7 @@ iteration_logs: list[dict[UnknownOrder, tuple[int, str]]] = []
 
 _ordered_paths: WeakKeyDictionary[object, set[Path]] = WeakKeyDictionary()
 _restartable_runs: list[None] = []
+_sampled_labels: list[set[str]] = []
 
 
 def get_ordered_paths(model: object) -> set[Path]:
@@ -58,12 +67,27 @@ def restart_on_dict_order(run: Callable[[], T]) -> T:
         _restartable_runs.pop()
 
 
+@contextmanager
+def collect_sampled_dicts() -> Iterator[set[str]]:
+    """Collect the labels of the dicts for which only some orders are tested."""
+    _sampled_labels.append(set())
+    try:
+        yield _sampled_labels[-1]
+    finally:
+        _sampled_labels.pop()
+
+
+@cache
+def _list_permutations(size: int) -> list[tuple[int, ...]]:
+    return list(permutations(range(size)))
+
+
 @dataclass(eq=False)
 class UnknownOrder:
     """A dict whose insertion order is not stored.
 
-    ``permutation`` selects the order of iteration: rotate the keys by half of it, then reverse them if it is odd.
-    These are all orders of three keys. With more, each key still comes first and last, and each pair in both orders.
+    ``permutation`` selects the order of iteration. If ``is_exhaustive``, it is an index into all permutations.
+    Otherwise the keys are rotated by half of it, then reversed if it is odd, so each pair occurs in both orders.
     """
 
     label: str
@@ -71,10 +95,20 @@ class UnknownOrder:
     ordered_paths: set[Path]
     has_fixed_keys: bool = False
     permutation: int = 0
+    is_exhaustive: bool = True
+    tested_orders: int = 0
 
-    @staticmethod
-    def count_permutations(size: int) -> int:
-        return 2 if size == 2 else 2 * min(size, MAX_ROTATIONS)
+    def plan_test(self, size: int) -> int:
+        """Choose the orders in which to test ``size`` keys, and return their number."""
+        self.is_exhaustive = size <= 3 or (
+            size <= MAX_EXHAUSTIVE_KEYS and self.tested_orders < MAX_EXHAUSTIVE_ORDERS
+        )
+        if self.is_exhaustive:
+            self.tested_orders += factorial(size) if size > 3 else 0
+            return factorial(size)
+        for labels in _sampled_labels:
+            labels.add(self.label)
+        return 2 * min(size, MAX_ROTATIONS)
 
     def arrange(self, keys: list[T], *, is_loop: bool = True) -> list[T]:
         """Return ``keys`` in the order under test, and log the use unless it is evidently independent of order."""
@@ -86,6 +120,9 @@ class UnknownOrder:
         log = iteration_logs[-1]
         size, where = log.get(self) or (0, f"{frame.f_code.co_filename}:{frame.f_lineno}")
         log[self] = max(size, len(keys)), where
+        if self.is_exhaustive and len(keys) <= MAX_EXHAUSTIVE_KEYS:
+            orders = _list_permutations(len(keys))
+            return [keys[index] for index in orders[self.permutation % len(orders)]]
         shift = self.permutation // 2 % len(keys)
         return (keys[shift:] + keys[:shift])[:: -1 if self.permutation % 2 else 1]
 
@@ -97,7 +134,10 @@ class UnknownOrder:
     def reject_use(self, where: str) -> NoReturn:
         """Raise `DictOrderError` for an iteration whose result depends on the order."""
         cause, remedy = (
-            ("a transition assigns its keys in another order", "assign the keys in their initial order")
+            (
+                "a transition assigns its keys in another order",
+                "assign the keys in their initial order, use a collections.OrderedDict of immutable values",
+            )
             if self.has_fixed_keys
             else ("the state does not store that order", "make the dict a collections.OrderedDict")
         )

@@ -112,7 +112,7 @@ class OrderProbe:
             expected = self._list_outcomes(instance)
             for order, (size, where) in list(log.items()):
                 try:
-                    for order.permutation in range(1, order.count_permutations(size)):  # noqa: B020 - restored below
+                    for order.permutation in range(1, order.plan_test(size)):  # noqa: B020 - restored below
                         if not self._are_equivalent(expected, self._list_outcomes(instance)):
                             order.reject_use(where)
                 finally:

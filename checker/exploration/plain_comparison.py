@@ -26,7 +26,7 @@ MAX_STEPS_SHOWN = 6
 # The cost of one call of a model function, in the unit of `PlainStates.work`.
 WORK_PER_CALL = 80
 
-ORDER_REMEDY = "iterate over sorted(...), or keep the order in a tuple or a Channel"
+ORDER_REMEDY = "make the dict a collections.OrderedDict, or iterate over sorted(...)"
 GENERAL_REMEDY = (
     "use isinstance() instead of `type(x) is`, compare values with == instead of `is`, "
     "and keep all mutable data in the fields of the state"

@@ -378,6 +378,45 @@ def test_property_sees_insertion_order(engine: str, tmp_path: Path) -> None:
     assert trace.steps[0].name == "add(2)"
 
 
+@dataclass
+class Keys:
+    d: dict[int, int] = make(dict)
+
+
+def make_order_model(size: int, forbidden: list[int]) -> Model[Scope]:
+    """Return a model that inserts ``size`` keys at once, in ascending order or in the order ``forbidden``."""
+    model = Model("keys", "a dict with several keys", Scope)
+    model.initial(lambda _: Keys())
+
+    @model.transition(over=lambda _: (tuple(range(1, size + 1)), tuple(forbidden)))
+    def fill(s: Keys, *keys: int) -> None:
+        require(not s.d)
+        s.d.update(dict.fromkeys(keys, 0))
+
+    model.invariant(name="allowed")(lambda s: len(s.d) < size or list(s.d) != forbidden)
+    return model
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("order", [[2, 1, 3, 4], [3, 1, 4, 2], [2, 4, 1, 5, 3], [2, 4, 6, 1, 5, 3]])
+def test_finds_a_violation_in_one_order_of_many_keys(order: list[int], engine: str) -> None:
+    result = check(make_order_model(len(order), order), Scope(), Options(cache=False), engine=engine)
+    assert result.verdict == "violated"
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize(
+    ("size", "budget", "is_sampled"), [(3, 0, False), (4, 0, True), (4, 1000, False), (7, 1000, True)]
+)
+def test_reports_untested_orders(
+    size: int, budget: int, *, is_sampled: bool, engine: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zabcheck.checker.evaluation.dict_order.MAX_EXHAUSTIVE_ORDERS", budget)
+    result = check(make_order_model(size, []), Scope(), Options(cache=False), engine=engine)
+    assert result.verdict == "holds"
+    assert any("orders of 'd'" in remark for remark in result.remarks) == is_sampled
+
+
 @pytest.mark.parametrize("engine", ENGINES[1:])
 def test_order_dependence_is_refused_with_a_checkpoint(engine: str, tmp_path: Path) -> None:
     model = make_model("return next(iter(s.d))", tmp_path)
