@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from zabcheck.checker.dsl.dict_of import DictOf, Items, _list_keys, freeze_record
 from zabcheck.checker.dsl.values import explain_invalid_value, get_field_names, is_record, is_same_value
 from zabcheck.checker.errors import ContractError, locate_caller, locate_function
+from zabcheck.checker.evaluation.replacements import suggest_default
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -172,7 +173,8 @@ class _DefaultDictCell(DictCell):
                 f"{error.message.removeprefix(f'{error.where}: ')}, "
                 f"because a defaultdict inserts the missing key {key!r}",
                 where=locate_caller(),
-                remedy="read it with .get(key, default); values must be immutable or records",
+                remedy=suggest_default(default)
+                or "read it with .get(key, default); values must be immutable or records",
             ) from None
         return self[key]
 

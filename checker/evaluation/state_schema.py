@@ -37,6 +37,7 @@ from zabcheck.checker.evaluation.dict_proxies import (
 )
 from zabcheck.checker.evaluation.ignored_fields import IgnoringAccessor
 from zabcheck.checker.evaluation.order_probe import OrderProbe
+from zabcheck.checker.evaluation.replacements import suggest_replacement
 from zabcheck.checker.evaluation.state_proxies import (
     CELL_ATTRIBUTES,
     CellNode,
@@ -294,7 +295,7 @@ class StateSchema:
             raise ContractError(
                 f"field '{self.fields[index].label}' cannot hold {reason}",
                 where=where or locate_caller(),
-                remedy=f"use {VALUE_TYPES}",
+                remedy=suggest_replacement(value) or f"use {VALUE_TYPES}",
             ) from None
 
     def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:
