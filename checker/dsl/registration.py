@@ -6,6 +6,7 @@ import inspect
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl.declarations import Property, PropertyOptions
+from zabcheck.checker.dsl.frozen_writes import require_no_frozen_write
 from zabcheck.checker.dsl.iterators import require_no_shared_iterator
 from zabcheck.checker.errors import ContractError, locate_caller, locate_function
 from zabcheck.checker.suggestions import format_suggestion
@@ -107,8 +108,9 @@ def require_known_needs(label: str, function: Callable[..., Any], needs: Iterabl
 
 
 def require_ordinary_function(declaration: Declaration) -> None:
-    """Raise `ContractError` if calling the declared function would not run its body."""
+    """Raise `ContractError` if calling the declared function would not run its body, or would corrupt states."""
     for function in _list_functions(declaration):
+        require_no_frozen_write(function, declaration.label)
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             problem, remedy = "is an async function", "remove `async`; to suspend a process, use Process"
         elif inspect.isgeneratorfunction(function):
