@@ -131,7 +131,8 @@ def _parse_object(line: bytes, at: str) -> dict[str, Any]:
     except json.JSONDecodeError as error:
         is_cut_off = line.startswith(b'{"') and not line.endswith(b"}")
         hint = "if the writer was killed in the middle of this line, delete it" if is_cut_off else LINE_HINT
-        reason = f"invalid JSON in column {error.colno}: {error.msg.removesuffix(' at')}"
+        problem = error.msg.removesuffix(" at").removesuffix(" starting")
+        reason = f"invalid JSON in column {error.colno}: {problem}"
         raise UnreadableError(at, None, reason, hint=hint) from None
     except (ValueError, RecursionError):
         raise UnreadableError(at, None, "a value is too large or nested too deeply") from None

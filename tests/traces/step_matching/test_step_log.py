@@ -307,3 +307,9 @@ def test_reads_a_quint_trace() -> None:
 def test_refuses_arguments_of_the_other_kind_of_input(options: dict[str, Any]) -> None:
     with pytest.raises(UsageError, match="'model'"):
         zabcheck.validate(save("t.jsonl", ELECT), **options)
+
+
+def test_names_a_string_that_is_cut_off() -> None:
+    with pytest.raises(UsageError) as caught:
+        validate(save("t.jsonl", ELECT, '{"action": "wri'))
+    assert caught.value.message.endswith("column 12: Unterminated string")
