@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from zabcheck.traces.event import Ballot, Sent
+from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.finding import describe_known_bug, find_consistent_prefix
 
 if TYPE_CHECKING:
@@ -78,7 +79,7 @@ def list_finding_facts(finding: Finding, *, with_observation: bool = True) -> li
     facts = (
         ("Actual", finding.observed if with_observation else ""),
         ("Expected", finding.allowed),
-        ("Required", finding.guard),
+        ("Reason" if isinstance(finding.detail, StepRejected) else "Required", finding.guard),
         ("Undecided", finding.doubt),
         ("Likely bug", describe_known_bug(finding)),
     )

@@ -182,3 +182,14 @@ def test_unreadable_recording_is_reported_at_the_assertion(tmp_path):
     with pytest.raises(FAILED) as caught:
         RecordingFixture(tmp_path / "missing", {}).conforms()
     assert mask_location(get_message(caught)).startswith("test_check_fixture.py:N: ")
+
+
+def test_rejected_trace_of_a_model_is_described_in_terms_of_the_model(tmp_path):
+    trace = tmp_path / "t.jsonl"
+    trace.write_text('{"action": "write", "args": [1, "apple"]}\n{"action": "elect", "args": [1]}\n')
+    model = HERE.parent / "traces/step_matching/kv_model.py"
+    with pytest.raises(FAILED) as caught:
+        RecordingFixture(trace, {"model": model}).conforms()
+    message = get_message(caught)
+    assert message.startswith("expected the recording to conform to the model;")
+    assert "\nReason: write(" in message

@@ -103,7 +103,9 @@ class RecordingFixture:
         outcome = self.outcome
         is_unsafe = outcome.status in (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
         if is_unsafe or (outcome.verdict != "conforms" and outcome.status is not Status.HEALTHY):
-            self._fail("the recording to conform without data loss or divergence", undecided=not is_unsafe)
+            has_model = self._options.get("model") is not None
+            condition = "to the model" if has_model else "without data loss or divergence"
+            self._fail(f"the recording to conform {condition}", undecided=not is_unsafe)
         if outcome.status is Status.OUTAGE:
             warnings.warn(f"{self.path.name}: {format_status_line(outcome)}", stacklevel=2)
         return outcome
