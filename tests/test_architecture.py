@@ -79,7 +79,7 @@ LIBRARIES = {
     "implementation": {"dpkt"},
     "reports": {"jinja2", "markupsafe", "msgspec", "networkx", "rich"},
     "testing": {"greenlet", "kazoo", "pytest"},
-    "traces": {"dpkt", "msgspec"},
+    "traces": {"dpkt", "msgspec", "networkx"},
 }
 
 FILES = {
