@@ -6,7 +6,7 @@ import re
 import time
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.exploration.problem import Limits, Options, StopSearch, read_current_memory
@@ -168,7 +168,7 @@ def _validate_exported_trace(
     log = read_step_log(recording.files.event_files, poll)
     header = log.header or Recording(track="recording", seq=0, model=recording.model_name)
     if isinstance(recording, RedactedRecording):
-        (header,) = recording.redactor.redact_events([header])
+        header = cast("Recording", next(recording.redactor.redact_events([header])))
         steps = (event for event in recording.read_events() if not isinstance(event, Recording))
         log = convert_events([header, *steps], "trace")
     model = load_recorded_model(header)

@@ -33,7 +33,7 @@ class _Keys(KeysView[Any]):
         return iter(self._mapping)
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(self._mapping)
+        return iter(reversed(self._mapping))
 
     _from_iterable = set
 

@@ -378,7 +378,7 @@ class _ReorderedNestedDict(DictViews, NestedFixedKeyDict):
         return iter(self._node.order.arrange(list(dict.keys(self))))
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(self._node.order.arrange(list(dict.keys(self)), is_loop=False))
+        return iter(self._node.order.arrange(list(dict.keys(self)), is_loop=False)[::-1])
 
 
 class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
@@ -396,7 +396,7 @@ class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
         return iter(self._node.order.arrange(list(self._fields)) if self._node.is_reordered else self._fields)
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(list(self))
+        return iter(list(self)[::-1])
 
     def __len__(self) -> int:
         return len(self._fields)

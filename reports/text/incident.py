@@ -167,9 +167,8 @@ def _describe_leadership(incident: Incident) -> Iterator[str]:
             "the server leads" if incident.leader == incident.anonymous else f"leader {incident.leader}"
         )
         yield f"{leader_name}{_format_time_clause('since', incident.since)}"
-        followers = [
-            sid for sid in incident.followers if sid not in (incident.anonymous, *incident.observers)
-        ]
+        others = (incident.anonymous, *incident.observers)
+        followers = tuple(sid for sid in incident.followers if sid not in others)
         for role, sids in (("follower", followers), ("observer", incident.observers)):
             if sids:
                 yield f"{role}{'s' * (len(sids) > 1)} {join_with_and(sids)}"

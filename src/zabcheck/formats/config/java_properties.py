@@ -96,7 +96,7 @@ def _iter_logical_lines(text: str) -> Iterator[tuple[int, str]]:
         if line.startswith(("#", "!")):
             continue
         # Each part ends with an even number of backslashes, so only the last physical line decides.
-        parts = []
+        parts: list[str] = []
         while (parts or line != "\\") and (len(line) - len(line.rstrip("\\"))) % 2:
             parts.append(line[:-1])
             line = next(lines, (0, ""))[1].lstrip(BLANKS)
