@@ -168,7 +168,8 @@ def _validate_exported_trace(
     log = read_step_log(recording.files.event_files, poll)
     header = log.header or Recording(track="recording", seq=0, model=recording.model_name)
     if isinstance(recording, RedactedRecording):
-        header = cast("Recording", next(recording.redactor.redact_events([header])))
+        (redacted,) = recording.redactor.redact_events([header])
+        header = cast("Recording", redacted)
         steps = (event for event in recording.read_events() if not isinstance(event, Recording))
         log = convert_events([header, *steps], "trace")
     model = load_recorded_model(header)

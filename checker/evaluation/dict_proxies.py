@@ -33,7 +33,8 @@ class _Keys(KeysView[Any]):
         return iter(self._mapping)
 
     def __reversed__(self) -> Iterator[Any]:
-        return iter(reversed(self._mapping))
+        keys: Iterator[Any] = reversed(self._mapping)
+        return keys
 
     _from_iterable = set
 
