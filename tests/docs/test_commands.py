@@ -138,7 +138,8 @@ def test_skipped_commands_use_existing_options(capsys: pytest.CaptureFixture[str
         command for text in PAGES.values() for command, _ in list_commands(text) if find_skip_reason(command)
     ]
     for command in skipped:
-        if command.startswith("zabcheck "):
+        # The options of a user's model are not in the help; test_validating_your_service.py runs those commands.
+        if command.startswith("zabcheck ") and "--model lock_model.py" not in command:
             assert main([*shlex.split(command)[1 : 3 if " check " in command else 2], "--help"]) == 0
             assert set(re.findall(r"--[a-z-]+", command)) <= set(
                 re.findall(r"--[a-z-]+", capsys.readouterr().out)

@@ -86,6 +86,7 @@ class ServerStatus:
     awaits_first_vote: bool = False  # since the last start
     last_known_zxid: int = 0
     election_zxid: int = 0  # at the start of the latest election
+    knows_election_zxid: bool = False  # false if the log may lack the start of that election
     out_of_memory_alarm: Alarm | None = None  # taken as the cause of death if the log ends with it
     is_synchronizing: bool = False
     sync_event: SyncReceived | None = None  # in the current role
@@ -161,6 +162,7 @@ class ServerStatus:
         self.status_known = self.is_election_logged = self.has_unlogged_role = False
         self.leader = self.last_serving_leader = self.leaderless_since = self.looking_since = None
         self.inferred_role, self.disk_error, self.steps.previous = "starting", None, None
+        self.knows_election_zxid = False
         self.errors.clear()
         self.last_learner_events.clear()
 

@@ -248,7 +248,7 @@ class ServerStatusRule(Rule):
         status = self._get_status(event)
         self._flag_unestablished_role(status, event)
         status.mark_electing(event)
-        status.has_vote_timeout = False
+        status.has_vote_timeout = status.knows_election_zxid = False
 
     def _flag_unestablished_role(self, status: ServerStatus, event: Base) -> None:
         """Add an anomaly if the role that this event ends never reached activation or UPTODATE."""
@@ -286,12 +286,18 @@ class ServerStatusRule(Rule):
         ):
             status.leader = event.leader
         if event.sender == event.server and event.state == "looking" and not is_unset(event.epoch):
+            if event.leader == event.server and not (status.knows_election_zxid or is_unset(event.zxid)):
+                status.election_zxid, status.knows_election_zxid = int(event.zxid), True
             self._replacements.check_vote(status, int(event.epoch))
 
     def _on_election_began(self, event: ElectionBegan) -> None:
         """Record the zxid with which the server enters an election."""
         self._on_zxid_event(event)
-        self._get_status(event).election_zxid = 0 if is_unset(event.zxid) else int(event.zxid)
+        status = self._get_status(event)
+        status.election_zxid, status.knows_election_zxid = (
+            0 if is_unset(event.zxid) else int(event.zxid),
+            True,
+        )
 
     def _on_role_taken(self, event: RoleTaken) -> None:
         """Start a role that is not established yet, and record its leader."""
@@ -389,7 +395,9 @@ class ServerStatusRule(Rule):
     def _on_activated(self, event: Activated) -> None:
         """Mark the leader as serving, and record a data loss if it lacks a zxid that a quorum had before a wipe."""
         status = self._get_status(event)
-        self._replacements.check_activation(status, event)
+        if status.knows_election_zxid:
+            self._replacements.check_activation(status, event)
+        status.knows_election_zxid = False
         status.leader, status.role_established = event.server, True
         status.epoch = status.persisted_epoch = max(status.epoch, int(event.epoch))
         status.mark_serving(event)

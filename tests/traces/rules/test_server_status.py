@@ -56,6 +56,39 @@ def test_wiped_follower_causes_no_data_loss(tmp_path: Path) -> None:
     assert (incident.loss, incident.leader) == (None, 3)
 
 
+@pytest.mark.parametrize("own_vote", [None, 0x100000001, 0])
+def test_loss_needs_the_zxid_with_which_the_leader_was_elected(own_vote: int | None, tmp_path: Path) -> None:
+    """Server 1 is wiped. Server 3 then leads again, but its log lacks the start of that election."""
+    logs = serving(0x100000001)
+    logs[3].say("FileTxnLog", "Creating new log file: log.100000001")
+    logs[1].second, logs[3].second = 600, 700
+    logs[1].start(epoch=0)
+    if own_vote is not None:
+        logs[3].vote(3, zxid=own_vote, epoch=1)
+    logs[3].lead(2)
+    assert (validate(save(logs, tmp_path / "logs")).incident.loss is not None) == (own_vote == 0)
+
+
+def test_earlier_server_list_explains_an_election_whose_peer_voted_first(tmp_path: Path) -> None:
+    """Two of the three voters of that time elect a leader. The supplied ``zoo.cfg`` has four."""
+    logs = serving()
+    logs[1].second, first_round = 60, len(logs[1].lines)
+    logs[1].say("Follower", "Exception when following the leader", "java.io.EOFException")
+    logs[1].say("QuorumPeer", "LOOKING")
+    logs[1].vote(3, 3, epoch=1)
+    logs[1].say("FastLeaderElection", "New election. My id = 1, proposed zxid=0x0")
+    logs[1].vote(1, epoch=1)
+    logs[1].vote(3, epoch=1)
+    logs[1].follow()
+    logs[1].lines[first_round:] = [
+        line.replace("round:0x1", "round:0x2") for line in logs[1].lines[first_round:]
+    ]
+    folder = save(logs, tmp_path / "logs")
+    with (folder / "zoo.cfg").open("a") as config:
+        config.write("server.4=10.0.0.4:2888:3888\n")
+    assert not validate(folder).violates("DecisionSupport")
+
+
 def test_killed_quorum_is_an_outage(tmp_path: Path) -> None:
     """The logs of two servers end while they serve, and they later refuse the third one's connections."""
     logs = serving()

@@ -274,6 +274,7 @@ LIBRARY_MESSAGES = (
     "Compressed file ended before the end-of-stream marker was reached",
     *("expected one argument", "the following arguments are required: PATH", "ignored explicit argument {quoted}"),
     *("unrecognized: {}", "connection {host}-{host}: {}", "internal error: {}"),
+    "is not a zabcheck report",
     *(f"see `zabcheck {command} --help`" for command in ("validate", "trace", "explore")),
     *(limit.describe_excess("{}") for limit in vars(input_limits).values() if isinstance(limit, InputLimit)),
     *("got {quoted}", "expected a {n}-bit integer"),

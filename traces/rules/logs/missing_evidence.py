@@ -172,6 +172,9 @@ class MissingEvidenceRule(Rule):
             # An omission may hide a restart, so that the segment mixes two lists.
             return sid in self._logs.omissions or (is_majority and segment.voters != set(self.members.voters))
         if finding.kind is FindingKind.UNSUPPORTED_DECISION and segment.voters <= set(self.members.voters):
-            has_peer_vote = any(isinstance(e, Notified) and e.sender != sid for e in finding.events)
+            # A vote for a peer answers that peer's vote, which may precede the election in the log.
+            has_peer_vote = any(
+                isinstance(e, Notified) and {e.sender, e.leader} != {sid} for e in finding.events
+            )
             return has_peer_vote and self._has_other_quorums(sid, segment)
         return self._has_other_quorums(sid, segment)
