@@ -71,7 +71,8 @@ def test_loss_needs_the_zxid_with_which_the_leader_was_elected(own_vote: int | N
 
 def test_earlier_server_list_explains_an_election_whose_peer_voted_first(tmp_path: Path) -> None:
     """Two of the three voters of that time elect a leader. The supplied ``zoo.cfg`` has four."""
-    logs = serving()
+    logs = {1: serving()[1]}
+    del logs[1].lines[-2:]  # the synchronization, whose missing DIFF line would count as a gap
     logs[1].second, first_round = 60, len(logs[1].lines)
     logs[1].say("Follower", "Exception when following the leader", "java.io.EOFException")
     logs[1].say("QuorumPeer", "LOOKING")
@@ -79,14 +80,18 @@ def test_earlier_server_list_explains_an_election_whose_peer_voted_first(tmp_pat
     logs[1].say("FastLeaderElection", "New election. My id = 1, proposed zxid=0x0")
     logs[1].vote(1, epoch=1)
     logs[1].vote(3, epoch=1)
-    logs[1].follow()
+    logs[1].say("QuorumPeer", "FOLLOWING")
     logs[1].lines[first_round:] = [
         line.replace("round:0x1", "round:0x2") for line in logs[1].lines[first_round:]
     ]
     folder = save(logs, tmp_path / "logs")
     with (folder / "zoo.cfg").open("a") as config:
         config.write("server.4=10.0.0.4:2888:3888\n")
-    assert not validate(folder).violates("DecisionSupport")
+    outcome = validate(folder)
+    assert not outcome.violates("DecisionSupport")
+    assert any(
+        "DecisionSupport" in anomaly.text and "voters" in anomaly.text for anomaly in outcome.anomalies
+    )
 
 
 def test_killed_quorum_is_an_outage(tmp_path: Path) -> None:
