@@ -23,6 +23,7 @@ from zabcheck.model.recipes.requests import Event, Use
 from zabcheck.testing.kazoo.connection import ModelConnection
 from zabcheck.testing.kazoo.patches import EXPECTED_ERRORS, apply_patches
 from zabcheck.testing.kazoo.scheduler import (
+    ChoiceNeeded,
     Scheduler,
     StateHashable,
     UnexplorableCode,
@@ -130,6 +131,8 @@ class KazooProcess(Process):
         with use_scheduler(scheduler), apply_patches():
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
+            except ChoiceNeeded as needed:
+                return Running(Turn(tuple(map(str, range(needed.count)))), None, answers)
             except UnexplorableCode as refused:
                 raise refused.error from None
             finally:
@@ -157,6 +160,7 @@ class _ClientRun(StateHashable):
         self._entered_sections: list[Inside] = []
         self._held_resources: dict[str, int] = {}
         self._final_task: Task | None = None
+        scheduler.read_choice = lambda: int(self._remaining.popleft().value) if self._remaining else None
         self._connection = ModelConnection(scheduler)
         self._main = scheduler.spawn(self._run_main_thread, self._connection.client, me.name)
         testing.observer = self._on_exclusive

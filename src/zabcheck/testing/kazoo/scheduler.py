@@ -10,15 +10,17 @@ import uuid
 from collections import deque
 from contextlib import contextmanager
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from greenlet import getcurrent, greenlet
 
 from zabcheck.checker import ContractError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
     from types import FrameType
+
+T = TypeVar("T")
 
 
 # Frames in these packages are skipped when an error is attributed to a source line.
@@ -61,6 +63,24 @@ class UnexplorableCode(BaseException):
         get_scheduler().fatal_error = self  # raised again by the scheduler, even if client code catches it
 
 
+class ChoiceNeeded(BaseException):
+    """Ends a replay at a call of `Scheduler.choose` for which it has no answer."""
+
+    def __init__(self, count: int) -> None:
+        super().__init__()
+        self.count = count
+
+
+class WaitObserver(Protocol):
+    """A virtual clock, which the scheduler notifies of sleeps and timed waits."""
+
+    def begin_wait(self, seconds: float) -> object:
+        """Return a token, such as the deadline, for a wait that starts now."""
+
+    def end_wait(self, token: Any, timed_out: bool) -> None:  # noqa: FBT001 - a callback
+        """Advance the clock for the wait that has ended."""
+
+
 class StateHashable:
     """A harness object that tells `hash_state` which of its attributes to include."""
 
@@ -78,9 +98,10 @@ class CooperativeThread(StateHashable):
         self.wake_condition: Callable[[], object] = lambda: True
         self.has_timeout = False
         self.timed_out = False
+        self.daemon = True
 
     def list_state(self) -> list[Any]:
-        return [self.name, self.wake_condition, self.has_timeout, self.greenlet]
+        return [self.name, self.wake_condition, self.has_timeout, self.timed_out, self.daemon, self.greenlet]
 
     def join(self, timeout: float | None = None) -> None:
         get_scheduler().wait(lambda: self.greenlet.dead, timeout)
@@ -103,6 +124,11 @@ class Scheduler(StateHashable):
         # Fails the client: an assertion error in a callback, or an exception that ended a user's thread.
         self.user_error: BaseException | None = None
         self._shutdown_count = 0
+        self.clock: WaitObserver | None = None
+        # Per-replay objects of other modules. They are part of the state.
+        self.extensions: dict[str, Any] = {}
+        # Returns the index of the next recorded choice, or None if the replay has used all its answers.
+        self.read_choice: Callable[[], int | None] = lambda: 0
 
     def spawn(self, function: Callable[..., object], *arguments: Any, **keywords: Any) -> CooperativeThread:
         """Create a runnable thread for ``function``. As in Python, an exception ends only that thread."""
@@ -129,7 +155,7 @@ class Scheduler(StateHashable):
             self.user_error = self.user_error or error
 
     def list_state(self) -> list[Any]:
-        return [self.uuid_count, *self.list_live()]
+        return [self.uuid_count, self.clock, self.extensions, *self.list_live()]
 
     def list_live(self) -> list[CooperativeThread]:
         """Return the threads that have not ended."""
@@ -161,10 +187,35 @@ class Scheduler(StateHashable):
                 "start a thread from the listener, and block there",
             )
         thread.wake_condition, thread.has_timeout = until, timeout is not None and timeout > 0
+        clock = self.clock if thread.has_timeout else None
+        token = clock.begin_wait(timeout or 0) if clock else None
         self._hub.switch()
+        timed_out = thread.timed_out
         thread.has_timeout = thread.timed_out = False
         self.raise_if_shut_down()
+        if clock:
+            clock.end_wait(token, timed_out)
         return bool(until())
+
+    def choose(self, options: Sequence[T]) -> T:
+        """Return one of ``options``; the checker explores each. Their order must be deterministic."""
+        self.raise_if_shut_down()
+        index = self.read_choice() if len(options) > 1 else 0
+        if index is not None:
+            return options[index]
+        needed = ChoiceNeeded(len(options))
+        if getcurrent() is not self._hub:
+            # Raising in the thread would run the client's exception handlers.
+            self.fatal_error = needed
+            self._hub.switch()
+            self.raise_if_shut_down()
+        raise needed
+
+    def sleep(self, seconds: float) -> None:
+        """Sleep for an unknown time."""
+        if self.clock:
+            self.clock.end_wait(self.clock.begin_wait(seconds), True)  # noqa: FBT003
+        self.yield_control()
 
     def yield_control(self) -> None:
         """Let the checker schedule any runnable thread, including this one. This models a sleep of unknown length."""

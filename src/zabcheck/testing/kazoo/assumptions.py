@@ -1,0 +1,8 @@
+"""The assumptions under which a check of kazoo code passes. Every pass lists them."""
+
+from __future__ import annotations
+
+ASSUMPTIONS = (
+    "a client's threads switch only where they block, sleep or enter exclusive()",
+    "clients share nothing but ZooKeeper, and a finished client keeps its session",
+)
