@@ -62,10 +62,13 @@ def _apply_change(replica: Replica, change: Change) -> tuple[Replica, tuple[Even
     return replace(replica, nodes=changed(replica.nodes, change), watches=watches), events
 
 
-def _iterate_server_states(replica: Replica, session: Any) -> Iterator[tuple[Replica, tuple[Event, ...]]]:
+def _iterate_server_states(
+    replica: Replica, session: Any, *, through_response: bool = False
+) -> Iterator[tuple[Replica, tuple[Event, ...]]]:
     """Yield each state from which the server could respond, with all watch events up to that state.
 
-    The sequence starts at the current state and ends before the transaction that closes ``session``.
+    The sequence starts at the current state and ends before the transaction that closes ``session``. It also
+    ends before the client's oldest unanswered write or, with ``through_response``, after that write.
     """
     all_events: tuple[Event, ...] = ()
     remaining = replica.unapplied
@@ -73,10 +76,14 @@ def _iterate_server_states(replica: Replica, session: Any) -> Iterator[tuple[Rep
     replica = Replica(nodes, watches=replica.watches)
     yield replace(replica, later=remaining), all_events
     while remaining and (remaining[0].ended is None or remaining[0].ended != session):
-        replica, events = _apply_change(replica, remaining[0])
-        remaining = remaining[1:]
+        change, remaining = remaining[0], remaining[1:]
+        if change.answer and not through_response:
+            return
+        replica, events = _apply_change(replica, change)
         all_events += events
         yield replace(replica, later=remaining), all_events
+        if change.answer:
+            return
 
 
 Response = tuple[Answer, tuple[Event, ...]]  # an answer, and the watch events delivered before it
@@ -150,12 +157,10 @@ def _advance_to_events(replica: Replica, session: Any) -> Replica:
 
 
 def _run_to_write_response(replica: Replica) -> tuple[Replica, Response]:
-    """Advance past the client's pending write. Return the replica and the response."""
+    """Advance past the client's oldest pending write. Return the replica and the response."""
     answer = next(change.answer for change in replica.unapplied if change.answer)
-    for server, events in _iterate_server_states(replica, None):
-        if not any(change.answer for change in server.unapplied):
-            return server, (answer, events)
-    raise AssertionError(answer)
+    *_, (server, events) = _iterate_server_states(replica, None, through_response=True)
+    return server, (answer, events)
 
 
 def _peek_write_response(replica: Replica) -> Response:
@@ -208,10 +213,13 @@ class Server(Cell[Replica]):
         """Queue a committed transaction for this server."""
         self.apply(_enqueue_change, change)
 
-    def read(self, session: Any, request: Any) -> Response:
-        """Answer a read from a nondeterministically chosen server state, and set the watch."""
+    def read(self, session: Any, request: Any, *, latest: bool = False) -> Response:
+        """Answer a read from a nondeterministically chosen server state, and set the watch.
+
+        With ``latest``, give the newest response, and disable the step if there is no older one.
+        """
         responses = self.view(_list_read_responses, session, request)
-        choice = choose(range(len(responses)))
+        choice = choose(range(1, len(responses))[-1:] if latest else range(len(responses)))
         self.apply(_advance_to_read, session, request, choice)
         return responses[choice]
 

@@ -30,7 +30,8 @@ from zabcheck.model.recipes.requests import (
     SetData,
     Sync,
 )
-from zabcheck.testing.kazoo.scheduler import Queue, Scheduler, StateHashable, UnexplorableCode
+from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE
+from zabcheck.testing.kazoo.scheduler import Queue, Scheduler, StateHashable, Submission, UnexplorableCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -74,7 +75,7 @@ class CooperativeHandler(SequentialThreadingHandler):  # type: ignore[misc] # ka
     def __init__(self, scheduler: Scheduler) -> None:
         super().__init__()
         self.spawn = scheduler.spawn
-        self.sleep_func = lambda _seconds: scheduler.yield_control()
+        self.sleep_func = scheduler.sleep
         self._running = True
         for queue in (self.completion_queue, self.callback_queue):
             self._create_thread_worker(queue).wake_condition = queue.has_items
@@ -87,6 +88,9 @@ class ModelConnection(StateHashable):
         self.client = KazooClient(handler=CooperativeHandler(scheduler))
         self.requests: list[Any] = []
         self._reply_converters: list[Callable[[Any], Any]] = []
+        self.submissions: list[Submission] = []  # one per outstanding request
+        # The requests that threads were about to submit when the connection broke, each with its bookkeeping.
+        self._unsent: list[tuple[Any, Any, Submission, Any]] = []
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
         self.client._connection._write_sock = self
@@ -109,7 +113,7 @@ class ModelConnection(StateHashable):
             self.client._child_watchers = defaultdict(OrderedSet)
 
     def list_state(self) -> list[Any]:
-        return [self.client, self.requests]
+        return [self.client, self.requests, [(request, pending) for request, _, _, pending in self._unsent]]
 
     def send(self, _wake: bytes) -> None:
         """Move a request from kazoo's queue to the outstanding ones. kazoo calls this to wake its connection thread."""
@@ -121,13 +125,15 @@ class ModelConnection(StateHashable):
         model_request, reply = translate_request(request)
         self.requests.append(model_request)
         self._reply_converters.append(reply)
+        self.submissions.append(self._scheduler.record_submission())
         self.client._pending.append((request, result, 0))
 
     def deliver_reply(self, answer: Answer) -> None:
         """Complete the oldest outstanding request with the model's ``answer``."""
         self.requests.pop(0)
+        self.submissions.pop(0)
         reply = self._reply_converters.pop(0)
-        request = self.client._pending[0][0]
+        request, result, _ = self.client._pending[0]
         error = (
             KAZOO_ERRORS[answer.error].code
             if answer.error and not isinstance(request, wire.Transaction)
@@ -139,6 +145,8 @@ class ModelConnection(StateHashable):
             if value is None:
                 error = exceptions.NoNodeError.code  # the wire form of a negative exists()
         self.client._connection._read_response(wire.ReplyHeader(0, 0, error), b"", 0)
+        if result.exception is not None:
+            setattr(result.exception, PATH_ATTRIBUTE, getattr(request, "path", ""))
 
     def deliver_event(self, event: Event) -> None:
         """Pass a watch event to kazoo."""
@@ -147,23 +155,48 @@ class ModelConnection(StateHashable):
         )
         self.client._connection._read_watch_event(message, 0)
 
-    def lose_connection(self) -> None:
-        """Drop the connection and reconnect within the same session."""
-        self._disconnect()
-        self._set_session_state(KeeperState.CONNECTED)
+    @property
+    def paused_threads(self) -> list[Any]:
+        """The threads that submit a request once the client has reconnected, and do not run before."""
+        return [submission.thread for _, _, submission, _ in self._unsent]
+
+    def suspend(self, unsent: int = 0) -> None:
+        """Drop the connection. The outstanding requests fail, except the last ``unsent``, which were not yet submitted."""
+        for _ in range(unsent):
+            entry = self.requests.pop(), self._reply_converters.pop(), self.submissions.pop()
+            self._unsent.insert(0, (*entry, self.client._pending.pop()))
+        self._forget_requests()
+        self._set_session_state(KeeperState.CONNECTING)
 
     def expire_session(self) -> None:
-        """Drop the connection, report the session as expired, and start a new session."""
-        self._disconnect()
-        self.requests.clear()
-        self._reply_converters.clear()
+        """Report the session of a suspended client as expired, which fails the requests queued since."""
+        self._forget_requests()
         self._set_session_state(KeeperState.EXPIRED_SESSION)
-        self._connect()
+        self.client._session_id = None
+        self._set_session_state(KeeperState.CONNECTING)
 
-    def _disconnect(self) -> None:
+    def reject_queued(self) -> None:
+        """Fail the requests queued after an expiry, as kazoo does until it starts to connect again."""
+        self._forget_requests()
+        self.client._notify_pending(KeeperState.EXPIRED_SESSION)
+
+    def reconnect(self) -> None:
+        """Connect again, in a new session if the old one has expired, and submit the unsent requests."""
+        while self._unsent:
+            request, reply, submission, pending = self._unsent.pop()
+            self.requests.insert(0, request)
+            self._reply_converters.insert(0, reply)
+            self.submissions.insert(0, submission)
+            self.client._pending.appendleft(pending)
+        if self.client._session_id is None:
+            self._connect()
+        else:
+            self._set_session_state(KeeperState.CONNECTED)
+
+    def _forget_requests(self) -> None:
         self.requests.clear()
         self._reply_converters.clear()
-        self._set_session_state(KeeperState.CONNECTING)
+        self.submissions.clear()
 
 
 class Stat(ZnodeStat):  # type: ignore[misc] # as above

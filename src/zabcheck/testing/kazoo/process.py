@@ -132,7 +132,7 @@ class KazooProcess(Process):
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
             except ChoiceNeeded as needed:
-                return Running(Turn(tuple(map(str, range(needed.count)))), None, answers)
+                return Running(Turn(tuple(map(str, range(len(needed.options))))), None, answers)
             except UnexplorableCode as refused:
                 raise refused.error from None
             finally:
@@ -239,9 +239,12 @@ class _ClientRun(StateHashable):
             if isinstance(message.value, Event):
                 self._connection.deliver_event(message.value)
             elif message.error == "ConnectionLoss":
-                self._connection.lose_connection()
+                self._connection.suspend()
+                self._connection.reconnect()
             elif message.error == "SessionExpired":
+                self._connection.suspend()
                 self._connection.expire_session()
+                self._connection.reconnect()
             elif message.error == TIMEOUT_ERROR:
                 next(
                     thread for thread in self._scheduler.threads if thread.name == message.value

@@ -6,18 +6,21 @@
 from __future__ import annotations
 
 import sys
+import traceback
 import uuid
 from collections import deque
 from contextlib import contextmanager
+from dataclasses import dataclass
 from itertools import count
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from greenlet import getcurrent, greenlet
 
 from zabcheck.checker import ContractError
+from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
     from types import FrameType
 
 T = TypeVar("T")
@@ -49,6 +52,29 @@ def locate_user_line(frame: FrameType | None) -> str:
     return locate_user_call(frame)[0]
 
 
+def is_user_frame(frame: FrameType) -> bool:
+    """Return whether a frame runs code other than that of kazoo, zabcheck and the standard library."""
+    package = frame.f_globals.get("__name__", "").partition(".")[0]
+    return package != "kazoo" and package not in LIBRARY_PACKAGES
+
+
+def select_own_line(lines: Iterable[tuple[FrameType, int]]) -> str:
+    """Return ``file:line`` of the first frame in user code, preferring code that is not an installed package."""
+    installed = ""
+    for frame, number in lines:
+        if is_user_frame(frame):
+            where = f"{frame.f_code.co_filename}:{number}"
+            if "site-packages" not in where and "dist-packages" not in where:
+                return where
+            installed = installed or where
+    return installed
+
+
+def locate_own_line(frame: FrameType | None) -> str:
+    """Return `select_own_line` for a stack, from the innermost frame; empty if the stack has no user code."""
+    return select_own_line(traceback.walk_stack(frame)) if frame else ""
+
+
 class ReplayFinished(BaseException):
     """Raised in blocked threads to unwind them when a replay is finished."""
 
@@ -66,19 +92,10 @@ class UnexplorableCode(BaseException):
 class ChoiceNeeded(BaseException):
     """Ends a replay at a call of `Scheduler.choose` for which it has no answer."""
 
-    def __init__(self, count: int) -> None:
+    def __init__(self, options: tuple[str, ...], subject: str) -> None:
         super().__init__()
-        self.count = count
-
-
-class WaitObserver(Protocol):
-    """A virtual clock, which the scheduler notifies of sleeps and timed waits."""
-
-    def begin_wait(self, seconds: float) -> object:
-        """Return a token, such as the deadline, for a wait that starts now."""
-
-    def end_wait(self, token: Any, timed_out: bool) -> None:  # noqa: FBT001 - a callback
-        """Advance the clock for the wait that has ended."""
+        self.options = options
+        self.subject = subject
 
 
 class StateHashable:
@@ -99,15 +116,37 @@ class CooperativeThread(StateHashable):
         self.has_timeout = False
         self.timed_out = False
         self.daemon = True
+        self.run_count = 0
+        # The exception that the thread was handling when it blocked. No frame refers to it.
+        self.handled_error: BaseException | None = None
 
     def list_state(self) -> list[Any]:
-        return [self.name, self.wake_condition, self.has_timeout, self.timed_out, self.daemon, self.greenlet]
+        waiting = [self.wake_condition, self.has_timeout, self.timed_out, self.handled_error]
+        return [self.name, self.daemon, *waiting, self.greenlet]
 
     def join(self, timeout: float | None = None) -> None:
         get_scheduler().wait(lambda: self.greenlet.dead, timeout)
 
     def is_alive(self) -> bool:
         return not self.greenlet.dead
+
+
+@dataclass(frozen=True)
+class Submission:
+    """The thread that submitted a request, or ``None`` for a state listener, and the line of user code."""
+
+    thread: CooperativeThread | None
+    run_count: int
+    where: str
+
+    @property
+    def is_latest_action(self) -> bool:
+        """True if the thread has not run again, so that it could still be about to submit the request."""
+        return bool(self.thread and self.thread.greenlet and self.thread.run_count == self.run_count)
+
+
+def _start_untracked_timer(seconds: float) -> tuple[float, Callable[[], object]]:
+    return seconds, lambda: None
 
 
 class Scheduler(StateHashable):
@@ -124,7 +163,8 @@ class Scheduler(StateHashable):
         # Fails the client: an assertion error in a callback, or an exception that ended a user's thread.
         self.user_error: BaseException | None = None
         self._shutdown_count = 0
-        self.clock: WaitObserver | None = None
+        # A virtual clock's hook: maps a timeout to its length in seconds and a function to call if it expires.
+        self.start_timer: Callable[[Any], tuple[float, Callable[[], object]]] = _start_untracked_timer
         # Per-replay objects of other modules. They are part of the state.
         self.extensions: dict[str, Any] = {}
         # Returns the index of the next recorded choice, or None if the replay has used all its answers.
@@ -139,7 +179,7 @@ class Scheduler(StateHashable):
             except ReplayFinished:
                 pass
             except Exception as error:  # noqa: BLE001 - Python would print it
-                self.on_swallowed_error(error)
+                self.on_uncaught_error(error)
             except BaseException as failure:  # noqa: BLE001 - raised again in switch_to()
                 self.fatal_error = failure
 
@@ -149,13 +189,23 @@ class Scheduler(StateHashable):
         self.threads.append(thread := CooperativeThread(name, run, self._hub))
         return thread
 
+    def on_uncaught_error(self, error: BaseException) -> None:
+        """Fail the client for an exception that ends a thread or callback, unless a fault explains it."""
+        if self.user_error is None and find_expected_cause(error) is None:
+            self.user_error = error
+
     def on_swallowed_error(self, error: BaseException | None) -> None:
-        """Handle an exception that Python would print or kazoo would log: keep it only if it is a failed assertion."""
-        if isinstance(error, AssertionError):
-            self.user_error = self.user_error or error
+        """Handle a logged exception. One that the client's own code has caught counts only if it is an assertion."""
+        if error is not None and (isinstance(error, AssertionError) or is_swallowed_by_kazoo(error)):
+            self.on_uncaught_error(error)
+
+    def record_submission(self) -> Submission:
+        """Return the origin of the request that the calling thread submits."""
+        thread = self._current
+        return Submission(thread, thread.run_count if thread else 0, locate_own_line(sys._getframe(1)))  # noqa: SLF001 - the caller
 
     def list_state(self) -> list[Any]:
-        return [self.uuid_count, self.clock, self.extensions, *self.list_live()]
+        return [self.uuid_count, self.extensions, *self.list_live()]
 
     def list_live(self) -> list[CooperativeThread]:
         """Return the threads that have not ended."""
@@ -168,6 +218,7 @@ class Scheduler(StateHashable):
     def switch_to(self, thread: CooperativeThread) -> None:
         """Run ``thread`` until it blocks or ends."""
         self._current = thread
+        thread.run_count += 1
         thread.greenlet.switch()
         self._current = None
         if self.fatal_error is not None:
@@ -178,32 +229,37 @@ class Scheduler(StateHashable):
         self.raise_if_shut_down()
         if until():
             return True
-        if timeout == 0:
-            return False
+        on_expiry = None
+        if timeout is not None:
+            timeout, on_expiry = self.start_timer(timeout)
+            if timeout <= 0:
+                return False
         thread = self._current
         if thread is None:
             raise UnexplorableCode(
                 "a connection state listener blocks, which would block kazoo's connection thread",
                 "start a thread from the listener, and block there",
             )
-        thread.wake_condition, thread.has_timeout = until, timeout is not None and timeout > 0
-        clock = self.clock if thread.has_timeout else None
-        token = clock.begin_wait(timeout or 0) if clock else None
+        thread.wake_condition, thread.has_timeout = until, timeout is not None
+        thread.handled_error = sys.exception()
         self._hub.switch()
         timed_out = thread.timed_out
         thread.has_timeout = thread.timed_out = False
         self.raise_if_shut_down()
-        if clock:
-            clock.end_wait(token, timed_out)
-        return bool(until())
+        if timed_out and on_expiry:
+            on_expiry()
+        return not timed_out and bool(until())
 
-    def choose(self, options: Sequence[T]) -> T:
-        """Return one of ``options``; the checker explores each. Their order must be deterministic."""
+    def choose(self, options: Sequence[T], subject: str = "") -> T:
+        """Return one of ``options``; the checker explores each. Their order must be deterministic.
+
+        With a ``subject``, traces show it, followed by the chosen option.
+        """
         self.raise_if_shut_down()
         index = self.read_choice() if len(options) > 1 else 0
         if index is not None:
             return options[index]
-        needed = ChoiceNeeded(len(options))
+        needed = ChoiceNeeded(tuple(map(str, options if subject else range(len(options)))), subject)
         if getcurrent() is not self._hub:
             # Raising in the thread would run the client's exception handlers.
             self.fatal_error = needed
@@ -213,8 +269,7 @@ class Scheduler(StateHashable):
 
     def sleep(self, seconds: float) -> None:
         """Sleep for an unknown time."""
-        if self.clock:
-            self.clock.end_wait(self.clock.begin_wait(seconds), True)  # noqa: FBT003
+        self.start_timer(seconds)[1]()
         self.yield_control()
 
     def yield_control(self) -> None:
@@ -288,7 +343,9 @@ class Lock:
         self._held = False
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002 - as Python's
-        if not get_scheduler().wait(lambda: not self._held, timeout if blocking else 0):
+        if not get_scheduler().wait(
+            lambda: not self._held, (None if timeout == -1 else timeout) if blocking else 0
+        ):
             return False
         self._held = True
         return True
@@ -371,11 +428,16 @@ class Condition:
     def wait(self, timeout: float | None = None) -> bool:
         """Release the lock, block until notified, and acquire the lock again."""
         self._waiting.append(woken := Event())
-        self.release()
+        depth = self._lock._count if isinstance(self._lock, RLock) else 1  # noqa: SLF001 - as Python's
+        for _ in range(depth):
+            self.release()
         try:
             return woken.wait(timeout)
         finally:
-            self.acquire()
+            if not woken.is_set():
+                self._waiting.remove(woken)
+            for _ in range(depth):
+                self.acquire()
 
     def wait_for(self, predicate: Callable[[], Any], timeout: float | None = None) -> Any:
         while not (result := predicate()) and self.wait(timeout):
