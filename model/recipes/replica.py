@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Answer, Cell, choose, require
 from zabcheck.model.recipes.requests import Event, Exists, GetChildren, Path
-from zabcheck.model.recipes.tree import Change, Nodes, changed, children, find, parent
+from zabcheck.model.recipes.tree import Change, Nodes, Query, changed, children, find, parent
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -91,6 +91,8 @@ Response = tuple[Answer, tuple[Event, ...]]  # an answer, and the watch events d
 
 def answer_read(nodes: Nodes, request: Any) -> Answer:
     """Evaluate a read request on a set of nodes."""
+    if isinstance(request, Query):
+        return request.evaluate(nodes)
     node = find(nodes, request.path)
     if isinstance(request, Exists):
         return Answer(node)

@@ -37,12 +37,46 @@ class Tree:
     ever: frozenset[Path] | None = None
     """Every path ever created, or ``None`` if the model does not record them."""
 
+    def stamp(self, effects: tuple[Effect, ...]) -> tuple[Tree, tuple[Effect, ...]]:
+        """Update the metadata for ``effects``, which were just applied. Return the tree and the extended effects."""
+        return self, effects
+
+    def commit(self) -> Tree:
+        """Return the tree after the end of the current transaction."""
+        return self
+
+
+@dataclass(frozen=True)
+class MetadataUpdate:
+    """The new value of a node whose ACL or ``Stat`` has changed. It triggers no watch."""
+
+    node: Node
+
+
+Effect = Node | Path | MetadataUpdate
+
+
+class Operation:
+    """A write that defines its own semantics."""
+
+    def execute(self, tree: Tree, session: Any) -> tuple[Tree, Any, tuple[Effect, ...]]:
+        """Return the new tree, the response and the effects, or raise `Refused`."""
+        raise NotImplementedError
+
+
+class Query:
+    """A read that defines its own semantics."""
+
+    def evaluate(self, nodes: Nodes) -> Answer:
+        """Return the response of a server that has ``nodes``."""
+        raise NotImplementedError
+
 
 @dataclass(frozen=True)
 class Change:
     """A transaction that servers apply. ``answer`` is set only in the copy for the requesting client."""
 
-    effects: tuple[Node | Path, ...] = ()
+    effects: tuple[Effect, ...] = ()
     """In order: the new value of each created or updated node, and the path of each deleted node."""
     ended: Any = None
     """The session that this transaction closes."""
@@ -61,6 +95,7 @@ class Change:
             if isinstance(effect, Node)
             else (effect, "deleted")
             for effect in self.effects
+            if not isinstance(effect, MetadataUpdate)
         )
 
     @property
@@ -99,6 +134,8 @@ def changed(nodes: Nodes, change: Change) -> Nodes:
     for effect in change.effects:
         if isinstance(effect, Node):
             after[effect.path] = effect
+        elif isinstance(effect, MetadataUpdate):
+            after[effect.node.path] = effect.node
         else:
             del after[effect]
     return frozenset(after.values())
@@ -110,26 +147,30 @@ class Refused(Exception):  # noqa: N818 - an answer, not a fault
 
 def prepare_write(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
     """Return the tree after a write, and the transaction with its response (``PrepRequestProcessor``)."""
-    requests = (
-        request.requests if isinstance(request, Multi) else () if isinstance(request, Sync) else (request,)
-    )
-    after, effects, answers = tree, [], []
+    requests = request.requests if isinstance(request, Multi) else (request,)
+    effects: list[Effect] = []
+    after, answers = tree, []
     try:
         for operation in requests:
-            after, answer, effect = _execute_operation(after, session, operation)
+            if isinstance(operation, Operation):
+                after, answer, more = operation.execute(after, session)
+            else:
+                after, answer, effect = execute_operation(after, session, operation)
+                more = () if effect is None else (effect,)
             answers.append(answer)
-            if effect is not None:
-                effects.append(effect)
+            effects += more
     except Refused as error:
         return tree, Change(answer=Answer(len(answers) or None, error=str(error)))
     if any(number < 0 for _, number in after.created):
         after = replace(after, created=frozenset((path, n if n >= 0 else LAST) for path, n in after.created))
-    value = tuple(answers) if isinstance(request, Multi) else answers[0] if answers else None
-    return after, Change(tuple(effects), answer=Answer(value))
+    value = tuple(answers) if isinstance(request, Multi) else answers[0]
+    return after.commit(), Change(tuple(effects), answer=Answer(value))
 
 
-def _execute_operation(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Path | None]:
+def execute_operation(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Path | None]:
     """Return the new tree, the response and the effect of a single write or check, or raise `Refused`."""
+    if isinstance(request, Sync):
+        return tree, None, None
     if isinstance(request, Create):
         return _execute_create(tree, session, request)
     node = find(tree.nodes, request.path)
@@ -167,14 +208,15 @@ def _execute_create(tree: Tree, session: Any, request: Create) -> tuple[Tree, An
         (parent_path, -LAST - 1 if number == LAST else number + 1)
     }
     ever = None if tree.ever is None else tree.ever | {path}
-    return Tree(tree.nodes | {node}, created, ever), path, node
+    return replace(tree, nodes=tree.nodes | {node}, created=created, ever=ever), path, node
 
 
 def close_session(tree: Tree, session: Any) -> tuple[Tree, Change]:
     """Delete a session's ephemeral nodes. Return the new tree and the transaction."""
     gone = frozenset(node for node in tree.nodes if node.owner == session)
     paths = sorted((node.path for node in gone), key=str)
-    return replace(tree, nodes=tree.nodes - gone), Change(tuple(paths), ended=session)
+    after, effects = replace(tree, nodes=tree.nodes - gone).stamp(tuple(paths))
+    return after.commit(), Change(effects, ended=session)
 
 
 def _peek_transaction(tree: Tree, session: Any, request: Any) -> Change:

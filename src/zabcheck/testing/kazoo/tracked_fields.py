@@ -1,0 +1,117 @@
+"""Finds the ``Stat`` fields that client code may read, so that the model tracks only those.
+
+The search follows names through the code, so it can miss a field. That is sound: using an untracked field is refused.
+"""
+
+from __future__ import annotations
+
+import sys
+from functools import partial
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.model.recipes.znodes import OPTIONAL_FIELDS, TIME_FIELDS, build_empty_tree
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.model.recipes.tree import Tree
+
+# The fields behind each attribute of kazoo's ZnodeStat, and those that kazoo's recipes read.
+_FIELDS_BY_NAME: dict[str, set[str]] = {
+    **{name: {name} for name in OPTIONAL_FIELDS},
+    "creation_transaction_id": {"czxid"},
+    "last_modified_transaction_id": {"mzxid"},
+    "created": {"ctime"},
+    "last_modified": {"mtime"},
+    "children_version": {"cversion"},
+    "children_count": {"numChildren"},
+    "DataWatch": {"mzxid"},
+    "TreeCache": {"mzxid"},
+}
+# kazoo's queues read numChildren only in __len__.
+_QUEUE_NAMES = {"Queue", "LockingQueue"}
+
+_SKIPPED_PACKAGES = {"kazoo", "zabcheck", *sys.stdlib_module_names}
+
+# The milliseconds between transactions: they share a timestamp, or are a day apart.
+CLOCK_STEPS = (86_400_000, 0)
+
+
+def build_empty_trees(tracked: frozenset[str]) -> list[Tree]:
+    """Return the empty trees from which to start: one for each speed of the leader's clock that code can observe."""
+    return [build_empty_tree(tracked, step) for step in (CLOCK_STEPS if tracked & TIME_FIELDS else (0,))]
+
+
+def find_tracked_fields(*functions: object) -> frozenset[str]:
+    """Return the fields that are named in ``functions`` or in the application code that they refer to."""
+    names: set[str] = set()
+    seen: dict[int, object] = {}
+    worklist = list(functions)
+    while worklist:
+        value = worklist.pop()
+        if id(value) in seen:
+            continue
+        seen[id(value)] = value
+        kind = type(value)  # isinstance() would run the code of proxy objects
+        if kind is FunctionType:
+            worklist += _scan_function(value, names)
+        elif issubclass(kind, type):
+            if _is_application_code(value):
+                worklist += [*vars(value).values(), *value.__bases__]  # type: ignore[attr-defined] # a class
+            else:
+                names.add(value.__name__)  # type: ignore[attr-defined] # a recipe, under any alias
+        else:
+            worklist += _list_wrapped(value)
+    fields = {field for name in names & _FIELDS_BY_NAME.keys() for field in _FIELDS_BY_NAME[name]}
+    return frozenset(fields | ({"numChildren"} if names & _QUEUE_NAMES and "len" in names else set()))
+
+
+def _is_application_code(value: Any) -> bool:
+    return str(getattr(value, "__module__", "")).partition(".")[0] not in _SKIPPED_PACKAGES
+
+
+def _list_wrapped(value: Any) -> list[Any]:
+    """Return the functions and classes through which an object of another kind can run code."""
+    kind = type(value)
+    if kind in (MethodType, staticmethod, classmethod):
+        return [value.__func__]
+    if kind is property:
+        return [value.fget, value.fset]
+    if kind is partial:
+        return [value.func, *value.args]
+    return [kind] if _is_application_code(kind) else []
+
+
+def _scan_function(function: Any, names: set[str]) -> list[Any]:
+    """Add the names in a function to ``names``, and return the objects that it refers to."""
+    found = [vars(function).get("__wrapped__"), *(function.__defaults__ or ())]
+    for cell in function.__closure__ or ():
+        try:
+            found.append(cell.cell_contents)
+        except ValueError:  # not yet assigned
+            continue
+    if not _is_application_code(function):
+        return found
+    own = set(_iterate_names(function.__code__))
+    names |= own
+    found += [function.__globals__.get(name) for name in own]
+    found += [sys.modules.get(name) for name in own]  # imported inside the function
+    modules = set()
+    for value in found:  # grows, for a chain such as package.module.function
+        if type(value) is ModuleType and value not in modules:
+            modules.add(value)
+            if value.__name__.partition(".")[0] not in _SKIPPED_PACKAGES:
+                found += [vars(value).get(name) for name in own]  # noqa: B909 - see above
+    return found
+
+
+def _iterate_names(code: CodeType) -> Iterator[str]:
+    """Yield the attribute and global names in ``code``, and the field names that it may pass to `getattr`."""
+    yield from code.co_names
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _iterate_names(constant)
+        else:
+            parts = constant if isinstance(constant, tuple) else (constant,)
+            yield from (part for part in parts if isinstance(part, str) and part in OPTIONAL_FIELDS)
