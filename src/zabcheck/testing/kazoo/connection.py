@@ -7,52 +7,67 @@ connection is lost, kazoo drops all watches and calls them with an event of type
 from __future__ import annotations
 
 import struct
-import zlib
+import sys
+from base64 import b64encode
 from collections import defaultdict
+from contextlib import contextmanager
+from hashlib import sha1
 from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
 from kazoo.client import KazooClient
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.protocol import serialization as wire
-from kazoo.protocol.states import KeeperState, ZnodeStat
+from kazoo.protocol.connection import ConnectionHandler
+from kazoo.protocol.states import KeeperState
 
-from zabcheck.model.recipes.requests import (
-    Check,
-    Create,
-    Delete,
-    Event,
-    Exists,
-    GetChildren,
-    GetData,
-    Multi,
-    Node,
-    SetData,
-    Sync,
-)
+from zabcheck.model.recipes.requests import Event, Node
+from zabcheck.model.recipes.znodes import CloseSession, CreateZnode
+from zabcheck.testing.kazoo.children import list_orders
 from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE
-from zabcheck.testing.kazoo.scheduler import Queue, Scheduler, StateHashable, Submission, UnexplorableCode
+from zabcheck.testing.kazoo.scheduler import (
+    Scheduler,
+    StateHashable,
+    Submission,
+    UnexplorableCode,
+    get_scheduler,
+)
+from zabcheck.testing.kazoo.stat import SessionId, Stat, Unknown, build_stat, decode_data, encode_data
+from zabcheck.testing.kazoo.translation import (
+    KAZOO_ERRORS,
+    Caller,
+    Translation,
+    require_valid_size,
+    translate_request,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker import Answer
 
-KAZOO_ERRORS = {
-    "NoNode": exceptions.NoNodeError,
-    "NodeExists": exceptions.NodeExistsError,
-    "BadVersion": exceptions.BadVersionError,
-    "NotEmpty": exceptions.NotEmptyError,
-    "NoChildrenForEphemerals": exceptions.NoChildrenForEphemeralsError,
-}
+__all__ = [
+    "EVENT_TYPE_CODES",
+    "KAZOO_ERRORS",
+    "CooperativeHandler",
+    "ModelConnection",
+    "ModelSocket",
+    "OrderedSet",
+    "Stat",
+    "Translation",
+    "build_stat",
+    "decode_data",
+    "encode_data",
+    "translate_request",
+]
+
 # Watcher.Event.EventType
 EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 
-# kazoo sends this request before it creates a path. The reply never changes, so it is answered without a model step.
+# ensure_path() sends this request and only tests the reply for truth, so it is answered without a model step.
 ROOT_EXISTS = wire.Exists("/", None)
 
-# A model request, and the function that converts the model's answer to kazoo's result.
-Translation = tuple[Any, "Callable[[Any], Any]"]
+ONE_CLIENT_REMEDY = "use one KazooClient at a time: stop() one before you start the next, and check each as a client"
 
 
 class OrderedSet(list[Any]):
@@ -66,67 +81,168 @@ class OrderedSet(list[Any]):
         if item in self:
             self.remove(item)
 
+    def choose_order(self, subject: str) -> None:
+        """Let the checker choose the order of the callbacks, which in kazoo's sets depends on their addresses."""
+        names = [f"{n + 1} ({getattr(item, '__name__', type(item).__name__)})" for n, item in enumerate(self)]
+        orders = {", ".join(order): order for order in list_orders(names)}
+        self[:] = [self[names.index(name)] for name in orders[get_scheduler().choose(list(orders), subject)]]
+
 
 class CooperativeHandler(SequentialThreadingHandler):  # type: ignore[misc] # kazoo has no types
-    """kazoo's threading handler, with its completion and callback workers on the cooperative scheduler."""
-
-    queue_impl = Queue
+    """kazoo's threading handler, which spawns the scheduler's threads without a `threading.Thread` around them."""
 
     def __init__(self, scheduler: Scheduler) -> None:
         super().__init__()
         self.spawn = scheduler.spawn
-        self.sleep_func = scheduler.sleep
-        self._running = True
-        for queue in (self.completion_queue, self.callback_queue):
-            self._create_thread_worker(queue).wake_condition = queue.has_items
+
+
+class ModelSocket(ConnectionHandler):  # type: ignore[misc] # as above
+    """Replaces a client's connection thread and socket. It has no state of its own."""
+
+    def __init__(self, client: KazooClient) -> None:
+        replaced = client._connection
+        super().__init__(client, replaced.retry_sleeper, replaced.logger, replaced.sasl_options)
+        self._write_sock = self
+
+    def start(self) -> None:
+        get_scheduler().extensions[ModelConnection.__name__].attach(self.client)
+
+    def send(self, _wake: bytes) -> None:
+        """Submit the newest request in the client's queue. kazoo calls this to wake its connection thread."""
+        get_scheduler().extensions[ModelConnection.__name__].submit(self.client)
+
+    def stop(self, _timeout: float | None = None) -> bool:
+        """Wait for the session to close. kazoo joins its connection thread here, without a timeout."""
+        client = self.client
+        return get_scheduler().wait(lambda: client._state == KeeperState.CLOSED)
+
+    def close(self) -> None:
+        if self.client._state != KeeperState.CLOSED:
+            raise Exception("Cannot close connection until it is stopped")  # noqa: TRY002 - as kazoo
 
 
 class ModelConnection(StateHashable):
-    """A connected `KazooClient` whose socket is the model. ``requests`` are its outstanding requests, in order."""
+    """The connection of one model client. ``requests`` are its outstanding requests, in order.
+
+    It serves one `KazooClient` at a time: the one that is passed to the checked function, or the latest that the
+    function has started.
+    """
 
     def __init__(self, scheduler: Scheduler) -> None:
-        self.client = KazooClient(handler=CooperativeHandler(scheduler))
         self.requests: list[Any] = []
         self._reply_converters: list[Callable[[Any], Any]] = []
         self.submissions: list[Submission] = []  # one per outstanding request
         # The requests that threads were about to submit when the connection broke, each with its bookkeeping.
         self._unsent: list[tuple[Any, Any, Submission, Any]] = []
+        # The sessions that a client has left without closing them. They last until the leader expires them.
+        self.abandoned_sessions = 0
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
-        self.client._connection._write_sock = self
-        self.client._stopped.clear()
-        self.client.state_listeners = OrderedSet()
-        self._connect()
+        self._is_online = True
+        self._may_own_ephemerals = False
+        scheduler.extensions[ModelConnection.__name__] = self
+        self.client = KazooClient(handler=CooperativeHandler(scheduler))
+        self.client.start_async()
+
+    def list_state(self) -> list[Any]:
+        unsent = [(request, pending) for request, _, _, pending in self._unsent]
+        session = [self._session, self._is_online, self.abandoned_sessions]
+        return [self.client, self.requests, unsent, *session, self._may_own_ephemerals]
+
+    def attach(self, client: KazooClient) -> None:
+        """Start a session for ``client``, in place of a client that is stopped or has no state on the server.
+
+        This needs no model step: a session that starts later behaves like one that starts now and then pauses.
+        """
+        old = self.client
+        if old is not client and old._state != KeeperState.CLOSED:
+            watches = old._data_watchers or old._child_watchers or old.state_listeners
+            if self.requests or self._unsent or self._may_own_ephemerals or watches:
+                raise UnexplorableCode(
+                    "a KazooClient is started while another is in use, but each client of the model has one session",
+                    ONE_CLIENT_REMEDY,
+                )
+        _list_identities(client)
+        self.client = client
+        with self._enter_connection_thread():
+            self._set_session_state(KeeperState.CONNECTING)
+            if self._is_online:
+                self._connect()
+
+    @contextmanager
+    def _enter_connection_thread(self) -> Iterator[None]:
+        """Run state listeners as kazoo's connection thread would, although a client thread has caused the change."""
+        thread, self._scheduler._current = self._scheduler._current, None
+        try:
+            yield
+        finally:
+            self._scheduler._current = thread
 
     def _connect(self) -> None:
-        """Start a new session."""
+        """Start a new session, in which the queued requests are sent."""
         self._session += 1
-        self.client._session_id = self._session
-        self._set_session_state(KeeperState.CONNECTING)
+        self._may_own_ephemerals = False
+        self.client._session_id = SessionId(self._session)
+        self.client.last_zxid = Unknown("KazooClient.last_zxid")
+        self.requests[:] = [self._translate(request)[0] for request, _, _ in self.client._pending]
         self._set_session_state(KeeperState.CONNECTED)
 
     def _set_session_state(self, state: str) -> None:
         """Notify kazoo of a new session state. In any state but ``CONNECTED``, reset the watch tables."""
-        self.client._session_callback(state)
+        client = self.client
+        is_silent = state == KeeperState.CONNECTING and client._state != KeeperState.CONNECTED
+        # kazoo's own listeners only set flags and spawn threads, so their order is irrelevant.
+        modules = [str(getattr(listener, "__module__", "")) for listener in client.state_listeners]
+        if not is_silent and sum(not module.startswith("kazoo.") for module in modules) > 1:
+            client.state_listeners.choose_order("calls its state listeners in the order")
+        client._session_callback(state)
         if state != KeeperState.CONNECTED:
-            self.client._data_watchers = defaultdict(OrderedSet)
-            self.client._child_watchers = defaultdict(OrderedSet)
+            client._data_watchers = defaultdict(OrderedSet)
+            client._child_watchers = defaultdict(OrderedSet)
 
-    def list_state(self) -> list[Any]:
-        return [self.client, self.requests, [(request, pending) for request, _, _, pending in self._unsent]]
-
-    def send(self, _wake: bytes) -> None:
-        """Move a request from kazoo's queue to the outstanding ones. kazoo calls this to wake its connection thread."""
+    def submit(self, client: KazooClient) -> None:
+        """Move the newest request in the queue of ``client`` to the outstanding ones."""
         self._scheduler.raise_if_shut_down()
-        request, result = self.client._queue.popleft()
-        if isinstance(request, wire.Exists) and request == ROOT_EXISTS:
+        is_close = isinstance(client._queue[-1][0], wire.Close)
+        if client._stopped.is_set() and not is_close:
+            return  # kazoo fails the request when the session closes
+        request, result = client._queue.pop()
+        if is_close and (client is not self.client or client._state != KeeperState.CONNECTED):
+            with self._enter_connection_thread():
+                if client is not self.client:
+                    client._session_callback(KeeperState.CLOSED)
+                elif client._state != KeeperState.CLOSED:
+                    self._abandon_session()
+        elif client is not self.client:
+            raise UnexplorableCode(
+                "a KazooClient is used after another was started, but each client of the model has one session",
+                ONE_CLIENT_REMEDY,
+            )
+        elif isinstance(request, wire.Exists) and request == ROOT_EXISTS and _is_ensuring_path():
             result.set(build_stat(Node("")))
-            return
-        model_request, reply = translate_request(request)
-        self.requests.append(model_request)
-        self._reply_converters.append(reply)
-        self.submissions.append(self._scheduler.record_submission())
-        self.client._pending.append((request, result, 0))
+        else:
+            model_request, reply = self._translate(request)
+            require_valid_size(request)
+            self.requests.append(model_request)
+            self._reply_converters.append(reply)
+            self.submissions.append(self._scheduler.record_submission())
+            client._pending.append((request, result, 0))
+
+    def _translate(self, request: Any) -> Translation:
+        client = self.client
+        is_external = bool(client._connection.sasl_options or client.certfile)
+        translation = translate_request(request, Caller(self._session, _list_identities(client), is_external))
+        operations = getattr(translation[0], "requests", translation[:1])
+        self._may_own_ephemerals |= any(isinstance(one, CreateZnode) and one.ephemeral for one in operations)
+        return translation
+
+    def _abandon_session(self) -> None:
+        """Close the client without telling the server."""
+        self.abandoned_sessions += self.client._session_id is not None
+        self.client._pending.extend(pending for *_, pending in self._unsent)
+        self._unsent.clear()
+        self._forget_requests()
+        self._set_session_state(KeeperState.CLOSED)
 
     def deliver_reply(self, answer: Answer) -> None:
         """Complete the oldest outstanding request with the model's ``answer``."""
@@ -134,25 +250,30 @@ class ModelConnection(StateHashable):
         self.submissions.pop(0)
         reply = self._reply_converters.pop(0)
         request, result, _ = self.client._pending[0]
-        error = (
-            KAZOO_ERRORS[answer.error].code
-            if answer.error and not isinstance(request, wire.Transaction)
-            else 0
-        )
-        if not error:
-            value = reply(answer)
-            request.deserialize = lambda *_: value  # there are no bytes to parse
-            if value is None:
-                error = exceptions.NoNodeError.code  # the wire form of a negative exists()
+        if isinstance(request, wire.Close):
+            self._set_session_state(KeeperState.CLOSED)
+            return
+        failed = answer.error and not isinstance(request, wire.Transaction)
+        value = KAZOO_ERRORS[answer.error]() if failed else reply(answer)
+        if value is None:
+            value = exceptions.NoNodeError()  # the wire form of a negative exists()
+        error = value.code if isinstance(value, exceptions.ZookeeperError) else 0
+        request.deserialize = lambda *_: value  # there are no bytes to parse
         self.client._connection._read_response(wire.ReplyHeader(0, 0, error), b"", 0)
         if result.exception is not None:
             setattr(result.exception, PATH_ATTRIBUTE, getattr(request, "path", ""))
 
     def deliver_event(self, event: Event) -> None:
         """Pass a watch event to kazoo."""
-        message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + wire.write_string(
-            str(event.path) or "/"
-        )
+        path = str(event.path) or "/"
+        tables = {
+            "children": [self.client._child_watchers],
+            "deleted": [self.client._data_watchers, self.client._child_watchers],
+        }.get(event.kind, [self.client._data_watchers])
+        for table in tables:
+            if len(table.get(path, ())) > 1:
+                table[path].choose_order(f"calls its watchers of {path} in the order")
+        message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + wire.write_string(path)
         self.client._connection._read_watch_event(message, 0)
 
     @property
@@ -165,11 +286,18 @@ class ModelConnection(StateHashable):
         for _ in range(unsent):
             entry = self.requests.pop(), self._reply_converters.pop(), self.submissions.pop()
             self._unsent.insert(0, (*entry, self.client._pending.pop()))
+        self._is_online = False
+        was_closing = CloseSession() in self.requests
         self._forget_requests()
-        self._set_session_state(KeeperState.CONNECTING)
+        if self.client._state != KeeperState.CLOSED:
+            self._set_session_state(KeeperState.CONNECTING)
+        if was_closing:
+            self._abandon_session()
 
     def expire_session(self) -> None:
         """Report the session of a suspended client as expired, which fails the requests queued since."""
+        if self.client._session_id is None:  # stopped, or started during the disconnection
+            return
         self._forget_requests()
         self._set_session_state(KeeperState.EXPIRED_SESSION)
         self.client._session_id = None
@@ -182,6 +310,13 @@ class ModelConnection(StateHashable):
 
     def reconnect(self) -> None:
         """Connect again, in a new session if the old one has expired, and submit the unsent requests."""
+        self._is_online = True
+        if self.client._state != KeeperState.CLOSED and _may_stop_reconnecting(self.client):
+            options = ("in time", "too late, after its connection_retry has given up")
+            if self._scheduler.choose(options, "could reach a server") == options[1]:
+                self._abandon_session()
+        if self.client._state == KeeperState.CLOSED:
+            return
         while self._unsent:
             request, reply, submission, pending = self._unsent.pop()
             self.requests.insert(0, request)
@@ -199,108 +334,29 @@ class ModelConnection(StateHashable):
         self.submissions.clear()
 
 
-class Stat(ZnodeStat):  # type: ignore[misc] # as above
-    """A node's ``Stat`` that rejects access to the fields which the model lacks: times, czxid and the child count."""
-
-    __slots__ = ()
-
-    @property
-    def ctime(self) -> int:
-        raise UnexplorableCode("Stat.ctime is not modeled", "compare znode versions instead")
-
-    @property
-    def mtime(self) -> int:
-        raise UnexplorableCode("Stat.mtime is not modeled", "compare znode versions instead")
-
-    @property
-    def czxid(self) -> int:
-        raise UnexplorableCode("Stat.czxid is not modeled", "use the number of a sequential znode instead")
-
-    @property
-    def numChildren(self) -> int:  # noqa: N802 - kazoo's name
-        raise UnexplorableCode(
-            "Stat.numChildren is not modeled", "use len(client.get_children(path)) instead"
-        )
+def _is_ensuring_path() -> bool:
+    """Return whether the request that is being submitted comes from ``ensure_path()``."""
+    frame: Any = sys._getframe(1)
+    while frame and frame.f_code.co_name != "exists_async":
+        frame = frame.f_back
+    return bool(frame and frame.f_back.f_code.co_name == "ensure_path_async")
 
 
-def build_stat(node: Node) -> Stat:
-    """Return a node's ``Stat``. The mzxid is a checksum: it changes with the node, but its order is meaningless."""
-    owner = int(node.owner.client.name[1:]) << 16 | node.owner.number if node.owner else 0
-    mzxid = zlib.crc32(repr((node.data, node.version, owner)).encode())
-    return Stat(0, mzxid, 0, 0, node.version, 0, 0, owner, len(encode_data(node)), 0, 0)
-
-
-def decode_data(content: bytes | None) -> str:
-    """Convert kazoo's bytes to the string that the model stores; `encode_data` is the inverse."""
-    return (content or b"").decode("utf-8", "surrogateescape")
-
-
-def encode_data(node: Node) -> bytes:
-    """Return a model node's data as bytes."""
-    return str.encode(node.data, "utf-8", "surrogateescape")
-
-
-def _to_model_path(path: str) -> str:
-    """Convert a kazoo path to the model's form, in which the root is the empty string."""
-    return "" if path == "/" else path
-
-
-def _list_child_names(answer: Answer) -> list[str]:
-    """Return the child names in an answer to ``GetChildren``, sorted. A real server guarantees no order."""
-    return sorted(str(path).rpartition("/")[2] for path in answer.value if path)
-
-
-def translate_request(request: Any) -> Translation:
-    """Return the model's request for a kazoo request, and the converter for its answer."""
-    match request:
-        case wire.Create(path=path, data=content, flags=flags) if flags < 4:
-            model_request = Create(
-                _to_model_path(path),
-                decode_data(content),
-                ephemeral=bool(flags & 1),
-                sequential=bool(flags & 2),
+def _list_identities(client: KazooClient) -> frozenset[tuple[str, str]]:
+    """Return the identities that a server derives from the client's credentials."""
+    identities = set()
+    for scheme, credential in client.auth_data:
+        if scheme != "digest":
+            raise UnexplorableCode(
+                f"authentication with the scheme '{scheme}' depends on the deployment and is not modeled",
+                "use the scheme digest, or no authentication",
             )
-            return model_request, lambda answer: answer.value
-        case wire.Delete(path=path, version=version):
-            return Delete(_to_model_path(path), version), lambda _: True
-        case wire.SetData(path=path, data=content, version=version):
-            new = decode_data(content)
-            return SetData(_to_model_path(path), new, version), lambda answer: build_stat(
-                Node(path, new, answer.value)
-            )
-        case wire.CheckVersion(path=path, version=version):
-            return Check(_to_model_path(path), version), lambda _: True
-        case wire.Sync(path=path):
-            return Sync(), lambda _: path
-        case wire.Exists(path=path, watcher=watcher):
-            return Exists(
-                _to_model_path(path), bool(watcher)
-            ), lambda answer: answer.value and build_stat(answer.value)
-        case wire.GetData(path=path, watcher=watcher):
-            return GetData(_to_model_path(path), bool(watcher)), lambda answer: (
-                encode_data(answer.value),
-                build_stat(answer.value),
-            )
-        case wire.GetChildren(path=path, watcher=watcher):
-            return GetChildren(_to_model_path(path), bool(watcher)), _list_child_names
-        case wire.Transaction(operations=operations):
-            parts = [translate_request(operation) for operation in operations]
-            return Multi(
-                tuple(model_request for model_request, _ in parts)
-            ), lambda answer: _convert_multi_results(parts, answer)
-    raise UnexplorableCode(f"the request {request} is not modeled", "remove the call from the checked code")
+        digest = b64encode(sha1(credential.encode(), usedforsecurity=False).digest()).decode()
+        identities.add((scheme, f"{credential.partition(':')[0]}:{digest}"))
+    return frozenset(identities)
 
 
-def _convert_multi_results(parts: list[Translation], answer: Answer) -> list[Any]:
-    """Return a transaction's results; if it was rejected, one error per operation, as in ``MultiResponse``."""
-    if not answer.error:
-        return [reply(type(answer)(value)) for value, (_, reply) in zip(answer.value, parts, strict=True)]
-    failed = answer.value or 0
-    return [
-        exceptions.RolledBackError()
-        if index < failed
-        else KAZOO_ERRORS[answer.error]()
-        if index == failed
-        else exceptions.RuntimeInconsistency()
-        for index in range(len(parts))
-    ]
+def _may_stop_reconnecting(client: KazooClient) -> bool:
+    """Return whether the client's ``connection_retry`` limits its attempts."""
+    retry = client._connection.retry_sleeper
+    return retry.max_tries not in (None, -1) or retry.deadline is not None

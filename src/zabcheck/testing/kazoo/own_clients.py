@@ -1,0 +1,75 @@
+"""Connects every `KazooClient` that the checked code creates to the model.
+
+kazoo's own `start`, `stop`, `close` and `restart` run, with the client's own class, handler and listeners. Only its
+``ConnectionHandler`` is replaced, including a subclass that the application has installed.
+"""
+
+from __future__ import annotations
+
+from functools import wraps
+from types import SimpleNamespace
+from typing import Any, NoReturn
+
+from kazoo.client import KazooClient
+from kazoo.handlers import threading as threading_handler
+from kazoo.handlers.threading import SequentialThreadingHandler
+
+from zabcheck.testing.kazoo.connection import ModelSocket, OrderedSet
+from zabcheck.testing.kazoo.scheduler import Event, Queue, UnexplorableCode, get_scheduler
+
+_initialize = KazooClient.__init__
+_start_async = KazooClient.start_async
+_create_thread_worker = SequentialThreadingHandler._create_thread_worker
+
+
+@wraps(_initialize)
+def _initialize_client(client: Any, *arguments: Any, **keywords: Any) -> None:
+    _initialize(client, *arguments, **keywords)
+    client.state_listeners = OrderedSet()
+    client._connection = ModelSocket(client)
+
+
+def _start_client(client: Any) -> Any:
+    """Replace `KazooClient.start_async`: refuse the options that the model lacks."""
+    if not isinstance(client.handler, SequentialThreadingHandler):
+        raise UnexplorableCode(
+            f"the handler {type(client.handler).__name__} is not supported",
+            "use kazoo's SequentialThreadingHandler, or a subclass",
+        )
+    if not (isinstance(client._live, Event) and isinstance(client.handler.callback_queue, Queue)):
+        raise UnexplorableCode(
+            "this KazooClient or its handler was created outside the checked function",
+            "create both inside the function, or use the client that is passed to it",
+        )
+    if client.read_only:
+        raise UnexplorableCode("read-only servers are not modeled", "pass read_only=False to KazooClient")
+    if client._stopped.is_set() and client._session_id is not None:
+        raise UnexplorableCode("resuming a session is not modeled", "pass no client_id to KazooClient")
+    if not isinstance(client._connection, ModelSocket):
+        client._connection = ModelSocket(client)
+    return _start_async(client)
+
+
+def _create_worker(handler: Any, queue: Queue) -> Any:
+    """Start one of the handler's workers as if it were already waiting, which saves a scheduling decision."""
+    worker = _create_thread_worker(handler, queue)
+    get_scheduler().threads[-1].wake_condition = queue.has_items
+    return worker
+
+
+def _refuse_command(*_: object, **__: object) -> NoReturn:
+    raise UnexplorableCode(
+        "four-letter commands, which command() and server_version() send, are not modeled",
+        "turn off the application's version check, or replace the method with a stub",
+    )
+
+
+PATCHES: list[tuple[Any, str, Any]] = [
+    (KazooClient, "__init__", _initialize_client),
+    (KazooClient, "start_async", _start_client),
+    (KazooClient, "command", _refuse_command),
+    (SequentialThreadingHandler, "queue_impl", Queue),
+    (SequentialThreadingHandler, "_create_thread_worker", _create_worker),
+    # A handler that is never stopped must not outlive its replay.
+    (threading_handler, "atexit", SimpleNamespace(register=lambda _: None, unregister=lambda _: None)),
+]
