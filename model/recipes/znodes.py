@@ -128,7 +128,9 @@ class StatTree(Tree):
                 if new != old:
                     nodes = nodes - {old} | {new}
                     stamped.append(MetadataUpdate(new))
-        is_stamped = self.is_stamped or bool(assigned & ZXID_FIELDS or (self.clock_step and assigned & TIME_FIELDS))
+        is_stamped = self.is_stamped or bool(
+            assigned & ZXID_FIELDS or (self.clock_step and assigned & TIME_FIELDS)
+        )
         return replace(self, nodes=nodes, is_stamped=is_stamped), tuple(stamped)
 
     def commit(self) -> Tree:

@@ -65,13 +65,13 @@ def test_a_multi_triggers_watches_in_operation_order(
     there: tuple[Node, ...], parts: tuple[Any, ...], events: list[str]
 ) -> None:
     nodes = frozenset({Node("/a"), *there})
-    _, change = prepare_write(Tree(nodes), None, Multi(parts))
+    change = replace(prepare_write(Tree(nodes), None, Multi(parts))[1], answer=None)
     server = Server(Replica(nodes, (change,), watches=frozenset({("data", "/a/x"), ("children", "/a")})))
     assert list_responses(server, GetChildren("/a"))[-1][1] == events
 
 
 def test_reconnecting_keeps_the_last_response_but_not_the_last_event() -> None:
-    _, change = prepare_write(Tree(frozenset({Node("/a")})), None, Create("/a/x"))
+    change = replace(prepare_write(Tree(frozenset({Node("/a")})), None, Create("/a/x"))[1], answer=None)
     server = Server(Replica(frozenset({Node("/a")}), (change,), watches=frozenset({("data", "/a/x")})))
     assert server.take_events(None) == (Event("created", "/a/x"),)
     assert list_responses(server, Exists("/a/x")) == [(Node("/a/x"), [])]

@@ -109,7 +109,8 @@ def _is_pure(key: Any) -> bool:
     """Return whether a sort key uses only string methods and conversions, so that the order of its calls is hidden."""
     if not isinstance(key, FunctionType):
         return key in (int, float, str, len) or (
-            isinstance(key, (MethodDescriptorType, BuiltinFunctionType)) and key is getattr(str, key.__name__, None)
+            isinstance(key, (MethodDescriptorType, BuiltinFunctionType))
+            and key is getattr(str, key.__name__, None)
         )
     names = key.__code__.co_names
     return not (key.__closure__ or key.__defaults__) and all(

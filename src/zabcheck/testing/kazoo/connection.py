@@ -67,7 +67,9 @@ EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 # ensure_path() sends this request and only tests the reply for truth, so it is answered without a model step.
 ROOT_EXISTS = wire.Exists("/", None)
 
-ONE_CLIENT_REMEDY = "use one KazooClient at a time: stop() one before you start the next, and check each as a client"
+ONE_CLIENT_REMEDY = (
+    "use one KazooClient at a time: stop() one before you start the next, and check each as a client"
+)
 
 
 class OrderedSet(list[Any]):
@@ -159,7 +161,7 @@ class ModelConnection(StateHashable):
             watches = old._data_watchers or old._child_watchers or old.state_listeners
             if self.requests or self._unsent or self._may_own_ephemerals or watches:
                 raise UnexplorableCode(
-                    "a KazooClient is started while another is in use, but each client of the model has one session",
+                    "a KazooClient is started while another is in use, but a client of the model has one session",
                     ONE_CLIENT_REMEDY,
                 )
         _list_identities(client)
@@ -215,7 +217,7 @@ class ModelConnection(StateHashable):
                     self._abandon_session()
         elif client is not self.client:
             raise UnexplorableCode(
-                "a KazooClient is used after another was started, but each client of the model has one session",
+                "a KazooClient is used after another was started, but a client of the model has one session",
                 ONE_CLIENT_REMEDY,
             )
         elif isinstance(request, wire.Exists) and request == ROOT_EXISTS and _is_ensuring_path():
@@ -282,7 +284,7 @@ class ModelConnection(StateHashable):
         return [submission.thread for _, _, submission, _ in self._unsent]
 
     def suspend(self, unsent: int = 0) -> None:
-        """Drop the connection. The outstanding requests fail, except the last ``unsent``, which were not yet submitted."""
+        """Drop the connection. The outstanding requests fail, except the last ``unsent``, not yet submitted."""
         for _ in range(unsent):
             entry = self.requests.pop(), self._reply_converters.pop(), self.submissions.pop()
             self._unsent.insert(0, (*entry, self.client._pending.pop()))

@@ -28,10 +28,11 @@ from zabcheck.model.recipes.narration import (
     format_request,
 )
 from zabcheck.model.recipes.replica import Replica, Server, answer_read
-from zabcheck.model.recipes.requests import READS, WRITES, Event, Node, Use
+from zabcheck.model.recipes.requests import READS, WRITES, Event, Use
 from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients, pairs
 from zabcheck.model.recipes.tree import Leader, Tree
 from zabcheck.testing.kazoo.process import TIMEOUT_ERROR, Idle, KazooProcess, Turn
+from zabcheck.testing.kazoo.tracked_fields import build_initial_trees, find_tracked_fields
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -63,7 +64,7 @@ def build_kazoo_model(
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, Bounds, MODEL_GLOSSARY)
     process = KazooProcess(work)
-    tree = Tree(frozenset({Node("")}))
+    tree = build_initial_trees(find_tracked_fields(work, before, after), lambda empty: empty)[0]
     if before:
         tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client)), Id("c0"), tree)
         if task.place != "returned":

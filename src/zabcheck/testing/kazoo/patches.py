@@ -21,10 +21,10 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
-from kazoo.client import KazooClient
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import RetryFailedError
 
+from zabcheck.testing.kazoo import children, own_clients
 from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, RLock, UnexplorableCode, get_scheduler
 
 if TYPE_CHECKING:
@@ -102,16 +102,6 @@ def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
     return stub
 
 
-def _start_client(client: Any, _start: Any = KazooClient.start_async) -> Any:
-    """Replace `KazooClient.start_async`: reject a client that the code created itself."""
-    if client.connected:
-        return _start(client)
-    raise UnexplorableCode(
-        "the checked code starts its own KazooClient, which is not supported",
-        "use the client that is passed to the function, for example by replacing the application's client factory",
-    )
-
-
 _CLOCK_FUNCTIONS = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
 _RANDOM_FUNCTIONS = (
     "random",
@@ -138,7 +128,6 @@ _PATCHES: list[tuple[Any, str, Any]] = [
     (uuid, "uuid4", lambda: get_scheduler().generate_uuid()),
     (logging.Logger, "isEnabledFor", lambda *_: False),
     (logging.Logger, "exception", lambda *_, **__: get_scheduler().on_swallowed_error(sys.exc_info()[1])),
-    (KazooClient, "start_async", _start_client),
     (
         builtins,
         "input",
@@ -163,6 +152,8 @@ _PATCHES: list[tuple[Any, str, Any]] = [
     (sys, "stderr", NullStream()),
     *((time, name, _make_nondeterminism_stub(f"time.{name}", 0)) for name in _CLOCK_FUNCTIONS),
     *((random, name, _make_nondeterminism_stub(f"random.{name}", 1)) for name in _RANDOM_FUNCTIONS),
+    *children.PATCHES,
+    *own_clients.PATCHES,
 ]
 
 

@@ -19,7 +19,20 @@ if TYPE_CHECKING:
 _ORDERINGS = ("lt", "le", "gt", "ge")
 _ARITHMETIC = tuple(
     f"__{side}{name}__"
-    for name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "divmod", "and", "or", "xor", "lshift", "rshift")
+    for name in (
+        "add",
+        "sub",
+        "mul",
+        "truediv",
+        "floordiv",
+        "mod",
+        "divmod",
+        "and",
+        "or",
+        "xor",
+        "lshift",
+        "rshift",
+    )
     for side in ("", "r")
 )
 _CONVERSIONS = ("bool", "int", "index", "float", "str", "format", "hash", "neg", "abs", "round", "eq", "ne")
@@ -36,7 +49,9 @@ class UntrackedFieldError(ContractError):
 
 def _refuse_untracked(fields: frozenset[str]) -> NoReturn:
     names = ", ".join(f"stat.{name}" for name in sorted(fields))
-    message = f"the code uses {names}, which the model tracks only if the checked code refers to the field by name"
+    message = (
+        f"the code uses {names}, which the model tracks only if the checked code refers to the field by name"
+    )
     remedy = f"add the line `lambda stat: ({names})` to the checked function"
     refusal = UnexplorableCode(message, remedy)
     refusal.error = error = UntrackedFieldError(message, where=refusal.error.where, remedy=remedy)

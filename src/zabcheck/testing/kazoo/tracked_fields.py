@@ -11,9 +11,10 @@ from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.recipes.znodes import OPTIONAL_FIELDS, TIME_FIELDS, build_empty_tree
+from zabcheck.testing.kazoo.stat import UntrackedFieldError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.model.recipes.tree import Tree
 
@@ -38,9 +39,26 @@ _SKIPPED_PACKAGES = {"kazoo", "zabcheck", *sys.stdlib_module_names}
 CLOCK_STEPS = (86_400_000, 0)
 
 
-def build_empty_trees(tracked: frozenset[str]) -> list[Tree]:
-    """Return the empty trees from which to start: one for each speed of the leader's clock that code can observe."""
-    return [build_empty_tree(tracked, step) for step in (CLOCK_STEPS if tracked & TIME_FIELDS else (0,))]
+def build_initial_trees(
+    tracked: frozenset[str],
+    set_up: Callable[[Tree], Tree],
+    try_out: Callable[[Tree], object] = lambda _: None,
+) -> list[Tree]:
+    """Return the result of ``set_up`` on an empty tree, for each speed of the leader's clock that code can observe.
+
+    ``try_out`` runs the checked code once. The fields that either function uses are added to ``tracked``.
+    """
+    while True:
+        steps = CLOCK_STEPS if tracked & TIME_FIELDS else (0,)
+        try:
+            trees = [set_up(build_empty_tree(tracked, step)) for step in steps]
+            try_out(trees[0])
+        except UntrackedFieldError as error:
+            if error.fields <= tracked:
+                raise
+            tracked |= error.fields
+        else:
+            return trees
 
 
 def find_tracked_fields(*functions: object) -> frozenset[str]:
@@ -102,7 +120,7 @@ def _scan_function(function: Any, names: set[str]) -> list[Any]:
         if type(value) is ModuleType and value not in modules:
             modules.add(value)
             if value.__name__.partition(".")[0] not in _SKIPPED_PACKAGES:
-                found += [vars(value).get(name) for name in own]  # noqa: B909 - see above
+                found += [vars(value).get(name) for name in own]
     return found
 
 

@@ -52,7 +52,7 @@ class Caller:
     """True if SASL or a TLS certificate may give the session an identity that depends on the server's settings."""
 
 
-def translate_request(request: Any, caller: Caller = Caller()) -> Translation:  # noqa: B008 - immutable
+def translate_request(request: Any, caller: Caller = Caller()) -> Translation:
     """Return the model's request for a kazoo request, and the converter for its answer."""
     who = caller.identities
     match request:
@@ -61,7 +61,9 @@ def translate_request(request: Any, caller: Caller = Caller()) -> Translation:  
         case wire.Delete(path=path, version=version):
             return znodes.DeleteZnode(_to_model_path(path), version, who), lambda _: True
         case wire.SetData(path=path, data=content, version=version):
-            return znodes.SetZnodeData(_to_model_path(path), decode_data(content), version, who), _convert_stat
+            return znodes.SetZnodeData(
+                _to_model_path(path), decode_data(content), version, who
+            ), _convert_stat
         case wire.CheckVersion(path=path, version=version):
             return znodes.CheckZnode(_to_model_path(path), version, who), lambda _: True
         case wire.Sync(path=path):
@@ -77,7 +79,9 @@ def translate_request(request: Any, caller: Caller = Caller()) -> Translation:  
         case wire.GetACL(path=path):
             return znodes.GetAcl(_to_model_path(path), identities=who), partial(_convert_acl, who)
         case wire.SetACL(path=path, acls=acl, version=version):
-            return znodes.SetAcl(_to_model_path(path), _to_model_acl(acl, caller), version, who), _convert_stat
+            return znodes.SetAcl(
+                _to_model_path(path), _to_model_acl(acl, caller), version, who
+            ), _convert_stat
         case wire.Auth():
             return znodes.Authenticate(""), lambda _: True
         case wire.Close():
@@ -168,7 +172,9 @@ def _convert_exists(identities: frozenset[znodes.Identity], answer: Answer) -> A
         scheduler, key = get_scheduler(), "exists() checks ACLs"
         if key not in scheduler.extensions:
             options = ("ignores ACLs", "needs the READ permission")
-            scheduler.extensions[key] = scheduler.choose(options, "uses a release in which exists()") == options[1]
+            scheduler.extensions[key] = (
+                scheduler.choose(options, "uses a release in which exists()") == options[1]
+            )
         if scheduler.extensions[key]:
             return exceptions.NoAuthError()
     return build_stat(answer.value)
@@ -176,7 +182,9 @@ def _convert_exists(identities: frozenset[znodes.Identity], answer: Answer) -> A
 
 def _convert_children(path: str, answer: Answer) -> Any:
     listing = answer.value if isinstance(answer.value, znodes.Listing) else None
-    names = [str(child).rpartition("/")[2] for child in (listing.children if listing else answer.value) if child]
+    names = [
+        str(child).rpartition("/")[2] for child in (listing.children if listing else answer.value) if child
+    ]
     result = ChildList(sorted([*names, "zookeeper"] if path == "/" else names), path)
     return (result, build_stat(listing.node)) if listing else result
 
