@@ -44,7 +44,7 @@ class ChildList(list[str], StateHashable):
         path, self._unordered_path = self._unordered_path, None
         if path is not None and len(self) > 1:
             orders = {", ".join(order): order for order in list_orders(list.copy(self))}
-            chosen = get_scheduler().choose(list(orders), f"gets the children of {path} in the order")
+            chosen = get_scheduler().choose(list(orders), f"the children of {path} are listed in the order")
             list.__setitem__(self, slice(None), orders[chosen])
 
     def has_unique_order(self, key: Any) -> bool:

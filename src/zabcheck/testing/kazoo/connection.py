@@ -136,8 +136,9 @@ class ModelConnection(StateHashable):
         self.submissions: list[Submission] = []  # one per outstanding request
         # The requests that threads were about to submit when the connection broke, each with its bookkeeping.
         self._unsent: list[tuple[Any, Any, Submission, Any]] = []
-        # The sessions that a client has left without closing them. They last until the leader expires them.
-        self.abandoned_sessions = 0
+        # True from when a disconnected client leaves its session open until the model reports that session as expired.
+        self.has_abandoned_session = False
+        self._is_expired = False
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
         self._is_online = True
@@ -148,7 +149,7 @@ class ModelConnection(StateHashable):
 
     def list_state(self) -> list[Any]:
         unsent = [(request, pending) for request, _, _, pending in self._unsent]
-        session = [self._session, self._is_online, self.abandoned_sessions]
+        session = [self._session, self._is_online, self._is_expired, self.has_abandoned_session]
         return [self.client, self.requests, unsent, *session, self._may_own_ephemerals]
 
     def attach(self, client: KazooClient) -> None:
@@ -196,7 +197,7 @@ class ModelConnection(StateHashable):
         # kazoo's own listeners only set flags and spawn threads, so their order is irrelevant.
         modules = [str(getattr(listener, "__module__", "")) for listener in client.state_listeners]
         if not is_silent and sum(not module.startswith("kazoo.") for module in modules) > 1:
-            client.state_listeners.choose_order("calls its state listeners in the order")
+            client.state_listeners.choose_order("the state listeners run in the order")
         client._session_callback(state)
         if state != KeeperState.CONNECTED:
             client._data_watchers = defaultdict(OrderedSet)
@@ -240,7 +241,8 @@ class ModelConnection(StateHashable):
 
     def _abandon_session(self) -> None:
         """Close the client without telling the server."""
-        self.abandoned_sessions += self.client._session_id is not None
+        self.has_abandoned_session |= self.client._session_id is not None
+        self._is_expired = False
         self.client._pending.extend(pending for *_, pending in self._unsent)
         self._unsent.clear()
         self._forget_requests()
@@ -274,7 +276,7 @@ class ModelConnection(StateHashable):
         }.get(event.kind, [self.client._data_watchers])
         for table in tables:
             if len(table.get(path, ())) > 1:
-                table[path].choose_order(f"calls its watchers of {path} in the order")
+                table[path].choose_order(f"the watchers of {path} run in the order")
         message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + wire.write_string(path)
         self.client._connection._read_watch_event(message, 0)
 
@@ -293,13 +295,15 @@ class ModelConnection(StateHashable):
         self._forget_requests()
         if self.client._state != KeeperState.CLOSED:
             self._set_session_state(KeeperState.CONNECTING)
-        if was_closing:
-            self._abandon_session()
+            if was_closing or _gives_up_reconnecting(self.client):
+                self._abandon_session()
 
     def expire_session(self) -> None:
         """Report the session of a suspended client as expired, which fails the requests queued since."""
+        self.has_abandoned_session = False
         if self.client._session_id is None:  # stopped, or started during the disconnection
             return
+        self._is_expired = True
         self._forget_requests()
         self._set_session_state(KeeperState.EXPIRED_SESSION)
         self.client._session_id = None
@@ -307,16 +311,13 @@ class ModelConnection(StateHashable):
 
     def reject_queued(self) -> None:
         """Fail the requests queued after an expiry, as kazoo does until it starts to connect again."""
-        self._forget_requests()
-        self.client._notify_pending(KeeperState.EXPIRED_SESSION)
+        if self._is_expired:
+            self._forget_requests()
+            self.client._notify_pending(KeeperState.EXPIRED_SESSION)
 
     def reconnect(self) -> None:
         """Connect again, in a new session if the old one has expired, and submit the unsent requests."""
-        self._is_online = True
-        if self.client._state != KeeperState.CLOSED and _may_stop_reconnecting(self.client):
-            options = ("in time", "too late, after its connection_retry has given up")
-            if self._scheduler.choose(options, "could reach a server") == options[1]:
-                self._abandon_session()
+        self._is_online, self._is_expired = True, False
         if self.client._state == KeeperState.CLOSED:
             return
         while self._unsent:
@@ -358,7 +359,10 @@ def _list_identities(client: KazooClient) -> frozenset[tuple[str, str]]:
     return frozenset(identities)
 
 
-def _may_stop_reconnecting(client: KazooClient) -> bool:
-    """Return whether the client's ``connection_retry`` limits its attempts."""
+def _gives_up_reconnecting(client: KazooClient) -> bool:
+    """Let the checker choose whether a client reaches no server within the limits of its ``connection_retry``."""
     retry = client._connection.retry_sleeper
-    return retry.max_tries not in (None, -1) or retry.deadline is not None
+    if retry.max_tries in (None, -1) and retry.deadline is None:
+        return False
+    options = ("suffices to reconnect", "is exhausted, which closes the client")
+    return get_scheduler().choose(options, "its connection_retry") == options[1]

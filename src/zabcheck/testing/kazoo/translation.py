@@ -173,7 +173,7 @@ def _convert_exists(identities: frozenset[znodes.Identity], answer: Answer) -> A
         if key not in scheduler.extensions:
             options = ("ignores ACLs", "needs the READ permission")
             scheduler.extensions[key] = (
-                scheduler.choose(options, "uses a release in which exists()") == options[1]
+                scheduler.choose(options, "in this ZooKeeper release, exists()") == options[1]
             )
         if scheduler.extensions[key]:
             return exceptions.NoAuthError()
