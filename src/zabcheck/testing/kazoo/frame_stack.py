@@ -21,12 +21,21 @@ if TYPE_CHECKING:
 
 CAN_READ_FRAMES = (
     sys.implementation.name == "cpython"
-    and (3, 11) <= sys.version_info[:2] <= (3, 13)
-    and object.__basicsize__ == 16  # 64-bit, and neither a debug nor a free-threaded build
+    and (3, 11) <= sys.version_info[:2] <= (3, 14)
+    and object.__basicsize__ == 16  # 64-bit, and not a free-threaded build
+    and not hasattr(sys, "gettotalrefcount")  # not a debug build
 )
 
-# Byte offsets of PyFrameObject.f_frame, and of stacktop and localsplus in _PyInterpreterFrame.
-F_FRAME, STACKTOP, LOCALSPLUS = 24, 64, 72
+# Since 3.14, the top of the stack is a pointer instead of an index, and the low bits of a slot are tags.
+HAS_STACK_REFERENCES = sys.version_info >= (3, 14)
+
+# Byte offsets of PyFrameObject.f_frame, and of stacktop (or stackpointer) and localsplus in _PyInterpreterFrame.
+F_FRAME, STACKTOP, LOCALSPLUS = 24, 64, 80 if HAS_STACK_REFERENCES else 72
+
+# Py_TAG_BITS, which is also the tag of an unboxed integer.
+TAG_BITS = 3
+
+CALL_OPS = ("PRECALL", "CALL", "CALL_KW", "CALL_FUNCTION_EX")
 
 
 def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
@@ -34,17 +43,39 @@ def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
     code = frame.f_code
     offsets, depths = _compute_stack_depths(code)
     offset = offsets[bisect_right(offsets, frame.f_lasti) - 1]
-    frame_address = ctypes.c_void_p.from_address(id(frame) + F_FRAME).value or 0
-    top = ctypes.c_int.from_address(frame_address + STACKTOP).value
+    frame_address = ctypes.c_size_t.from_address(id(frame) + F_FRAME).value
     first = len({*code.co_varnames, *code.co_cellvars}) + len(code.co_freevars)
+    if HAS_STACK_REFERENCES:
+        top = (ctypes.c_size_t.from_address(frame_address + STACKTOP).value - frame_address - LOCALSPLUS) // 8
+    else:
+        top = ctypes.c_int.from_address(frame_address + STACKTOP).value
     if top < 0:  # inside a call to a C function, whose arguments are still on the stack
         top = first + depths[offset]
-    addresses = (
-        ctypes.c_void_p.from_address(frame_address + LOCALSPLUS + 8 * n).value for n in range(first, top)
-    )
-    return offset, [
-        ctypes.cast(address, ctypes.py_object).value if address else None for address in addresses
-    ]
+    slots = (ctypes.c_size_t * top).from_address(frame_address + LOCALSPLUS)
+    return offset, [_decode_slot(bits) for bits in slots[first:]]
+
+
+def _decode_slot(bits: int) -> Any:
+    if bits & TAG_BITS == TAG_BITS:
+        return bits >> 2
+    address = bits & ~TAG_BITS
+    return ctypes.cast(address, ctypes.py_object).value if address else None
+
+
+@cache
+def find_call_operands(code: CodeType, offset: int) -> slice:
+    """Return the part of the stack that holds the callable and arguments of the call at ``offset``, if it is one.
+
+    A Python function's operands are popped before it runs, so they remain only during a call of C code.
+    """
+    offsets, depths = _compute_stack_depths(code)
+    names = {instruction.offset: instruction.opname for instruction in dis.get_instructions(code)}
+    if names[offset] not in CALL_OPS:
+        return slice(0)
+    after = offsets[offsets.index(offset) + 1 :]
+    if names[offset] == "PRECALL":
+        after = after[[names[one] for one in after].index("CALL") + 1 :]
+    return slice(depths[after[0]] - 1, None)
 
 
 @cache
@@ -68,7 +99,8 @@ def _compute_stack_depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
                 (instruction.argval, depth + dis.stack_effect(instruction.opcode, argument, jump=True))
             )
         if offset in next_offset and not instruction.opname.startswith(NO_FALLTHROUGH_OPS):
-            worklist.append(
-                (next_offset[offset], depth + dis.stack_effect(instruction.opcode, argument, jump=False))
-            )
+            effect = dis.stack_effect(instruction.opcode, argument, jump=False)
+            # Before 3.13, dis omits the value that is sent to a new generator.
+            is_start = instruction.opname == "RETURN_GENERATOR"
+            worklist.append((next_offset[offset], depth + (1 if is_start else effect)))
     return offsets, depths

@@ -1,46 +1,53 @@
 """Monkey patches that make client code deterministic while it is explored.
 
-`threading` is redirected to the cooperative scheduler and `uuid4` to a counter. Clocks, random numbers and I/O are
-rejected. kazoo and user code call these modules as usual, and need no changes.
+Threads, clocks and random numbers are redirected to the checker, logging is disabled, and I/O is rejected. kazoo and
+user code call these modules as usual, and need no changes.
 """
 
 from __future__ import annotations
 
+import _thread
+import atexit
 import builtins
+import ctypes
+import gc
+import importlib
 import io
 import logging
-import random
+import os
+import select
 import signal
 import socket
 import subprocess
 import sys
 import threading
-import time
-import uuid
+import warnings
 from contextlib import contextmanager
+from datetime import date, datetime
+from types import BuiltinFunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 
-from kazoo import exceptions
-from kazoo.handlers.threading import KazooTimeoutError
-from kazoo.retry import RetryFailedError
-
-from zabcheck.testing.kazoo import children, own_clients
-from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, RLock, UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash
+from zabcheck.testing.kazoo.environment import Environment, get_environment, use_environment
+from zabcheck.testing.kazoo.failures import EXPECTED_ERRORS as EXPECTED_ERRORS  # noqa: PLC0414 - its former home
+from zabcheck.testing.kazoo.module_state import ModuleState, is_untracked
+from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.snapshots import MISSING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import FrameType
 
-# Errors that a lost connection or a timeout explains. A client may end with one of them without failing the check.
-EXPECTED_ERRORS = (
-    exceptions.ConnectionLoss,
-    exceptions.SessionExpiredError,
-    exceptions.OperationTimeoutError,
-    exceptions.LockTimeout,
-    exceptions.CancelledError,
-    RetryFailedError,
-    KazooTimeoutError,
-)
+
+def list_assumptions() -> tuple[str, ...]:
+    """Return the assumptions about the Python environment under which a check passes."""
+    assumptions = (
+        "clients are separate processes on one host, and their clocks never go back",
+        "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
+    )
+    if state_hash.CAN_READ_FRAMES:
+        return assumptions
+    return *assumptions, "state merging is off on this Python interpreter, so polling loops cannot be checked"
 
 
 class NullStream(io.TextIOBase):
@@ -48,48 +55,6 @@ class NullStream(io.TextIOBase):
 
     def write(self, text: str) -> int:
         return len(text)
-
-
-def _start_thread(thread: Any) -> None:
-    """Replace `threading.Thread.start`: run the thread on the cooperative scheduler."""
-
-    def run() -> None:
-        try:
-            thread.run()
-        except EXPECTED_ERRORS:
-            pass
-        except Exception as error:  # noqa: BLE001 - reported as a failure of the client
-            get_scheduler().user_error = get_scheduler().user_error or error
-
-    thread.greenlet = get_scheduler().spawn(run)
-
-
-def _join_thread(thread: Any, timeout: float | None = None) -> None:
-    thread.greenlet.join(timeout)
-
-
-def _is_thread_alive(thread: Any) -> bool:
-    return hasattr(thread, "greenlet") and thread.greenlet.is_alive()
-
-
-def _sleep(_seconds: float) -> None:
-    """Replace `time.sleep`: yield to the other threads, whatever the duration."""
-    get_scheduler().yield_control()
-
-
-def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
-    """Return a replacement for a clock or random function. kazoo gets ``for_kazoo``; other callers fail."""
-
-    def stub(*_: Any, **__: Any) -> Any:
-        get_scheduler().raise_if_shut_down()
-        if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - the caller
-            return for_kazoo
-        raise UnexplorableCode(
-            f"{name}() is nondeterministic",
-            "replace clocks and random numbers with fixed values in the checked code",
-        )
-
-    return stub
 
 
 def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
@@ -102,59 +67,193 @@ def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
     return stub
 
 
-_CLOCK_FUNCTIONS = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
-_RANDOM_FUNCTIONS = (
-    "random",
-    "uniform",
-    "randint",
-    "randrange",
-    "choice",
-    "choices",
-    "sample",
-    "shuffle",
-    "getrandbits",
+def _do_nothing(*_: object, **__: object) -> None:
+    pass
+
+
+_reject_file_change = _make_forbidden_stub(
+    "a file cannot be changed during a check", "keep the data in a variable or a znode, or use a stub"
 )
 
-# (owner, attribute name, replacement)
-_PATCHES: list[tuple[Any, str, Any]] = [
-    (threading, "Lock", Lock),
-    (threading, "RLock", RLock),
-    (threading, "Condition", Condition),
-    (threading, "Event", Event),
-    (threading.Thread, "start", _start_thread),
-    (threading.Thread, "join", _join_thread),
-    (threading.Thread, "is_alive", _is_thread_alive),
-    (time, "sleep", _sleep),
-    (uuid, "uuid4", lambda: get_scheduler().generate_uuid()),
-    (logging.Logger, "isEnabledFor", lambda *_: False),
-    (logging.Logger, "exception", lambda *_, **__: get_scheduler().on_swallowed_error(sys.exc_info()[1])),
+
+def _open_file(file: Any, mode: str = "r", *arguments: Any, _open: Any = open, **keywords: Any) -> Any:
+    if set(mode) & set("wax+") and file != os.devnull:
+        _reject_file_change()
+    return _open(file, mode, *arguments, **keywords)
+
+
+def _open_descriptor(path: Any, flags: int, *arguments: Any, _open: Any = os.open, **keywords: Any) -> Any:
+    if flags & (os.O_WRONLY | os.O_RDWR | os.O_CREAT):
+        _reject_file_change()
+    return _open(path, flags, *arguments, **keywords)
+
+
+_IMPORT_SYSTEM: Any = importlib._bootstrap  # noqa: SLF001 - the only function that every import passes through
+
+
+def _import_module(name: str, importer: Any, _find_and_load: Any = _IMPORT_SYSTEM._find_and_load) -> Any:  # noqa: SLF001
+    """Import a module with the patches suspended, since it outlives the replay and must not keep a replacement."""
+    modules = get_environment().modules
+    if name in sys.modules and (is_untracked(name) or id(sys.modules[name]) in modules.paths):
+        return _find_and_load(name, importer)
+    with _installed.suspend(), modules.extend():
+        module = _find_and_load(name, importer)
+        if not is_untracked(name):
+            modules.add_module(name, module)
+        return module
+
+
+# (owner, attribute names, message, remedy)
+_FORBIDDEN: list[tuple[Any, str, str, str]] = [
+    (builtins, "input", "input() cannot be called during a check", "pass a fixed value instead"),
+    (sys, "exit", "sys.exit() cannot be called during a check", "return, or raise an exception"),
     (
-        builtins,
-        "input",
-        _make_forbidden_stub("input() cannot be called during a check", "pass a fixed value instead"),
+        os,
+        "_exit abort kill killpg",
+        "a process cannot be ended during a check",
+        "return, or raise an exception",
     ),
     (
-        sys,
-        "exit",
-        _make_forbidden_stub("sys.exit() cannot be called during a check", "return, or raise an exception"),
+        socket.socket,
+        "__init__",
+        "a socket cannot be opened during a check",
+        "replace network I/O with a stub",
+    ),
+    (
+        select,
+        "select poll epoll",
+        "I/O cannot be awaited during a check",
+        "wait on an event or a queue instead",
     ),
     (
         socket,
-        "socket",
-        _make_forbidden_stub("a socket cannot be opened during a check", "replace network I/O with a stub"),
+        "gethostbyname gethostbyname_ex gethostbyaddr",
+        "a host name cannot be resolved during a check",
+        "use a fixed address",
     ),
     (
-        subprocess,
-        "Popen",
-        _make_forbidden_stub("a subprocess cannot be started during a check", "replace the call with a stub"),
+        subprocess.Popen,
+        "__init__",
+        "a subprocess cannot be started during a check",
+        "replace the call with a stub",
     ),
+    (
+        os,
+        "system fork posix_spawn execv execve",
+        "a subprocess cannot be started during a check",
+        "replace the call with a stub",
+    ),
+    (
+        os,
+        "putenv unsetenv chdir",
+        "environment variables and the working directory cannot be changed during a check",
+        "set them at import",
+    ),
+    (signal, "alarm pause", "signals cannot be used during a check", "use a timed wait instead"),
+    (_thread, "start_new_thread", "_thread cannot be used during a check", "use threading.Thread instead"),
+]
+
+# (owner, attribute name, replacement)
+_PATCHES: list[tuple[Any, str, Any]] = [
+    *(
+        (owner, name, _make_forbidden_stub(message, remedy))
+        for owner, names, message, remedy in _FORBIDDEN
+        for name in names.split()
+        if hasattr(owner, name)
+    ),
+    *((owner, "open", _open_file) for owner in (builtins, io)),
+    (os, "open", _open_descriptor),
+    *(
+        (os, name, _reject_file_change)
+        for name in ("mkdir", "rmdir", "remove", "unlink", "rename", "replace", "link", "symlink", "truncate")
+    ),
+    (socket, "getaddrinfo", _make_forbidden_stub(*_FORBIDDEN[3][2:])),
+    (socket, "getfqdn", lambda name="": name or socket.gethostname()),
+    (os, "getpid", lambda: 1000 + get_scheduler().client_number),
+    # No signal arrives, and a client's process does not exit.
+    (signal, "signal", lambda *_: signal.SIG_DFL),
+    (atexit, "register", lambda function, *_, **__: function),
     (sys, "stdout", NullStream()),
     (sys, "stderr", NullStream()),
-    *((time, name, _make_nondeterminism_stub(f"time.{name}", 0)) for name in _CLOCK_FUNCTIONS),
-    *((random, name, _make_nondeterminism_stub(f"random.{name}", 1)) for name in _RANDOM_FUNCTIONS),
+    (warnings, "warn", _do_nothing),
+    # Loggers and handlers outlive the replay, so they keep their configuration and their real locks.
+    (logging.Logger, "isEnabledFor", lambda *_: False),
+    (logging.Logger, "exception", lambda *_, **__: get_scheduler().on_swallowed_error(sys.exc_info()[1])),
+    *((logging.Logger, name, _do_nothing) for name in ("addHandler", "removeHandler", "setLevel", "handle")),
+    (logging, "basicConfig", _do_nothing),
+    (logging.Handler, "createLock", lambda handler: setattr(handler, "lock", None)),
+    (logging.FileHandler, "_open", lambda _: NullStream()),
+    (_IMPORT_SYSTEM, "_find_and_load", _import_module),
+    *clock.PATCHES,
+    *concurrency.PATCHES,
+    *randomness.PATCHES,
     *children.PATCHES,
     *own_clients.PATCHES,
 ]
+
+
+def _set_attribute(owner: Any, name: str, value: Any) -> None:
+    """Set an attribute, or delete it if ``value`` is `MISSING`, even in the immutable classes of `datetime`."""
+    if owner is datetime or owner is date:
+        # Replacing the classes instead would break isinstance(), pickling and subclasses.
+        gc.get_referents(vars(owner))[0][name] = value
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
+    elif value is MISSING:
+        delattr(owner, name)
+    else:
+        setattr(owner, name, value)
+
+
+class _InstalledPatches:
+    """The values that the patches have replaced, while they are installed."""
+
+    def __init__(self) -> None:
+        self._originals: list[tuple[Any, str, Any]] = []
+
+    def install(self) -> None:
+        for owner, name, replacement in _PATCHES:
+            original = vars(owner).get(name, MISSING) if isinstance(owner, type) else getattr(owner, name)
+            self._originals.append((owner, name, original))
+            _set_attribute(owner, name, replacement)
+
+    def uninstall(self) -> None:
+        while self._originals:
+            _set_attribute(*self._originals.pop())
+
+    @contextmanager
+    def suspend(self) -> Iterator[None]:
+        """Remove the patches, and stop the timer of `limit_run_time`, for the duration of the block."""
+        self.uninstall()
+        timer = signal.setitimer(signal.ITIMER_REAL, 0)
+        try:
+            yield
+        finally:
+            signal.setitimer(signal.ITIMER_REAL, *timer)
+            self.install()
+
+
+_installed = _InstalledPatches()
+
+# Maps each patched function or class to its replacement, for the names that `from` imports have bound to it.
+_REPLACEMENTS = {
+    getattr(owner, name): replacement.__get__(None, owner) if isinstance(owner, type) else replacement
+    for owner, name, replacement in _PATCHES
+    if (not isinstance(owner, type) or owner in (datetime, date))
+    and callable(getattr(owner, name))
+    and not name.startswith("_")
+}
+
+
+def _find_replacement(value: Any) -> Any:
+    """Return the object that stands for ``value`` during a replay, or ``None`` if there is none."""
+    kind = type(value)
+    if kind in (type, BuiltinFunctionType, type(_find_replacement)) and value in _REPLACEMENTS:
+        return _REPLACEMENTS[value]
+    if kind in (BuiltinFunctionType, MethodType):
+        if (owner := concurrency.replace_native_object(value.__self__)) is not None:
+            return getattr(owner, value.__name__, None)
+        return None
+    return concurrency.replace_native_object(value)
 
 
 # Seconds that one replay may take. A typical replay takes a millisecond.
@@ -171,8 +270,7 @@ def limit_run_time() -> Iterator[None]:
     def on_timeout(_number: int, frame: FrameType | None) -> None:
         raise UnexplorableCode(
             f"the client ran for {RUN_TIMEOUT:.0f} seconds without a request or a wait",
-            "wait on a watch or an event instead of polling a flag, create locks and events inside the function, "
-            "and avoid thread pools",
+            "sleep or wait in every polling loop, and do not block in C extensions",
             frame,
         )
 
@@ -189,14 +287,13 @@ def limit_run_time() -> Iterator[None]:
 
 
 @contextmanager
-def apply_patches() -> Iterator[None]:
-    """Install the patches and the run time limit for the duration of the block."""
-    originals = [getattr(owner, name) for owner, name, _ in _PATCHES]
-    for owner, name, replacement in _PATCHES:
-        setattr(owner, name, replacement)
-    try:
-        with limit_run_time():
+def apply_patches(modules: ModuleState | None = None) -> Iterator[None]:
+    """Run the block as the current scheduler's client: with the patches, a time limit and its own module state."""
+    modules = modules or ModuleState()
+    get_scheduler().start_timer = clock.start_timer
+    with modules.isolate(_find_replacement), use_environment(Environment(modules)), limit_run_time():
+        try:
+            _installed.install()
             yield
-    finally:
-        for (owner, name, _), original in zip(_PATCHES, originals, strict=True):
-            setattr(owner, name, original)
+        finally:
+            _installed.uninstall()

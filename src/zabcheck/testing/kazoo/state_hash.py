@@ -6,34 +6,86 @@ that cannot be inspected, there is no hash, and the state is not merged with any
 
 from __future__ import annotations
 
+import random
 import re
-from collections import deque
+import sys
+import threading
+import weakref
+from collections import OrderedDict, defaultdict, deque
+from contextvars import ContextVar
+from datetime import date, time, timedelta, timezone
+from decimal import Decimal
 from enum import Enum
-from functools import cache, partial
+from fractions import Fraction
+from functools import lru_cache, partial
 from hashlib import blake2b
-from types import BuiltinFunctionType, CellType, FunctionType, GeneratorType, MethodType, ModuleType
+from io import BytesIO, StringIO
+from operator import attrgetter, itemgetter
+from pathlib import PurePath
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FunctionType,
+    GeneratorType,
+    MappingProxyType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+    TracebackType,
+)
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
-from greenlet import greenlet
+from greenlet import getcurrent, greenlet
 from kazoo.client import KazooClient
 from kazoo.protocol.connection import ConnectionHandler
 from kazoo.retry import KazooRetry
 
 from zabcheck.checker import Id
 from zabcheck.checker.dsl.live_variables import compute_live_variables
-from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, read_value_stack
-from zabcheck.testing.kazoo.scheduler import StateHashable
+from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, find_call_operands, read_value_stack
+from zabcheck.testing.kazoo.module_state import CACHED_FUNCTION, LOGGING_TYPES, list_cache_entries, list_slots
+from zabcheck.testing.kazoo.scheduler import StateHashable, get_scheduler
+from zabcheck.testing.kazoo.zone import Variable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
     from types import FrameType
 
 ATOMIC_TYPES = frozenset({type(None), bool, int, float, str, bytes, Id})
 METHOD_DESCRIPTOR = type(str.join)
-ITERATOR_TYPES = tuple(type(iter(kind())) for kind in (tuple, list, str, bytes, dict, set))
+_ITERABLES: tuple[Any, ...] = (
+    (),
+    [],
+    "",
+    "\u20ac",
+    b"",
+    {},
+    {}.values(),
+    {}.items(),
+    set(),
+    range(0),
+    deque(),
+)
+ITERATOR_TYPES = (*(type(iter(one)) for one in _ITERABLES), type(reversed([])), reversed, enumerate, zip)
+_VIEW_TYPES = (type({}.keys()), type({}.values()), type({}.items()))
+# Immutable values that their repr() determines.
+_VALUE_TYPES = (
+    range,
+    complex,
+    Decimal,
+    Fraction,
+    date,
+    time,
+    timedelta,
+    timezone,
+    PurePath,
+    itemgetter,
+    attrgetter,
+)
 
-# The attributes of a connected KazooClient that change.
+# The attributes of a connected KazooClient that kazoo changes.
 MUTABLE_CLIENT_ATTRIBUTES = (
     "_state",
     "state",
@@ -43,7 +95,12 @@ MUTABLE_CLIENT_ATTRIBUTES = (
     "_pending",
     "_session_id",
 )
-
+# The attributes of a KazooClient that are not hashed. So are its recipe constructors, such as `Lock`.
+IGNORED_CLIENT_ATTRIBUTES = frozenset({"_connection", "logger", "hosts"})
+_IGNORED_THREAD_ATTRIBUTES = frozenset(
+    {"_stderr", "_invoke_excepthook", "_handle", "_os_thread_handle", "_started", "_context"}
+)
+_IGNORED_CLASS_ATTRIBUTES = frozenset({"__dict__", "__weakref__", "_abc_impl"})
 
 C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
 # Py_TPFLAGS_HEAPTYPE, which is set for all classes defined in Python.
@@ -56,21 +113,57 @@ class OpaqueObject(Exception):  # noqa: N818 - not an error: it only disables st
 
 def hash_state(*roots: object) -> str | None:
     """Return a digest of ``roots`` and everything reachable from them, or ``None`` if part of that is opaque."""
+    environment = get_environment()
+    environment.forget_loop_states_after_write()
+    loops = sorted(environment.loop_states), environment.pending_writes
+    return _hash_graph((*roots, loops, environment.now), with_zone=True)
+
+
+def hash_running_state(label: str) -> str | None:
+    """Return a digest of the client's state as its running thread sees it, without the constraints on the clock."""
+    scheduler = get_scheduler()
+    if not CAN_READ_FRAMES or all(thread.greenlet is not getcurrent() for thread in scheduler.threads):
+        return None
+    frame: FrameType | None = sys._getframe(1)  # noqa: SLF001 - documented
+    while frame and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    return _hash_graph((label, _Stack(frame), scheduler), with_zone=False)
+
+
+def _hash_graph(roots: Iterable[object], *, with_zone: bool) -> str | None:
     if not CAN_READ_FRAMES:
         return None
-    serializer = _GraphSerializer()
+    environment = get_environment()
+    serializer = _GraphSerializer(environment.modules.paths)
     try:
-        serializer.add(roots)
-    except OpaqueObject:
+        serializer.add((*roots, environment.modules.list_changes(), environment.uuid_ranks))
+    except (OpaqueObject, RecursionError):
         return None
+    if with_zone and serializer.variables:
+        serializer.lines.append(environment.zone.project(serializer.variables))
     return blake2b("\n".join(serializer.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
 
-class _GraphSerializer:
-    """Serializes an object graph in preorder. Compound objects are numbered, which preserves aliasing and cycles."""
+class _Stack(StateHashable):
+    """The frames of the running thread, which its greenlet does not expose."""
 
-    def __init__(self) -> None:
+    def __init__(self, frame: FrameType | None) -> None:
+        self._frame = frame
+
+    def list_state(self) -> list[Any]:
+        return _list_frame_state(self._frame)
+
+
+class _GraphSerializer:
+    """Serializes an object graph in preorder. Compound objects are numbered, which preserves aliasing and cycles.
+
+    An object in ``paths`` is older than the replay, so only its path is written. `ModuleState` lists its changes.
+    """
+
+    def __init__(self, paths: dict[int, str]) -> None:
         self.lines: list[str] = []
+        self.variables: list[Variable] = []
+        self._paths = paths
         self._object_ids: dict[int, int] = {}
         # Temporary objects must stay alive while their id() is a key.
         self._keep_alive: list[object] = []
@@ -79,76 +172,147 @@ class _GraphSerializer:
         """Append the serialization of each object to ``lines``."""
         for obj in objects:
             kind = type(obj)
-            if kind in ATOMIC_TYPES or isinstance(obj, Enum):
+            if kind in ATOMIC_TYPES:
                 self.lines.append(repr(obj))
-            elif isinstance(obj, (type, ModuleType, METHOD_DESCRIPTOR)):
-                self.lines.append(f"{getattr(obj, '__module__', '')}.{obj.__name__}")
             elif id(obj) in self._object_ids:
                 self.lines.append(f"again {self._object_ids[id(obj)]}")
+            elif issubclass(kind, (type, ModuleType, METHOD_DESCRIPTOR)) and not self._is_new_class(obj):
+                name = getattr(obj, "__qualname__", obj.__name__)
+                self.lines.append(self._paths.get(id(obj)) or f"{getattr(obj, '__module__', '')}.{name}")
+            elif id(obj) in self._paths and kind is not tuple:
+                self.lines.append(self._paths[id(obj)])
             else:
                 self._object_ids[id(obj)] = len(self._object_ids)
                 self._keep_alive.append(obj)
-                children = _list_children(obj)
-                self.lines.append(f"{kind.__module__}.{kind.__qualname__} of {len(children)}")
+                name, list_children = _get_serialization(kind)
+                children = list_children(obj)
+                self.lines.append(f"{name} of {len(children)}")
+                if kind is Variable:
+                    self.variables.append(obj)
+                elif "<locals>" in name:
+                    self.add([kind])
                 self.add(children)
 
+    def _is_new_class(self, obj: Any) -> bool:
+        """Return whether ``obj`` is a class that was defined in this replay, whose attributes are therefore state."""
+        return isinstance(obj, type) and "<locals>" in obj.__qualname__ and id(obj) not in self._paths
 
-def _list_children(obj: Any) -> list[Any]:
-    """Return the references of ``obj`` on which future behaviour depends; raise `OpaqueObject` if they are hidden."""
-    children: list[Any]
-    match obj:
-        case StateHashable():
-            return obj.list_state()
-        case KazooClient():
-            return [getattr(obj, name) for name in MUTABLE_CLIENT_ATTRIBUTES]
-        case KazooRetry():
-            return [obj.max_tries, obj.max_tries and obj._attempts, obj.deadline, obj.interrupt]  # noqa: SLF001
-        case ConnectionHandler():
-            return []
-        case greenlet():
-            return _list_frame_state(obj.gr_frame)
-        case GeneratorType():
-            return _list_frame_state(obj.gi_frame)
-        case MethodType() | BuiltinFunctionType():
-            return [obj.__name__, obj.__self__]
-        case FunctionType():
-            code = obj.__code__
-            place = (obj.__module__, code.co_firstlineno, code.co_qualname)
-            return [place, obj.__closure__, obj.__defaults__, vars(obj)]
-        case CellType():
-            return [obj.cell_contents] if obj != CellType() else []
-        case partial():
-            return [obj.func, obj.args, obj.keywords]
-        case re.Pattern():
-            return [obj.pattern, obj.flags]
-        case UUID():
-            return [obj.int]
-        case list() | deque() | tuple():
-            children = list(obj)
-        case set() | frozenset():
-            children = sorted(obj, key=lambda member: getattr(member, "__qualname__", "") or str(member))
-        case dict():
-            children = [part for item in obj.items() for part in item]
-        case BaseException():
-            children = list(obj.args)
-        case _ if isinstance(obj, ITERATOR_TYPES):
-            return list(obj.__reduce__())
-        case _ if _is_dict_only(type(obj)):  # type: ignore[arg-type] # a type can be hashed
-            children = []
-        case _:
-            raise OpaqueObject
-    return [*children, *(part for item in sorted(getattr(obj, "__dict__", {}).items()) for part in item)]
+
+def _list_items(mapping: Any) -> list[Any]:
+    return [part for item in mapping.items() for part in item]
+
+
+def _list_attributes(obj: Any, ignored: frozenset[str] = frozenset()) -> list[Any]:
+    attributes = getattr(obj, "__dict__", {})
+    return [part for name in sorted(attributes) if name not in ignored for part in (name, attributes[name])]
+
+
+def _list_fields(obj: Any) -> list[Any]:
+    """Return the slots and the attributes of an instance."""
+    slots: list[Any] = []
+    for slot in list_slots(type(obj)):
+        try:
+            slots += slot.__name__, slot.__get__(obj)
+        except AttributeError:
+            continue
+    return slots + _list_attributes(obj)
+
+
+def _list_client_state(client: Any) -> list[Any]:
+    recipes = {name for name, value in vars(client).items() if type(value) is partial and name[0].isupper()}
+    return _list_attributes(client, IGNORED_CLIENT_ATTRIBUTES | recipes)
+
+
+def _list_retry_state(retry: Any) -> list[Any]:
+    """Omit the counters that cannot end the retries, so that unlimited retries reach no new states."""
+    ignored = {"_attempts"} if retry.max_tries in (None, -1) else set()
+    if retry.deadline is None:
+        ignored.add("_cur_delay")
+    return _list_attributes(retry, frozenset(ignored))
+
+
+def _list_function_state(function: Any) -> list[Any]:
+    code = function.__code__
+    place = f"{function.__module__} {code.co_firstlineno} {code.co_qualname}"
+    # Lambdas on one line differ only in their code.
+    body = (code.co_code, code.co_names, *(x for x in code.co_consts if type(x) in ATOMIC_TYPES))
+    defaults = function.__defaults__, function.__kwdefaults__
+    return [place, code.co_name == "<lambda>" and repr(body), function.__closure__, *defaults, vars(function)]
+
+
+def _list_greenlet_state(runner: Any) -> list[Any]:
+    if runner is get_environment().hub:
+        return [get_environment().hub_attributes]
+    context = sorted((runner.gr_context or {}).items(), key=lambda item: item[0].name)
+    return [*_list_frame_state(runner.gr_frame), *_list_attributes(runner), *context]
+
+
+def _list_members(members: Any) -> list[Any]:
+    ordered = sorted(members, key=lambda member: getattr(member, "__qualname__", "") or str(member))
+    return ordered + _list_fields(members)
+
+
+def _reject_opaque(_obj: Any) -> list[Any]:
+    raise OpaqueObject
+
+
+# (classes, a function that returns the references on which an instance's future behaviour depends), by priority
+_SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
+    (StateHashable, lambda obj: obj.list_state()),
+    ((Enum, *_VALUE_TYPES), lambda obj: [repr(obj)]),
+    (
+        type,
+        lambda kind: [kind.__qualname__, kind.__bases__, *_list_attributes(kind, _IGNORED_CLASS_ATTRIBUTES)],
+    ),
+    (KazooClient, _list_client_state),
+    (KazooRetry, _list_retry_state),
+    ((ConnectionHandler, Variable, TracebackType, *LOGGING_TYPES), lambda _: []),
+    (threading.Thread, lambda thread: _list_attributes(thread, _IGNORED_THREAD_ATTRIBUTES)),
+    (greenlet, _list_greenlet_state),
+    (GeneratorType, lambda generator: [] if generator.gi_running else _list_frame_state(generator.gi_frame)),
+    (MethodType, lambda method: [getattr(method, "__qualname__", ""), method.__self__]),
+    (BuiltinFunctionType, lambda function: [function.__name__, function.__self__]),
+    (FunctionType, _list_function_state),
+    (CACHED_FUNCTION, list_cache_entries),
+    ((staticmethod, classmethod), lambda method: [method.__func__]),
+    (property, lambda accessors: [accessors.fget, accessors.fset, accessors.fdel]),
+    (CellType, lambda cell: [cell.cell_contents] if cell != CellType() else []),
+    (partial, lambda call: [call.func, call.args, call.keywords]),
+    (weakref.ref, lambda reference: [reference()]),
+    (ContextVar, lambda variable: [variable.name]),
+    (re.Pattern, lambda pattern: [pattern.pattern, pattern.flags]),
+    (re.Match, lambda match: [match.re, match.string, match.regs]),
+    (UUID, lambda value: [value.int]),
+    (random.Random, lambda generator: [repr(random.Random.getstate(generator))]),
+    ((StringIO, BytesIO), lambda stream: [] if stream.closed else [stream.getvalue(), stream.tell()]),
+    (deque, lambda items: [items.maxlen, *items, *_list_fields(items)]),
+    ((list, tuple, bytearray, *_VIEW_TYPES), lambda items: [*items, *_list_fields(items)]),
+    ((set, frozenset), _list_members),
+    (defaultdict, lambda mapping: [mapping.default_factory, *_list_items(mapping), *_list_fields(mapping)]),
+    ((dict, OrderedDict, MappingProxyType), lambda mapping: _list_items(mapping) + _list_fields(mapping)),
+    (BaseException, lambda error: [error.args, error.__cause__, *_list_fields(error)]),
+    (ITERATOR_TYPES, lambda iterator: list(iterator.__reduce__())),
+    (SimpleNamespace, _list_fields),
+    *(
+        (base, lambda obj, base=base: [base.__repr__(obj), *_list_fields(obj)])
+        for base in (int, float, str, bytes)
+    ),  # type: ignore[misc]
+]
+
+
+@lru_cache(maxsize=4096)  # bounded, because a replay may define classes
+def _get_serialization(kind: type) -> tuple[str, Callable[[Any], list[Any]]]:
+    """Return the name of a class and the function that lists an instance's references or raises `OpaqueObject`."""
+    name = f"{kind.__module__}.{kind.__qualname__}"
+    for classes, list_children in _SERIALIZATIONS:
+        if issubclass(kind, classes):
+            return name, list_children
+    has_c_fields = kind.__basicsize__ > _DictOnly.__basicsize__ + 8 * len(list_slots(kind))
+    return name, _reject_opaque if has_c_fields else _list_fields
 
 
 class _DictOnly:
     """A class whose instances have only a ``__dict__``: the reference for instance sizes."""
-
-
-@cache
-def _is_dict_only(kind: type) -> bool:
-    """Return whether instances keep all their data in ``__dict__``, without slots or C fields."""
-    slots = any(vars(base).get("__slots__") for base in kind.__mro__)
-    return not slots and kind.__basicsize__ <= _DictOnly.__basicsize__
 
 
 def _list_frame_state(frame: FrameType | None) -> list[Any]:
@@ -159,7 +323,7 @@ def _list_frame_state(frame: FrameType | None) -> list[Any]:
         if state and any(
             isinstance(value, C_FUNCTION_TYPES)
             or (isinstance(value, type) and not value.__flags__ & HEAP_TYPE_FLAG)
-            for value in stack
+            for value in stack[find_call_operands(frame.f_code, offset)]
         ):
             raise OpaqueObject  # a C caller, such as sorted(), hides its progress
         live = compute_live_variables(frame.f_code)[offset]

@@ -1,0 +1,157 @@
+"""Replacements for `uuid` and `random`, whose results are explored."""
+
+from __future__ import annotations
+
+import os
+import random
+import sys
+import uuid
+from fractions import Fraction
+from hashlib import blake2b
+from pathlib import Path
+from typing import Any
+
+from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler, locate_user_line
+from zabcheck.testing.kazoo.symbolic import RANDOM, SymbolicFloat
+
+# The most outcomes of one random draw that are explored.
+MAX_OUTCOMES = 16
+
+
+def _is_called_by_kazoo() -> bool:
+    return str(sys._getframe(2).f_globals.get("__name__")).startswith("kazoo.")  # noqa: SLF001 - documented
+
+
+def _choose(subject: str, options: tuple[str, ...]) -> int:
+    where = Path(locate_user_line(sys._getframe(1))).name  # noqa: SLF001 - documented
+    return options.index(get_scheduler().choose(options, f"{subject} at {where}"))
+
+
+def _generate_uuid(version: int) -> uuid.UUID:
+    """Return a UUID whose first four hex digits are unique, and determine its order.
+
+    A client's UUIDs either ascend or descend from the middle of the range, interleaved with those of the other
+    clients, so every pair occurs in both orders. The third may take any position relative to the first two.
+    """
+    ranks = get_environment().uuid_ranks
+    if not ranks:
+        rank = (2, -2)[
+            _choose("the UUID", ("is high, and later ones ascend", "is low, and later ones descend"))
+        ]
+    else:
+        distance = 4 if len(ranks) == 1 else len(ranks) + 3
+        if len(ranks) == 2:
+            options = (
+                "keeps the order",
+                "sorts between the first two",
+                "sorts on the other side of the first",
+            )
+            distance = (5, 3, 1)[_choose("the third UUID", options)]
+        rank = distance if ranks[0] > 0 else -distance
+    ranks.append(rank)
+    client = get_scheduler().client_number
+    prefix = 0x8000 + rank * 16 + (client if rank > 0 else -client)
+    suffix = blake2b(f"{client} {len(ranks)}".encode(), digest_size=14).digest()
+    return uuid.UUID(bytes=(prefix % 0x10000).to_bytes(2) + suffix, version=version)
+
+
+def _uuid4() -> uuid.UUID:
+    # kazoo's recipes need only unique names, and short ones make counterexamples readable.
+    return get_scheduler().generate_uuid() if _is_called_by_kazoo() else _generate_uuid(4)
+
+
+def _draw_fraction() -> Any:
+    zone = get_environment().zone
+    variable = zone.add_variable()
+    zone.constrain(zone.zero, variable, Fraction(0))
+    zone.constrain(variable, zone.zero, Fraction(1))
+    return SymbolicFloat({variable: Fraction(1)}, Fraction(0), RANDOM)
+
+
+def _draw_uniform(a: float, b: float) -> Any:
+    # In kazoo, this is the jitter of a retry's delay.
+    return (a + b) / 2 if _is_called_by_kazoo() else a + (b - a) * _draw_fraction()
+
+
+def _draw_element(seq: Any) -> Any:
+    if len(seq[:1] if isinstance(seq, range) else seq) == 0:
+        raise IndexError("Cannot choose from an empty sequence")
+    if seq[MAX_OUTCOMES : MAX_OUTCOMES + 1] if isinstance(seq, range) else len(seq) > MAX_OUTCOMES:
+        raise UnexplorableCode(
+            f"a random draw has more than {MAX_OUTCOMES} outcomes",
+            "use a smaller range, random.uniform() for a delay, or uuid.uuid4() for a name",
+        )
+    # An element's text may contain its address, which differs between replays.
+    options = tuple(f"is {x!r}" if type(x) in (int, str) else f"is element {n}" for n, x in enumerate(seq))
+    return seq[_choose("the random draw", options)]
+
+
+def _draw_from_range(start: int, stop: int | None = None, step: int = 1) -> Any:
+    values = range(start) if stop is None else range(start, stop, step)
+    if not values:
+        raise ValueError("empty range for randrange()")
+    return _draw_element(values)
+
+
+def _draw_sample(population: Any, k: int) -> list[Any]:
+    if not 0 <= k <= len(population):
+        raise ValueError("Sample larger than population or is negative")
+    if len(population) > MAX_OUTCOMES:
+        _draw_element(population)
+    remaining = list(population)
+    return [remaining.pop(_draw_from_range(len(remaining))) for _ in range(k)]
+
+
+def _shuffle(x: list[Any]) -> None:
+    x[:] = _draw_sample(x, len(x))
+
+
+def _draw_choices(population: Any, weights: Any = None, *, k: int = 1) -> list[Any]:
+    if weights is not None:
+        population = [element for element, weight in zip(population, weights, strict=True) if weight]
+    return [_draw_element(population) for _ in range(k)]
+
+
+def _make_unsupported(name: str) -> Any:
+    def reject(*_: object, **__: object) -> None:
+        get_scheduler().raise_if_shut_down()
+        raise UnexplorableCode(
+            f"{name} is a source of random numbers that cannot be explored",
+            "use random.choice(), random.uniform(), uuid.uuid4() or a seeded random.Random",
+        )
+
+    return reject
+
+
+def _seed_generator(generator: Any, a: Any = None, version: int = 2, _seed: Any = random.Random.seed) -> None:
+    if a is None or isinstance(a, SymbolicFloat):
+        _make_unsupported("random.Random() without a fixed seed")()
+    _seed(generator, a, version)
+
+
+_SUPPORTED = {
+    "random": _draw_fraction,
+    "uniform": _draw_uniform,
+    "choice": _draw_element,
+    "choices": _draw_choices,
+    "randrange": _draw_from_range,
+    "randint": lambda a, b: _draw_from_range(a, b + 1),
+    "getrandbits": lambda k: _draw_from_range(2**k),
+    "sample": _draw_sample,
+    "shuffle": _shuffle,
+}
+
+PATCHES: list[tuple[Any, str, Any]] = [
+    (uuid, "uuid4", _uuid4),
+    (uuid, "uuid1", lambda *_, **__: _generate_uuid(1)),
+    *(
+        (random, name, _SUPPORTED.get(name) or _make_unsupported(f"random.{name}()"))
+        for name in random.__all__
+        if name.islower()
+    ),
+    (random.Random, "seed", _seed_generator),
+    (random.SystemRandom, "random", _make_unsupported("random.SystemRandom")),
+    (random, "_urandom", _make_unsupported("secrets or random.SystemRandom")),
+    (os, "urandom", _make_unsupported("os.urandom()")),
+]

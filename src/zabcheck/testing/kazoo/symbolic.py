@@ -1,0 +1,265 @@
+"""Symbolic numbers: clock readings and random numbers, whose comparisons are explored in both directions.
+
+A `SymbolicFloat` is a linear expression over the variables of the replay's zone. A comparison that the zone does not
+decide is a nondeterministic choice, and its outcome becomes a new constraint. Any other use of the value is rejected,
+except formatting: that yields a `PLACEHOLDER`, which may be logged or written to a znode but not read back.
+"""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import math
+import operator
+import re
+import sys
+from fractions import Fraction
+from functools import cache
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from zabcheck.model.recipes.znodes import START_TIME
+from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler, locate_user_line
+from zabcheck.testing.kazoo.state_hash import hash_running_state
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from types import CodeType, FrameType
+
+    from zabcheck.testing.kazoo.zone import Bound, Variable
+
+CLOCK, RANDOM = "a clock reading", "a random number"
+
+# Seconds since the epoch: 11 June 2216. The pattern matches it in any unit, and as a date.
+PLACEHOLDER = 7_777_000_000
+PLACEHOLDER_PATTERN = re.compile(r"(?<!\d)(7777000000|7\.777e\+|2216[-/.]?06[-/.]?1)|Jun.{0,16}2216")
+
+# The range, in seconds, of a znode's ctime or mtime plus or minus a duration.
+_SERVER_TIMES = START_TIME // 1000 - 5 * 10**7, START_TIME // 1000 + 5 * 10**7
+
+
+def reject_use(source: str, use: str) -> NoReturn:
+    """Reject a use of a symbolic number whose result would depend on its exact value."""
+    get_scheduler().raise_if_shut_down()
+    raise UnexplorableCode(
+        f"{source} is {use}, which cannot be explored",
+        "only add, subtract, scale, compare or log the value, or replace it with a fixed one",
+    )
+
+
+def is_repeated_state(event: str) -> bool:
+    """Return whether the client was in the same state at an earlier ``event``, and has changed no znode since.
+
+    The steps in between were then an iteration of a polling loop, which has the same effect as a pause.
+    """
+    environment = get_environment()
+    environment.forget_loop_states_after_write()
+    state = hash_running_state(event)
+    if state is None or environment.pending_writes:
+        return False
+    is_repeated = state in environment.loop_states
+    environment.loop_states.add(state)
+    return is_repeated
+
+
+class SymbolicFloat(float, StateHashable):
+    """The number ``constant + sum(coefficient * variable)``. C code that reads the float sees the placeholder."""
+
+    terms: dict[Variable, Fraction]
+    constant: Fraction
+    source: str
+
+    def __new__(cls, terms: dict[Variable, Fraction], constant: Fraction, source: str) -> Any:
+        terms = {variable: coefficient for variable, coefficient in terms.items() if coefficient}
+        if not terms:
+            return float(constant)
+        self = super().__new__(cls, PLACEHOLDER)
+        self.terms, self.constant, self.source = terms, constant, source
+        return self
+
+    def list_state(self) -> list[Any]:
+        return [*self.terms, *map(str, self.terms.values()), str(self.constant)]
+
+    def __add__(self, other: Any) -> Any:
+        if isinstance(other, SymbolicFloat):
+            terms = {
+                x: self.terms.get(x, 0) + other.terms.get(x, Fraction(0)) for x in self.terms | other.terms
+            }
+            source = CLOCK if CLOCK in (self.source, other.source) else RANDOM
+            return SymbolicFloat(terms, self.constant + other.constant, source)
+        if not isinstance(other, (int, float)):
+            return NotImplemented
+        if not math.isfinite(other):
+            return other
+        if abs(other) == PLACEHOLDER:
+            reject_use(self.source, "combined with one that was converted to a plain number")
+        return SymbolicFloat(self.terms, self.constant + Fraction(other), self.source)
+
+    def __mul__(self, other: Any) -> Any:
+        if not isinstance(other, (int, float, Fraction)):
+            return NotImplemented
+        if isinstance(other, SymbolicFloat) or not math.isfinite(other):
+            reject_use(self.source, "multiplied by an unknown or infinite number")
+        factor = Fraction(other)
+        terms = {variable: coefficient * factor for variable, coefficient in self.terms.items()}
+        return SymbolicFloat(terms, self.constant * factor, self.source)
+
+    __radd__, __rmul__ = __add__, __mul__
+
+    def __neg__(self) -> Any:
+        return self * -1
+
+    def __pos__(self) -> Any:
+        return self
+
+    def __abs__(self) -> Any:
+        return self if self > 0 else -self
+
+    def __sub__(self, other: Any) -> Any:
+        return self + -other if isinstance(other, (int, float)) else NotImplemented
+
+    def __rsub__(self, other: Any) -> Any:
+        return (-self).__add__(other)
+
+    def __truediv__(self, other: Any) -> Any:
+        if isinstance(other, SymbolicFloat):
+            reject_use(self.source, "used as a divisor")
+        return self * (1 / Fraction(other)) if isinstance(other, (int, float)) else NotImplemented
+
+    def _compare(self, other: Any, relation: Callable[[Any, Any], bool]) -> Any:
+        if not isinstance(other, (int, float)):
+            return NotImplemented
+        difference = self - other
+        if not isinstance(difference, SymbolicFloat):
+            return relation(difference, 0)
+        if relation in (operator.eq, operator.ne):
+            return relation is operator.ne
+        return relation(difference.choose_sign(relation), 0)
+
+    def __lt__(self, other: Any) -> Any:
+        return self._compare(other, operator.lt)
+
+    def __le__(self, other: Any) -> Any:
+        return self._compare(other, operator.le)
+
+    def __gt__(self, other: Any) -> Any:
+        return self._compare(other, operator.gt)
+
+    def __ge__(self, other: Any) -> Any:
+        return self._compare(other, operator.ge)
+
+    def __eq__(self, other: object) -> Any:
+        return self._compare(other, operator.eq)
+
+    def __ne__(self, other: object) -> Any:
+        return self._compare(other, operator.ne)
+
+    __hash__ = float.__hash__
+
+    def as_difference(self) -> tuple[Variable, Variable, Fraction] | None:
+        """Return ``(x, y, scale)`` if the number is ``scale * (x - y) + constant`` with a positive scale."""
+        terms = sorted(self.terms.items(), key=operator.itemgetter(1))
+        if len(terms) == 1:
+            terms.insert(terms[0][1] < 0, (get_environment().zone.zero, -terms[0][1]))
+        if len(terms) == 2 and terms[0][1] == -terms[1][1]:
+            return terms[1][0], terms[0][0], terms[1][1]
+        return None
+
+    def compute_lower_bound(self) -> Bound:
+        """Return a number that is less than every possible value."""
+        zone = get_environment().zone
+        if difference := self.as_difference():
+            x, y, scale = difference
+            return self.constant - scale * zone.get_bound(y, x)
+        return self.constant - sum(
+            abs(scale) * (zone.get_bound(zone.zero, x) if scale > 0 else zone.get_bound(x, zone.zero))
+            for x, scale in self.terms.items()
+        )
+
+    def choose_sign(self, relation: Callable[[Any, Any], bool]) -> int:
+        """Return 1 or -1, exploring both if both are possible. ``relation`` to zero describes the choice."""
+        if self.compute_lower_bound() >= 0:
+            return 1
+        if (-self).compute_lower_bound() >= 0:
+            return -1
+        # The sign that the number has once enough time has passed.
+        sign = 1 if self.terms[max(self.terms, key=operator.attrgetter("number"))] > 0 else -1
+        # Time does not stop: a polling loop that has made no progress reaches its deadline.
+        if self.source == RANDOM or not is_repeated_state("comparison"):
+            where = Path(locate_user_line(sys._getframe(1))).name  # noqa: SLF001 - documented
+            options = tuple(f"is {relation(one, 0)}".lower() for one in (sign, -sign))
+            if get_scheduler().choose(options, f"the comparison of {self.source} at {where}") != options[0]:
+                sign = -sign
+        positive = self * sign
+        if difference := positive.as_difference():
+            x, y, scale = difference
+            bound = positive.constant / scale
+            # The servers' clock is not the client's, so one comparison with a znode's time says nothing about the next.
+            if not _SERVER_TIMES[0] < abs(bound) < _SERVER_TIMES[1]:
+                get_environment().zone.constrain(y, x, bound)
+        return sign
+
+    def _convert(self, kind: Callable[[int], Any]) -> Any:
+        if not _is_only_formatted(sys._getframe(2)):  # noqa: SLF001 - the frame that converts
+            reject_use(self.source, "converted to a plain number")
+        return kind(PLACEHOLDER)
+
+    def __int__(self) -> Any:
+        return self._convert(int)
+
+    def __float__(self) -> Any:
+        return self._convert(float)
+
+    def __round__(self, digits: Any = None) -> Any:
+        return self._convert(float if digits else int)
+
+    __trunc__ = __floor__ = __ceil__ = __int__
+
+    def _reject_arithmetic(self, *_: object) -> NoReturn:
+        reject_use(self.source, "used in nonlinear arithmetic")
+
+    __floordiv__ = __rfloordiv__ = __rtruediv__ = __mod__ = __rmod__ = _reject_arithmetic
+    __divmod__ = __rdivmod__ = __pow__ = __rpow__ = is_integer = as_integer_ratio = _reject_arithmetic
+
+    def __format__(self, spec: str) -> str:
+        # A separator or a short precision would make the placeholder unrecognizable.
+        return repr(self)
+
+    def __copy__(self) -> Any:
+        return self
+
+    def __deepcopy__(self, _memo: object) -> Any:
+        return self
+
+    def __reduce_ex__(self, _protocol: object) -> NoReturn:
+        reject_use(self.source, "returned or pickled")
+
+
+def _is_only_formatted(frame: FrameType) -> bool:
+    """Return whether the value of the expression that ``frame`` is evaluating goes straight into text or a record."""
+    source = "".join(linecache.getlines(frame.f_code.co_filename))
+    return _get_span(frame.f_code, frame.f_lasti) in _find_formatted_spans(source)
+
+
+@cache
+def _get_span(code: CodeType, offset: int) -> tuple[int | None, ...]:
+    return next(islice(code.co_positions(), offset // 2, None))
+
+
+@cache
+def _find_formatted_spans(source: str) -> set[tuple[int | None, ...]]:
+    """Return the positions of the expressions that are formatted, logged or used as values of a dict display."""
+    formatted: list[ast.expr] = []
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.FormattedValue(value=value) | ast.Call(func=ast.Name(id="str"), args=[value]):
+                formatted.append(value)
+            case ast.BinOp(left=ast.Constant(value=str() | bytes()), op=ast.Mod(), right=right):
+                formatted += [node, *(right.elts if isinstance(right, ast.Tuple) else [right])]
+            case ast.Call(func=ast.Attribute(attr="format" | "debug" | "info" | "warning" | "error")):
+                formatted += node.args
+            case ast.Dict(values=values):
+                formatted += values
+    return {(node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) for node in formatted}
