@@ -22,9 +22,9 @@ import subprocess
 import sys
 import threading
 import warnings
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import date, datetime
-from types import BuiltinFunctionType, MethodType
+from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash
@@ -217,8 +217,15 @@ class _InstalledPatches:
             _set_attribute(owner, name, replacement)
 
     def uninstall(self) -> None:
-        while self._originals:
-            _set_attribute(*self._originals.pop())
+        try:
+            while self._originals:
+                _set_attribute(*self._originals[-1])
+                self._originals.pop()
+        finally:
+            # A time or memory limit can interrupt any line, and must not leave the interpreter patched.
+            while self._originals:
+                with suppress(AttributeError):
+                    _set_attribute(*self._originals.pop())
 
     @contextmanager
     def suspend(self) -> Iterator[None]:
@@ -247,12 +254,12 @@ _REPLACEMENTS = {
 def _find_replacement(value: Any) -> Any:
     """Return the object that stands for ``value`` during a replay, or ``None`` if there is none."""
     kind = type(value)
-    if kind in (type, BuiltinFunctionType, type(_find_replacement)) and value in _REPLACEMENTS:
+    if kind in (type, FunctionType, BuiltinFunctionType) and value in _REPLACEMENTS:
         return _REPLACEMENTS[value]
     if kind in (BuiltinFunctionType, MethodType):
-        if (owner := concurrency.replace_native_object(value.__self__)) is not None:
-            return getattr(owner, value.__name__, None)
-        return None
+        owner = concurrency.replace_native_object(value.__self__)
+        method = None if owner is None else getattr(owner, value.__name__, None)
+        return _REPLACEMENTS.get(method, method)
     return concurrency.replace_native_object(value)
 
 
