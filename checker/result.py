@@ -158,6 +158,8 @@ class LifecycleEvent:
     """The wall-clock time, in a recording."""
     by_client: bool = field(default=False, compare=False)
     """True for a client's operation, in a recording. Not stored in JSON."""
+    is_always_shown: bool = field(default=False, compare=False)
+    """True for a step that the model lists in `Model.follow`. Not stored in JSON."""
 
 
 @dataclass(frozen=True)
@@ -353,6 +355,8 @@ class CheckResult:
     """The typed form of those ``remarks`` that have a kind."""
     plain_evaluations: int = 0
     """The number of evaluations that were repeated on plain Python objects and agreed; 0 for a shipped model."""
+    assumptions: tuple[str, ...] = ()
+    """For a pass, the conditions on which it depends; ``remarks`` includes them."""
 
     @property
     def title(self) -> str:

@@ -95,7 +95,7 @@ CHECK_RESULT: Keys = (
     *("counterexample", "witness", "terminal_states", "deadlocks", "seconds", "peak_memory_bytes"),
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
-    *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations"),
+    *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")

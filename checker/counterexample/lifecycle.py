@@ -60,8 +60,10 @@ def _collect_events(
         status = spec.get_status(proxy, *subject_args) if subject_args and spec.get_status else ""
         step = trace.steps[number - 1] if number else None
         is_unchanged = events and (standings, status) == (events[-1].standings, events[-1].status)
-        if not is_unchanged or (step and step.fault):
-            events.append(LifecycleEvent(number, step.words if step else "", standings, status))
+        is_shown = step is not None and step.transition in spec.always_shown
+        if not is_unchanged or is_shown or (step and step.fault):
+            words = step.words if step else ""
+            events.append(LifecycleEvent(number, words, standings, status, is_always_shown=is_shown))
     return tuple(events)
 
 

@@ -137,6 +137,7 @@ class Property(Declaration):
     exercised_by: str = ""  # the coverage goal; the property is vacuous if no state reaches that goal
     # For a goal: bounds that are known to reach it.
     reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
+    opt_in: bool = False  # checked only if selected by name
 
     @property
     def label(self) -> str:
@@ -186,6 +187,7 @@ class LifecycleSpec:
     list_subjects: Callable[[Any], Mapping[str, Any]] | None
     get_status: Callable[[Any, Any], str] | None
     explain_subject: Callable[[Any], str] | None
+    always_shown: frozenset[str] = frozenset()  # names of transitions
 
 
 @dataclass(frozen=True)
@@ -215,3 +217,5 @@ class PropertyOptions(TypedDict, Generic[C], total=False):
     """The name of the coverage goal. If no state reaches that goal, the property is reported as vacuous."""
     reached_with: Mapping[str, int | str]
     """For a goal, bounds that reach it. Selecting a property that the goal exercises raises unset bounds to these."""
+    opt_in: bool
+    """If true, the property is checked only when it is selected by name."""

@@ -105,6 +105,8 @@ class Model(Generic[C]):
         """The model of which this one is a preset; otherwise the model itself."""
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
+        self.expects_unfired_transitions = False
+        """If true, a result does not warn that most transitions never fired."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
         self._log = DeclarationLog()
 
@@ -154,6 +156,7 @@ class Model(Generic[C]):
         among: Callable[[Any], Mapping[str, Any]] | None = None,
         status: Callable[[Any, Any], str] | None = None,
         meaning: Callable[[Any], str] | None = None,
+        always: Iterable[str] = (),
     ) -> Callable[[F], F]:
         """Register the function that gives an actor's status in a state, for the summary that opens a counterexample.
 
@@ -165,11 +168,12 @@ class Model(Generic[C]):
             among: maps a state to its subjects by name. The one that the violation names is followed.
             status: maps a state and a subject to its global status, such as ``committed``.
             meaning: maps a subject to a sentence that explains its name.
+            always: the names of the transitions whose steps the summary never omits.
         """
 
         def register(function: F) -> F:
             self._log.declare_once("@model.follow", function)
-            self.lifecycle_spec = LifecycleSpec(what, function, among, status, meaning)
+            self.lifecycle_spec = LifecycleSpec(what, function, among, status, meaning, frozenset(always))
             return function
 
         return self._log.expect_use(register)
@@ -246,6 +250,7 @@ class Model(Generic[C]):
                 idle=about.get("idle") or "",
                 exercised_by=about.get("exercised_by") or "",
                 reached_with=about.get("reached_with") or {},
+                opt_in=bool(about.get("opt_in")),
             )
             self._register(self.properties, declared)
             return function

@@ -52,6 +52,7 @@ class RemarkKind(Enum):
     VACUOUS = auto()  # properties hold without having been exercised
     NOT_COVERED = auto()  # properties, bugs or behaviors are outside the search
     WARNING = auto()  # the result probably means less than the user expects
+    ASSUMPTION = auto()  # a pass says nothing about a system that breaks it
 
 
 @dataclass(frozen=True)

@@ -109,7 +109,7 @@ def build_selection(
     names: Iterable[str] = (),
     excluded: Callable[[Property], str] = lambda _: "",
 ) -> Selection:
-    """Instantiate the transitions of ``model`` and the named properties, or all properties if none is named.
+    """Instantiate the transitions of ``model`` and the named properties, or else all that are not opt-in.
 
     ``excluded`` returns why the search cannot decide a property, or ``""``. Naming such a property is a `UsageError`.
     """
@@ -121,7 +121,7 @@ def build_selection(
     names = tuple(map(model.property_name, names))
     for name in names:
         require_known(name, model.properties, "property", f"model '{model.name}'")
-    wanted = [p for p in model.properties.values() if not names or p.name in names]
+    wanted = [p for p in model.properties.values() if (p.name in names if names else not p.opt_in)]
     unchecked = {p.name: reason for p in wanted if (reason := _describe_unmet_needs(p, scope) or excluded(p))}
     for prop in wanted:
         if prop.name in names and (reason := excluded(prop)):

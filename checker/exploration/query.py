@@ -159,7 +159,9 @@ def collect_explicit_values(model: Model[Any], scope: Any) -> dict[str, Any]:
         for name in scope or ():
             require_known(name, known, "scope option", f"model '{model.name}'")
         return dict(scope or {})
-    if not isinstance(scope, model.scope):
+    if not isinstance(scope, model.scope) and not (
+        dataclasses.is_dataclass(scope) and issubclass(model.scope, type(scope))
+    ):
         raise UsageError(
             f"invalid scope {scope!r} for model '{model.name}'",
             hint=f"pass a dict of options or an instance of {model.scope.__name__}",

@@ -127,6 +127,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         known_bugs=tuple(remark for remark in model_remarks if isinstance(remark, KnownBug)),
         bounds=list_main_bounds(problem.scope),
         guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
+        assumptions=tuple(r.text for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.ASSUMPTION),
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
     )
 
@@ -183,7 +184,7 @@ def _describe_low_coverage(
     is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
     mostly_unfired = (
         (Remark(RemarkKind.WARNING, f"{never} of {transitions} transitions never fired"),)
-        if 2 * never > transitions and not is_preset
+        if 2 * never > transitions and not (is_preset or problem.model.expects_unfired_transitions)
         else ()
     )
     return (*mostly_unfired, *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"))

@@ -32,11 +32,12 @@ _LIVENESS_FAILURES = {
     "recovery": "cannot become true without faults",
     "eventually": "stays false forever",
 }
-_CAVEAT_ORDER = ("Warning", "Undecided", "Vacuous", "Not covered", "Note")
+_CAVEAT_ORDER = ("Warning", "Undecided", "Vacuous", "Not covered", "Assumes", "Note")
 _REMARK_LABELS = {
     RemarkKind.VACUOUS: "Vacuous",
     RemarkKind.NOT_COVERED: "Not covered",
     RemarkKind.WARNING: "Warning",
+    RemarkKind.ASSUMPTION: "Assumes",
 }
 
 

@@ -155,7 +155,7 @@ def _merge_minor_events(
     kept = [events[0]]
     for before, event, after in zip(events, events[1:], events[2:], strict=False):
         is_near_root_cause = root_cause_number in (event.number, after.number)
-        if is_near_root_cause or not (is_minor(before, event) and is_minor(event, after)):
+        if is_near_root_cause or event.is_always_shown or after.is_always_shown or not (is_minor(before, event) and is_minor(event, after)):
             kept.append(event)
     return [*kept, *events[1:][-1:]]
 
@@ -223,12 +223,15 @@ class _ChangeDescriber:
             active = gained = others = []
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
+        if after.is_always_shown:
+            # The step already says which nodes it creates or deletes.
+            others = [(actor, role) for actor, role in others if not role.startswith("owns ")]
         clauses = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
         effect = _join_clauses(clauses, status) if clauses else self._split_subject(status)
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         crashes = any(new.down and not old.down for _, old, new in changed)
         needs_cause = (
-            lost or crashes or stays_active or after.number == self._root_cause_number or not clauses
+            lost or crashes or stays_active or after.is_always_shown or after.number == self._root_cause_number or not clauses
         )
         return sanitize_line(
             self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)

@@ -16,18 +16,20 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 # While a client's code is explored, exclusive() calls observer(resource, is_shared, is_entering).
-observer: Callable[[str, bool, bool], None] | None = None
+# On entry to a block with a fencing token, the token is a fourth argument.
+observer: Callable[..., None] | None = None
 
 
 @contextmanager
-def exclusive(what: str, *, shared: bool = False) -> Iterator[None]:
-    """Mark a critical section: no other client may hold the resource ``what`` at the same time.
+def exclusive(what: str, *, shared: bool = False, token: int | None = None) -> Iterator[None]:
+    """Mark a critical section: no other client or thread may hold the resource ``what`` at the same time.
 
     ``zabcheck check`` searches for runs in which two clients are inside at once; elsewhere this does nothing.
-    Sections with ``shared=True``, such as those of readers, may overlap each other.
+    Sections with ``shared=True``, such as those of readers, may overlap each other. A ``token`` declares that the
+    resource is fenced: it rejects every request whose token is lower than one that it has seen.
     """
     if observer:
-        observer(what, shared, True)
+        observer(what, shared, True, *(() if token is None else (token,)))
     try:
         yield
     finally:

@@ -1,47 +1,83 @@
 """Builds a model in which several clients run a user's function ``work(client, me)`` against ZooKeeper.
 
-The names and docstrings of the transitions and properties in this module are shown to users.
+The names and docstrings of the properties in this module are shown to users.
 """
 
 from __future__ import annotations
 
 import inspect
 import pickle
-from functools import partial
-from types import CodeType, FunctionType
+from collections import Counter
+from itertools import product
 from typing import TYPE_CHECKING, Any
 
-from zabcheck import testing
-from zabcheck.checker import Answer, ContractError, Id, Model, Task, because, choose, narrate, require
+from zabcheck.checker import Answer, ContractError, Id, Model, Task, because
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.errors import locate_function
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.recipes import service
 from zabcheck.model.recipes.lifecycle import summarize_client
-from zabcheck.model.recipes.narration import (
-    FAILURE_PREFIX,
-    describe_connection_loss,
-    describe_ending,
-    describe_reply,
-    describe_request,
-    describe_response,
-    format_event,
-    format_request,
-)
+from zabcheck.model.recipes.narration import FAILURE_PREFIX, describe_ending, format_request
 from zabcheck.model.recipes.replica import Replica, Server, answer_read
-from zabcheck.model.recipes.requests import READS, WRITES, Event, Use
-from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients, pairs
+from zabcheck.model.recipes.requests import WRITES
+from zabcheck.model.recipes.service import Session, clients
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.process import TIMEOUT_ERROR, Idle, KazooProcess, Turn
+from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS
+from zabcheck.testing.kazoo.exclusion import (
+    is_exclusive_across_expiry,
+    is_mutually_exclusive,
+    list_client_pairs,
+    references_exclusive,
+)
+from zabcheck.testing.kazoo.process import KazooProcess
+from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import build_initial_trees, find_tracked_fields
+from zabcheck.testing.kazoo.transitions import (
+    ClientState,
+    KazooBounds,
+    KazooState,
+    answer,
+    arrive,
+    decide,
+    expire,
+    list_thread_slots,
+    listen,
+    lose,
+    notice,
+    read,
+    read_latest,
+    reap,
+    reconnect,
+    reset,
+    resume_client,  # noqa: F401 - a released name
+    run,
+    set_task,
+    time_out,
+    time_out_request,
+    use,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     Function = Callable[..., object]
 
 
 NEVER_EXCLUSIVE = "no client ever enters an exclusive() block"
 SETUP_REMEDY = "before() runs alone on an empty data tree, and must return without waiting for another client"
+OPEN_SESSIONS_ONLY = (
+    "MutualExclusion applies only to clients whose sessions are open; "
+    "`--property ExclusionAcrossExpiry` includes a holder whose session has expired"
+)
+
+# The steps that a counterexample's summary always shows: all but thread switches and responses to writes.
+SUMMARIZED_STEPS = (
+    *(decide, read, read_latest, listen, arrive, time_out, notice, reconnect, reap),
+    *(lose, expire, reset, time_out_request),
+)
+
+# A client that runs alone is blocked once it has been in one state this often, which lets each thread take turns.
+MAX_VISITS = 16
 
 
 def build_kazoo_model(
@@ -62,7 +98,7 @@ def build_kazoo_model(
             remedy="use an ordinary blocking function",
         )
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
-    model: Model[Any] = Model(work.__name__, sentence, Bounds, MODEL_GLOSSARY)
+    model: Model[Any] = Model(work.__name__, sentence, KazooBounds, MODEL_GLOSSARY)
     process = KazooProcess(work)
     tree = build_initial_trees(find_tracked_fields(work, before, after), lambda empty: empty)[0]
     if before:
@@ -73,45 +109,83 @@ def build_kazoo_model(
             )
 
     @model.initial
-    def initial(scope: Bounds) -> State:
-        """Return the state in which every client is connected and at its first request."""
-        s = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
+    def initial(scope: KazooBounds) -> Iterator[KazooState]:
+        """Yield the states in which every client is connected and at its first request."""
         for c in clients(scope):
             # Rejects non-terminating code before it causes a state explosion.
             run_in_isolation(process, c, tree)
-            s.clients[c] = client = Client(process.begin(c), Session(c), Server(Replica(tree.nodes)), c)
-            set_task(client, client.task)
-        if all(client.ended == "returned" for client in s.clients.values()):
+        first_tasks = [list(_resolve_choices(process, c, process.begin(c))) for c in clients(scope)]
+        if all(task.place == "returned" for tasks in first_tasks for task in tasks):
             raise ContractError(
                 f"'{work.__name__}' sends no request to ZooKeeper",
                 where=locate_function(work),
                 remedy="use the client that is passed as its first argument",
             )
-        return s
+        for tasks in product(*first_tasks):
+            s = KazooState(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
+            s.request_timeouts = scope.request_timeouts
+            for c, task in zip(clients(scope), tasks, strict=True):
+                s.clients[c] = client = ClientState(task, Session(c), Server(Replica(tree.nodes)), c)
+                set_task(client, task)
+            yield s
 
-    model.follow()(summarize_client)
-    for step in (service.decide, listen, use, time_out, notice, arrive, service.reap):
-        model.transition(over=clients)(step)
-    for fault in (lose, service.expire, reset):
-        model.transition(over=clients, fault=True)(fault)
-    idle = NEVER_EXCLUSIVE if references_exclusive(work) else ""
-    model.invariant(over=pairs, name="MutualExclusion", idle=idle)(is_mutually_exclusive)
-    model.invariant(over=clients, name="NoFailure")(has_not_failed)
-    service.must_end(model)
+    _declare_transitions(model)
+    _declare_properties(model, work)
     if after:
 
         @model.invariant(name="AsExpected")
-        def as_expected(s: State) -> bool | because:
+        def as_expected(s: KazooState) -> bool | because:
             """Once all clients have finished, the assertions in after() pass."""
             if not all(client.ended for client in s.clients.values()):
                 return True
-            ends = {c.name: client.task.answers for c, client in s.clients.items()}
+            ends = {c.name: _get_final_task(client.task).answers for c, client in s.clients.items()}
             results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
             final_check = KazooProcess(lambda client, _: after(client, results))
-            _, task = run_in_isolation(final_check, Id("c0"), s.leader.value)
-            return task.place == "returned" or because(f"after() {_describe_stop(task)}")
+            for _, task in _list_isolated_runs(final_check, Id("c0"), s.leader.value):
+                if task.place != "returned":
+                    return because(f"after() {_describe_stop(task)}")
+            return True
 
     return model
+
+
+def _declare_transitions(model: Model[Any]) -> None:
+    model.expects_unfired_transitions = True
+    model.follow(always=[step.__name__ for step in SUMMARIZED_STEPS])(summarize_client)
+    for step in (decide, read, answer, listen, use, notice, reconnect, arrive, reap):
+        model.transition(over=clients)(step)
+    model.transition(over=clients, fair="strongly")(read_latest)
+    for thread_step in (run, time_out):
+        model.transition(over=list_thread_slots)(thread_step)
+    for fault in (lose, expire, reset, time_out_request):
+        model.transition(over=clients, fault=True)(fault)
+
+
+def _declare_properties(model: Model[Any], work: Function) -> None:
+    has_blocks = references_exclusive(work)
+    model.invariant(over=list_client_pairs, name="MutualExclusion", idle=NEVER_EXCLUSIVE * has_blocks)(
+        is_mutually_exclusive
+    )
+    model.invariant(over=list_client_pairs, name="ExclusionAcrossExpiry", idle=NEVER_EXCLUSIVE, opt_in=True)(
+        is_exclusive_across_expiry
+    )
+    model.invariant(over=clients, name="NoFailure")(has_not_failed)
+    model.final(service.nobody_waits)
+    model.eventually(over=clients, name="EverybodyDone")(has_finished)
+    model.goal(name="AllReturn")(service.all_return)
+
+    @model.pass_remarks
+    def list_limits(scope: KazooBounds, selected: tuple[str, ...]) -> Iterator[Remark]:
+        if "ExclusionAcrossExpiry" in selected:
+            if not (scope.expiries or scope.resets):
+                yield Remark(RemarkKind.WARNING, "no session expires with --expiries 0")
+        elif not selected or "MutualExclusion" in selected:
+            yield Remark(RemarkKind.ASSUMPTION, OPEN_SESSIONS_ONLY)
+        if has_blocks and scope.clients == 1:
+            yield Remark(
+                RemarkKind.WARNING, "with --clients 1, only threads can conflict in exclusive() blocks"
+            )
+        yield from (Remark(RemarkKind.ASSUMPTION, text) for text in ASSUMPTIONS)
 
 
 def _describe_stop(task: Task) -> str:
@@ -119,174 +193,73 @@ def _describe_stop(task: Task) -> str:
     return describe_ending(task.place) if task.ended else f"blocks forever ({format_request(task.request)})"
 
 
-def references_exclusive(work: Function) -> bool:
-    """Return whether ``work``, or a function or class reachable from it by global names, refers to `exclusive`."""
-    worklist: list[Any] = [work.__code__]
-    seen = set()
-    while worklist:
-        code = worklist.pop()
-        if code in seen:
-            continue
-        seen.add(code)
-        worklist += [part for part in code.co_consts if isinstance(part, CodeType)]
-        for value in (work.__globals__.get(name) for name in code.co_names):
-            if value is testing or value is testing.exclusive:
-                return True
-            parts = vars(value).values() if isinstance(value, type) else (value,)
-            worklist += [part.__code__ for part in parts if isinstance(part, FunctionType)]
-    return False
+def _get_final_task(task: Any) -> Any:
+    """Return the task that says how a client's function ended, or ``None`` if the client has not finished."""
+    return task if task.ended else task.final
+
+
+def _resolve_choices(process: KazooProcess, me: Id, task: Task) -> Iterator[Task]:
+    """Yield the task after each way to answer the choices that the client asks for next."""
+    if not isinstance(task.request, Choice):
+        yield task
+        return
+    for index in range(len(task.request.options)):
+        yield from _resolve_choices(process, me, process.resume(task, Answer(index, CHOICE), me))
 
 
 def run_in_isolation(process: KazooProcess, me: Id, tree: Tree) -> tuple[Tree, Task]:
     """Run a client alone until it ends or blocks, and close its session; return the resulting tree and its task."""
-    leader = Leader(tree)
-    task, seen = process.begin(me), set()
-    while not task.ended and (task.place, leader.value) not in seen:
-        seen.add((task.place, leader.value))
-        request = task.request
-        if isinstance(request, Turn):
-            task = process.resume(task, Answer(request.threads[0]), me)
-        elif isinstance(request, WRITES):
-            task = process.resume(task, Answer((leader.decide(Session(me), request).answer,)), me)
-        elif isinstance(request, READS):
-            task = process.resume(task, Answer((answer_read(leader.nodes, request),)), me)
-        elif isinstance(request, Use):
-            task = process.resume(task, Answer((Answer(),)), me)
-    leader.end(Session(me))
-    return leader.value, task
+    return next(_list_isolated_runs(process, me, tree))
 
 
-def set_task(client: Client, task: Any) -> None:
-    """Store a client's new task and the resources that it holds; disconnect the client if the task has ended."""
-    client.task = task
-    client.beliefs = frozenset() if task.ended else task.beliefs
-    if task.ended:
-        client.ended = task.place
-        client.server.discard()
+def _list_isolated_runs(process: KazooProcess, me: Id, tree: Tree) -> Iterator[tuple[Tree, Task]]:
+    """Yield the result of `run_in_isolation` for each combination of the client's choices, depth first."""
+    visits: Counter[Any] = Counter()
+    branches: list[tuple[Tree, Any, Answer | None]] = [(tree, process.begin(me), None)]
+    while branches:
+        tree, task, message = branches.pop()
+        leader, own_visits = Leader(tree), Counter[Any]()
+        while True:
+            task = process.resume(task, message, me) if message else task
+            key = (task.place, leader.value)
+            if task.ended or (task.final and not task.is_busy) or own_visits[key] == MAX_VISITS:
+                break
+            if isinstance(task.request, Choice) and not visits[key]:
+                others = range(len(task.request.options) - 1, 0, -1)
+                branches += [(leader.value, task, Answer(index, CHOICE)) for index in others]
+            message = _answer_in_isolation(task, leader, me, own_visits[key])
+            if message is None:
+                break
+            visits[key] += 1
+            own_visits[key] += 1
+        leader.end(Session(me))
+        yield leader.value, _get_final_task(task) or task
 
 
-def resume_client(s: State, client: Client, *messages: Answer) -> None:
-    """Deliver ``messages`` and run the client until it blocks, choosing nondeterministically among runnable threads."""
-    task = client.task
-    if messages:
-        task = s.process.resume(task, Answer(messages), client.name)
-    while isinstance(task.request, Turn) and not task.ended:
-        task = s.process.resume(task, Answer(choose(task.request.threads)), client.name)
-    set_task(client, task)
+def _answer_in_isolation(task: Any, leader: Leader, me: Id, turn: int) -> Answer | None:
+    """Return the next message for a client that runs alone. A timer expires only if nothing else can happen."""
+    if isinstance(task.request, Choice):
+        return Answer(0, CHOICE)
+    if task.runnable:
+        return Answer(task.runnable[turn % len(task.runnable)], RUN)
+    if task.entering:
+        return Answer((Answer(task.entering[0], CONTINUE),))
+    if task.under_way:
+        request = task.under_way[0]
+        if isinstance(request, WRITES):
+            return Answer((leader.decide(Session(me), request).answer,))
+        return Answer((answer_read(leader.nodes, request),))
+    if task.timers:
+        return Answer((Answer(task.timers[turn % len(task.timers)].thread, TIMEOUT_ERROR),))
+    return None
 
 
-def listen(s: State, c: Id, *then: Answer) -> None:
-    """A client receives a response or a watch event, and possibly a further event before its threads run."""
-    client = s.clients[c]
-    request, server = client.task.request, client.server
-    require(not client.ended)
-    if isinstance(request, Turn):
-        resume_client(s, client)
-        return
-    messages: tuple[Answer, ...] = ()
-    if client.asked:
-        reply, events = server.answer_write()
-        client.asked = False
-        narrate(partial(describe_reply, c, request, reply))
-        messages = (*map(Answer, events), reply)
-    elif isinstance(request, READS):
-        reply, events = server.read(client.session, request)
-        client.late = None
-        narrate(partial(_describe_read, c, request, reply, server))
-        messages = (*map(Answer, events), reply)
-    else:
-        require(isinstance(request, Idle))
-    if not messages or (not then and choose((False, True))):
-        messages += tuple(map(Answer, server.take_events(client.session)))
-    for event in (message.value for message in messages if isinstance(message.value, Event)):
-        narrate(partial("{} receives {}".format, c, format_event(event)))
-    resume_client(s, client, *messages, *then)
+def has_finished(s: KazooState, c: Id) -> bool:
+    """Every client's function and non-daemon threads eventually end, with or without an error."""
+    return _get_final_task(s.clients[c].task) is not None
 
 
-def _describe_read(c: Id, request: Any, reply: Answer, server: Server) -> str:
-    return (
-        f"{describe_request(c, request)}: {describe_response(reply, request)}{server.describe_lag(request)}"
-    )
-
-
-def use(s: State, c: Id) -> None:
-    """A client continues inside an exclusive() block."""
-    client = s.clients[c]
-    require(not client.ended and isinstance(client.task.request, Use))
-    narrate(lambda: describe_request(c, client.task.request))
-    resume_client(s, client, Answer())
-
-
-def time_out(s: State, c: Id) -> None:
-    """A client's wait times out."""
-    client = s.clients[c]
-    require(isinstance(client.task.request, Idle))
-    thread = choose(client.task.request.timed)
-    narrate(lambda: f"a wait of {c} times out")
-    resume_client(s, client, Answer(thread, TIMEOUT_ERROR))
-
-
-def lose(s: State, c: Id) -> None:
-    """A client loses its connection, possibly after a response that its threads have not yet processed."""
-    require(s.losses)
-    client = s.clients[c]
-    require(not client.ended and not isinstance(client.task.request, (Use, Turn)))
-    s.losses -= 1
-    loss = Answer(error="ConnectionLoss")
-    if choose((False, True)):
-        listen(s, c, loss)
-        client.server.disconnect()
-        narrate(lambda: f"{c} loses its connection and its watches before its threads run")
-        return
-    task: Any = client.task
-    request = task.request
-    narrate(lambda: describe_connection_loss(c, request))
-    writes = [pending for pending in task.under_way[client.asked :] if isinstance(pending, WRITES)]
-    client.late = (client.session, *writes) if writes else None
-    client.asked = False
-    client.server.disconnect()
-    resume_client(s, client, loss)
-
-
-def arrive(s: State, c: Id) -> None:
-    """The oldest write that was in flight during a connection loss reaches the leader."""
-    client = s.clients[c]
-    require(client.late is not None)
-    session, first, *more = client.late
-    client.late = (session, first)
-    service.arrive(s, c)
-    client.late = (session, *more) if more else None
-
-
-def notice(s: State, c: Id) -> None:
-    """A client learns that its session has expired, and opens a new one."""
-    client = s.clients[c]
-    require(not isinstance(client.task.request, Turn))
-    service.notice(s, c)
-    resume_client(s, client)
-
-
-def reset(s: State, c: Id) -> None:
-    """A client abandons its session on a local timeout and opens a new one, while the old session stays alive."""
-    client = s.clients[c]
-    require(not isinstance(client.task.request, Turn))
-    service.reset(s, c)
-    resume_client(s, client)
-
-
-def is_mutually_exclusive(s: State, a: Id, b: Id) -> bool | because:
-    """No two clients with open sessions are in conflicting exclusive() blocks."""
-    first, second = s.clients[a], s.clients[b]
-    if not (first.beliefs and second.beliefs and first.open and second.open):
-        return True
-    for resource, shared in first.beliefs:
-        for other_resource, also_shared in second.beliefs:
-            if resource == other_resource and not (shared and also_shared):
-                return because(f"{a} and {b} both hold {resource}")
-    return True
-
-
-def has_not_failed(s: State, c: Id) -> bool | because:
-    """No client raises an exception, other than a connection loss, session expiry or timeout."""
+def has_not_failed(s: KazooState, c: Id) -> bool | because:
+    """No function, thread or callback raises an exception, other than a connection loss, session expiry or timeout."""
     ended = s.clients[c].ended
     return not ended.startswith(FAILURE_PREFIX) or because(f"{c} {describe_ending(ended)}")

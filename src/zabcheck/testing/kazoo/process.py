@@ -7,10 +7,13 @@ message. Client states are compared by `hash_state`, not by the messages that le
 from __future__ import annotations
 
 import linecache
+import operator
 import pickle
+import sys
 import traceback
 from collections import deque
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,95 +22,61 @@ from zabcheck.checker import Answer, Process, Task
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import locate_function
 from zabcheck.model.recipes.narration import FAILURE_PREFIX, format_request
-from zabcheck.model.recipes.requests import Event, Use
+from zabcheck.model.recipes.requests import Event
 from zabcheck.testing.kazoo.connection import ModelConnection
-from zabcheck.testing.kazoo.patches import EXPECTED_ERRORS, apply_patches
+from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE, find_expected_cause
+from zabcheck.testing.kazoo.patches import apply_patches
 from zabcheck.testing.kazoo.scheduler import (
     ChoiceNeeded,
+    CooperativeThread,
     Scheduler,
     StateHashable,
     UnexplorableCode,
+    is_called_from,
+    locate_own_line,
     locate_user_call,
-    locate_user_line,
+    select_own_line,
     use_scheduler,
 )
 from zabcheck.testing.kazoo.state_hash import hash_state
+from zabcheck.testing.kazoo.tasks import (
+    CHOICE,
+    CONNECTED,
+    CONTINUE,
+    DISCONNECT,
+    EXPIRE,
+    LOST,
+    RECONNECT,
+    RUN,
+    SUSPENDED,
+    TIMEOUT_ERROR,
+    Choice,
+    Idle,
+    Inside,
+    Running,
+    Section,
+    Timer,
+    Turn,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from zabcheck.checker import Id
 
-# The error name in an answer that makes a thread's timed wait expire.
-TIMEOUT_ERROR = "time is up"
-
 # A client that needs more messages to reach a state is assumed not to terminate.
 MAX_MESSAGES = 200
+# Thread switches count as this fraction of a message.
+SWITCHES_PER_MESSAGE = 5
 
-
-@dataclass(frozen=True)
-class Turn:
-    """A request for a scheduling decision among runnable ``threads``. The answer is the name of one."""
-
-    threads: tuple[str, ...]
-
-    def __str__(self) -> str:
-        return f"go on with {' or '.join(self.threads)}"
-
-
-@dataclass(frozen=True)
-class Inside(Use):
-    """The request of a client that is inside an `exclusive` section for the resource ``place``."""
-
-    place: str = ""
-
-    def __str__(self) -> str:
-        return f"use {self.place}"
-
-
-@dataclass(frozen=True)
-class Idle:
-    """The pseudo-request of a client that has no outstanding request and waits for an event or a timeout."""
-
-    where: str = ""  # file:line at which the user's function waits
-    called: str = ""  # the kazoo function that it called there
-    timed: tuple[str, ...] = ()  # the threads whose wait has a timeout
-
-    def __str__(self) -> str:
-        called = self.called.removesuffix(".__enter__")
-        return f"go on{' with ' * bool(called)}{called} at {self.where}"
-
-
-@format_request.register
-def _format_turn(turn: Turn) -> str:
-    return f"schedule {' or '.join(turn.threads)}"
-
-
-@format_request.register
-def _format_inside(inside: Inside) -> str:
-    return f"use {inside.place}"
-
-
-@format_request.register
-def _format_idle(idle: Idle) -> str:
-    called = idle.called.removesuffix(".__enter__")
-    return f"wait{' in ' * bool(called)}{called} at {idle.where}"
-
-
-@dataclass(frozen=True)
-class Running(Task):
-    """The task of a suspended kazoo client."""
-
-    # (resource, is shared) for each open exclusive() section
-    beliefs: frozenset[tuple[str, int]] = frozenset()
-    under_way: tuple[Any, ...] = ()  # the outstanding requests, in order
+NONDETERMINISM_REMEDY = "remove clocks, random numbers and mutable state outside the function"
 
 
 class KazooProcess(Process):
     """A `Process` that runs a blocking function ``(client, me)`` instead of a generator.
 
-    An answer is a tuple of messages that are all delivered before any thread runs: events, the reply to the oldest
-    request, or the name of the error that ended the connection or session. The answer to a `Turn` is a thread's name.
+    An answer is one message, or has as its value a tuple of messages that are all delivered before any thread runs.
+    A message is a watch event, the reply to the oldest request, or one of those that `tasks` names.
     """
 
     def __init__(self, function: Callable[[Any, str], object]) -> None:
@@ -132,7 +101,7 @@ class KazooProcess(Process):
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
             except ChoiceNeeded as needed:
-                return Running(Turn(tuple(map(str, range(len(needed.options))))), None, answers)
+                return Running(Choice(needed.options, needed.subject), None, answers)
             except UnexplorableCode as refused:
                 raise refused.error from None
             finally:
@@ -141,12 +110,17 @@ class KazooProcess(Process):
 
 
 def format_error(error: BaseException) -> str:
-    """Format an exception with the file and line of the user's code that raised it."""
-    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    where = locate_user_line(frames[-1])
+    """Format an exception with the znode that it concerns, and the file and line of the user's code that got it."""
+    lines = list(traceback.walk_tb(error.__traceback__))[::-1]
+    where = select_own_line(lines) or f"{lines[0][0].f_code.co_filename}:{lines[0][1]}"
     file, _, number = where.rpartition(":")
+    path = getattr(error, PATH_ATTRIBUTE, "")
     text = str(error) or linecache.getline(file, int(number)).strip()
-    return f"{type(error).__name__}: {text} ({Path(file).name}:{number})"
+    return f"{type(error).__name__}{f' for {path}' if path else ''}: {text} ({Path(file).name}:{number})"
+
+
+def _make_failed_task(error: BaseException) -> Task:
+    return Task(None, f"{FAILURE_PREFIX} {format_error(error)}")
 
 
 class _ClientRun(StateHashable):
@@ -157,41 +131,150 @@ class _ClientRun(StateHashable):
         self._answers = answers
         self._remaining = deque(answers)
         self._scheduler = scheduler
-        self._entered_sections: list[Inside] = []
-        self._held_resources: dict[str, int] = {}
-        self._final_task: Task | None = None
-        scheduler.read_choice = lambda: int(self._remaining.popleft().value) if self._remaining else None
+        self._phase = CONNECTED
+        self._sections: list[Section] = []
+        self._entering: list[str] = []
+        # Since the last reply: whether the session has expired, and whether a fault has failed a request or woken a
+        # thread. Code that enters a block after an expiry that it was not told of still acts for the old session.
+        self._has_expired = self._was_interrupted = False
+        self._last_origin = ""
+        self._origins: dict[Any, str] = {}
+        self._ending: Task | None = None  # of the function; other threads may still run
+        scheduler.read_choice = self._read_choice
         self._connection = ModelConnection(scheduler)
         self._main = scheduler.spawn(self._run_main_thread, self._connection.client, me.name)
+        self._main.daemon = False
         testing.observer = self._on_exclusive
 
     def list_state(self) -> list[Any]:
-        return [self._scheduler, self._connection, self._entered_sections, self._held_resources]
+        ending = self._ending and (self._ending.request, self._ending.place)
+        return [self._scheduler, self._connection, ending, self._has_expired, self._was_interrupted]
 
     def replay(self, expected: Any) -> Task:
         """Deliver all answers and return the client's task; the last answer must be to the request ``expected``."""
-        request = self._run_until_blocked()
-        while self._remaining:
+        self._run_sole_thread()
+        while self._remaining and not self._scheduler.user_error:
             answer = self._remaining.popleft()
-            if not self._remaining and request != expected:
+            if not self._remaining and (request := self._find_next_request()) != expected:
                 raise self._make_nondeterminism_error(request, expected)
-            self._deliver(answer.value if isinstance(answer.value, tuple) else (answer,))
-            request = self._run_until_blocked()
-        if self._final_task:
-            return self._final_task
-        if len(self._answers) > MAX_MESSAGES:
+            for message in answer.value if isinstance(answer.value, tuple) else (answer,):
+                self._deliver(message)
+            self._run_sole_thread()
+        if self._scheduler.user_error:
+            return _make_failed_task(self._scheduler.user_error)
+        task = self._build_task()
+        if task.final and not task.runnable and not self._can_be_resumed():
+            return task.final
+        switches = sum(answer.error == RUN for answer in self._answers)
+        if len(self._answers) - switches + switches // SWITCHES_PER_MESSAGE > MAX_MESSAGES:
             raise self._make_error(
                 f"still reaches new states after {MAX_MESSAGES} responses and events",
                 "make the function terminate, for example by checking one iteration of its main loop",
             )
-        state_hash = hash_state(self)
-        outstanding = tuple(self._connection.requests)
+        # The task's fields belong to the state: some of them cannot be derived from the client's objects.
+        state_hash = hash_state(self, repr(replace(task, request=None, under_way=())))
+        return replace(task, place=state_hash and (state_hash,))
+
+    def _build_task(self) -> Running:
+        """Return the client's task, without its state hash."""
+        submissions = self._connection.submissions
+        is_finished = all(thread.daemon for thread in self._scheduler.list_live())
         return Running(
-            request,
-            state_hash and (state_hash,),
+            self._find_next_request(),
+            None,
             self._answers,
-            frozenset(self._held_resources.items()),
-            outstanding,
+            under_way=tuple(self._connection.requests),
+            origins=tuple(
+                submission.where or self._origins.get(submission, "") for submission in submissions
+            ),
+            retractable=len(list(takewhile(lambda last: last.is_latest_action, reversed(submissions)))),
+            runnable=tuple(thread.name for thread in self._list_runnable()),
+            timers=tuple(map(self._describe_timer, self._list_timed())),
+            sections=tuple(self._sections),
+            entering=tuple(thread.name for thread in self._list_unpaused() if thread.name in self._entering),
+            phase=self._phase,
+            final=self._ending if is_finished else None,
+        )
+
+    def _find_next_request(self) -> Any:
+        """Return the first of the things that the client waits for."""
+        if runnable := self._list_runnable():
+            return Turn(tuple(thread.name for thread in runnable))
+        for section in reversed(self._sections):
+            if section.thread in self._entering:
+                return Inside(place=section.resource)
+        if self._connection.requests:
+            return self._connection.requests[0]
+        return Idle(*locate_user_call(self._find_foreground_frame()))
+
+    def _find_foreground_frame(self) -> Any:
+        """Return the frame in which the main thread, or else a thread that outlives it, is blocked."""
+        threads = sorted(
+            self._scheduler.list_live(), key=lambda t: (t is not self._main, t.daemon, not t.has_timeout)
+        )
+        return threads[0].greenlet.gr_frame if threads else None
+
+    def _list_unpaused(self) -> list[CooperativeThread]:
+        paused = self._connection.paused_threads
+        return [thread for thread in self._scheduler.list_live() if thread not in paused]
+
+    def _list_runnable(self) -> list[CooperativeThread]:
+        return [thread for thread in self._list_unpaused() if thread.wake_condition()]
+
+    def _list_timed(self) -> list[CooperativeThread]:
+        return [
+            thread for thread in self._list_unpaused() if thread.has_timeout and not thread.wake_condition()
+        ]
+
+    def _describe_timer(self, thread: CooperativeThread) -> Timer:
+        frame = thread.greenlet.gr_frame
+        awaits_response = not thread.is_sleeping and (
+            any(submission.thread is thread for submission in self._connection.submissions)
+            or (
+                bool(self._connection.requests)
+                and is_called_from(frame, "AsyncResult.get", "AsyncResult.wait")
+            )
+        )
+        return Timer(thread.name, locate_own_line(frame), thread.is_sleeping, awaits_response)
+
+    def _can_be_resumed(self) -> bool:
+        """Return whether anything but a fault can happen to the client while none of its threads runs."""
+        connection = self._connection
+        watchers = (*connection.client._data_watchers.values(), *connection.client._child_watchers.values())  # noqa: SLF001
+        return bool(
+            connection.requests
+            or self._phase != CONNECTED
+            or self._entering
+            or any(watchers)
+            or self._list_timed()
+        )
+
+    def _run_sole_thread(self) -> None:
+        """Run threads for as long as there is no alternative. Otherwise the model decides what happens next."""
+        while not self._scheduler.user_error and len(runnable := self._list_runnable()) == 1:
+            if self._can_be_resumed():
+                return
+            self._switch_to(runnable[0])
+
+    def _switch_to(self, thread: CooperativeThread) -> None:
+        self._scheduler.switch_to(thread)
+        if thread is self._scheduler.threads[0]:
+            # kazoo's completion thread continues the call that caused the last reply, as for makepath.
+            for submission in self._connection.submissions:
+                if submission.thread is thread:
+                    self._origins.setdefault(submission, self._last_origin)
+
+    def _read_choice(self) -> int | None:
+        if not self._remaining:
+            return None
+        if (answer := self._remaining.popleft()).error != CHOICE:
+            raise self._make_divergence_error()
+        return int(answer.value)
+
+    def _make_divergence_error(self) -> UnexplorableCode:
+        return self._make_error(
+            "is nondeterministic: after the same responses, its threads took different steps in two replays",
+            NONDETERMINISM_REMEDY,
         )
 
     def _make_nondeterminism_error(self, request: Any, expected: Any) -> UnexplorableCode:
@@ -204,25 +287,24 @@ class _ClientRun(StateHashable):
         )
         return self._make_error(
             f"is nondeterministic: after the same responses, {change}",
-            "remove clocks, random numbers and mutable state outside the function",
+            NONDETERMINISM_REMEDY,
         )
 
     def _make_error(self, message: str, remedy: str) -> UnexplorableCode:
         """Return an error located at the line where the client's main thread is blocked."""
-        frame = self._main.greenlet.gr_frame
+        frame = self._find_foreground_frame()
         return UnexplorableCode(f"'{self._function.__name__}' {message}", remedy, frame)
 
     def _run_main_thread(self, client: Any, me: str) -> None:
         """Call the user's function and record how it ended."""
         try:
             value = self._function(client, me)
-        except EXPECTED_ERRORS as error:
-            self._final_task = Task(None, type(error).__name__)
-        except Exception as error:  # noqa: BLE001 - reported as a failure of the client
-            self._final_task = Task(None, f"{FAILURE_PREFIX} {format_error(error)}")
+        except Exception as error:  # noqa: BLE001 - reported as a failure of the client, unless it is expected
+            self._ending = Task(None, type(find_expected_cause(error) or error).__name__)
+            self._scheduler.on_uncaught_error(error)
         else:
             pickled = self._pickle_result(value)
-            self._final_task = Task(pickled, "returned", (Answer(pickled),))
+            self._ending = Task(pickled, "returned", (Answer(pickled),))
 
     def _pickle_result(self, value: Any) -> bytes:
         """Pickle the function's return value, so that ``after`` gets its own copy in any process."""
@@ -233,49 +315,70 @@ class _ClientRun(StateHashable):
             message = f"'{self._function.__name__}' returns a {type(value).__name__}, which cannot be pickled"
             raise UnexplorableCode(message, "return plain data, or None", where=where) from None
 
-    def _deliver(self, messages: tuple[Answer, ...]) -> None:
-        """Deliver a batch of replies, events, connection errors and timeouts without running any thread."""
-        for message in messages:
-            if isinstance(message.value, Event):
-                self._connection.deliver_event(message.value)
-            elif message.error == "ConnectionLoss":
-                self._connection.suspend()
-                self._connection.reconnect()
-            elif message.error == "SessionExpired":
-                self._connection.suspend()
-                self._connection.expire_session()
-                self._connection.reconnect()
-            elif message.error == TIMEOUT_ERROR:
-                next(
-                    thread for thread in self._scheduler.threads if thread.name == message.value
-                ).timed_out = True
-            elif self._entered_sections:
-                self._entered_sections.pop(0)
-            else:
-                self._connection.deliver_reply(message)
+    def _deliver(self, message: Answer) -> None:
+        """Deliver one message. Only a message that names a thread runs one."""
+        if message.error in (RUN, TIMEOUT_ERROR, CONTINUE):
+            self._resume_thread(message.value, message.error)
+        elif message.error in (DISCONNECT, EXPIRE, RECONNECT):
+            self._change_phase(message)
+        elif isinstance(message.value, Event):
+            self._connection.deliver_event(message.value)
+        elif message.error == CHOICE or not self._connection.requests:
+            raise self._make_divergence_error()
+        else:
+            submission = self._connection.submissions[0]
+            self._last_origin = submission.where or self._origins.get(submission, "")
+            self._has_expired = self._was_interrupted = False
+            self._mark_sections(outlived_session=False)
+            self._connection.deliver_reply(message)
 
-    def _on_exclusive(self, resource: str, shared: bool, entering: bool) -> None:  # noqa: FBT001 - observer signature
-        """Track the held resources. On entry, block the thread so that other clients can interleave."""
-        self._held_resources.pop(resource, None)
-        if entering:
-            self._held_resources[resource] = int(shared)
-            self._entered_sections.append(section := Inside(place=resource))
-            self._scheduler.wait(lambda: section not in self._entered_sections)
+    def _resume_thread(self, name: str, reason: str) -> None:
+        thread = next((thread for thread in self._scheduler.list_live() if thread.name == name), None)
+        if reason == CONTINUE and name in self._entering:
+            self._entering.remove(name)
+        if thread is None or not (thread.has_timeout if reason == TIMEOUT_ERROR else thread.wake_condition()):
+            raise self._make_divergence_error()
+        thread.timed_out = reason == TIMEOUT_ERROR
+        self._switch_to(thread)
 
-    def _run_until_blocked(self) -> Any:
-        """Run threads until all are blocked or a scheduling decision is needed; return the client's next request."""
-        while not self._final_task and (ready := self._scheduler.list_runnable()):
-            if len(ready) > 1:
-                turn = Turn(tuple(thread.name for thread in ready))
-                if not self._remaining:
-                    return turn
-                chosen = self._remaining.popleft().value
-                ready = [thread for thread in ready if thread.name == chosen]
-                if not ready:
-                    raise self._make_nondeterminism_error(turn, chosen)
-            self._scheduler.switch_to(ready[0])
-            if self._scheduler.user_error:
-                self._final_task = Task(None, f"{FAILURE_PREFIX} {format_error(self._scheduler.user_error)}")
-        timed = tuple(thread.name for thread in self._scheduler.threads if thread.has_timeout)
-        idle = Idle(*locate_user_call(self._main.greenlet.gr_frame), timed)
-        return (*self._entered_sections, *self._connection.requests, idle)[0]
+    def _change_phase(self, message: Answer) -> None:
+        """Disconnect the client, expire its session or reconnect it."""
+        connection, runnable = self._connection, self._scheduler.list_runnable()
+        if message.error == DISCONNECT:
+            self._phase = SUSPENDED
+            connection.suspend(message.value)
+        elif message.error == EXPIRE:
+            self._phase, self._has_expired = LOST, True
+            self._mark_sections(outlived_session=True)
+            connection.expire_session()
+        else:
+            self._phase = CONNECTED
+            if message.value:
+                connection.reject_queued()
+            connection.reconnect()
+        self._was_interrupted |= any(thread not in runnable for thread in self._scheduler.list_runnable())
+
+    def _mark_sections(self, *, outlived_session: bool) -> None:
+        self._sections = [replace(section, outlived_session=outlived_session) for section in self._sections]
+
+    def _on_exclusive(self, resource: str, shared: bool, entering: bool, token: Any = None) -> None:  # noqa: FBT001 - observer signature
+        """Track the open blocks. On entry, pause the thread so that anything can happen while it is inside."""
+        thread = self._scheduler.current
+        name = thread.name if thread else ""
+        if not entering:
+            # A block that a generator or an ExitStack holds open may be left by another thread.
+            matching = [section for section in self._sections if section.resource == resource]
+            own = [section for section in matching if section.thread == name]
+            if matching:
+                self._sections.remove((own or matching)[-1])
+            return
+        try:
+            token = None if token is None else operator.index(token)
+        except TypeError:
+            message = f"the fencing token {token!r} is not an integer"
+            raise UnexplorableCode(message, "pass a number that increases with each holder") from None
+        outlived_session = self._has_expired and not self._was_interrupted
+        where = locate_own_line(sys._getframe())  # noqa: SLF001 - documented, despite the underscore
+        self._sections.append(Section(resource, name, bool(shared), token, where, outlived_session))
+        self._entering.append(name)
+        self._scheduler.wait(lambda: name not in self._entering)

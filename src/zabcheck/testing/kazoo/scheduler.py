@@ -75,6 +75,15 @@ def locate_own_line(frame: FrameType | None) -> str:
     return select_own_line(traceback.walk_stack(frame)) if frame else ""
 
 
+def is_called_from(frame: FrameType | None, *qualified_names: str) -> bool:
+    """Return whether one of the named library functions is on the stack, with no user code above it."""
+    while frame is not None and not is_user_frame(frame):
+        if frame.f_code.co_qualname in qualified_names:
+            return True
+        frame = frame.f_back
+    return False
+
+
 class ReplayFinished(BaseException):
     """Raised in blocked threads to unwind them when a replay is finished."""
 
@@ -117,6 +126,7 @@ class CooperativeThread(StateHashable):
         self.timed_out = False
         self.daemon = True
         self.run_count = 0
+        self.is_sleeping = False
         # The exception that the thread was handling when it blocked. No frame refers to it.
         self.handled_error: BaseException | None = None
 
@@ -131,7 +141,7 @@ class CooperativeThread(StateHashable):
         return not self.greenlet.dead
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Submission:
     """The thread that submitted a request, or ``None`` for a state listener, and the line of user code."""
 
@@ -163,6 +173,7 @@ class Scheduler(StateHashable):
         # Fails the client: an assertion error in a callback, or an exception that ended a user's thread.
         self.user_error: BaseException | None = None
         self._shutdown_count = 0
+        self._has_skipped_backoff = False
         # A virtual clock's hook: maps a timeout to its length in seconds and a function to call if it expires.
         self.start_timer: Callable[[Any], tuple[float, Callable[[], object]]] = _start_untracked_timer
         # Per-replay objects of other modules. They are part of the state.
@@ -207,6 +218,11 @@ class Scheduler(StateHashable):
     def list_state(self) -> list[Any]:
         return [self.uuid_count, self.extensions, *self.list_live()]
 
+    @property
+    def current(self) -> CooperativeThread | None:
+        """The running thread, or ``None`` while a state listener runs."""
+        return self._current
+
     def list_live(self) -> list[CooperativeThread]:
         """Return the threads that have not ended."""
         return [thread for thread in self.threads if not thread.greenlet.dead]
@@ -219,6 +235,7 @@ class Scheduler(StateHashable):
         """Run ``thread`` until it blocks or ends."""
         self._current = thread
         thread.run_count += 1
+        self._has_skipped_backoff = False
         thread.greenlet.switch()
         self._current = None
         if self.fatal_error is not None:
@@ -240,15 +257,21 @@ class Scheduler(StateHashable):
                 "a connection state listener blocks, which would block kazoo's connection thread",
                 "start a thread from the listener, and block there",
             )
-        thread.wake_condition, thread.has_timeout = until, timeout is not None
+        return self._block(thread, until, on_expiry)
+
+    def _block(
+        self, thread: CooperativeThread, until: Callable[[], object], on_expiry: Callable[[], object] | None
+    ) -> bool:
+        """Suspend ``thread``, with a timeout if ``on_expiry`` is given; return false if the wait timed out."""
+        thread.wake_condition, thread.has_timeout = until, on_expiry is not None
         thread.handled_error = sys.exception()
         self._hub.switch()
         timed_out = thread.timed_out
-        thread.has_timeout = thread.timed_out = False
+        thread.has_timeout = thread.timed_out = thread.is_sleeping = False
         self.raise_if_shut_down()
         if timed_out and on_expiry:
             on_expiry()
-        return not timed_out and bool(until())
+        return not timed_out
 
     def choose(self, options: Sequence[T], subject: str = "") -> T:
         """Return one of ``options``; the checker explores each. Their order must be deterministic.
@@ -268,18 +291,26 @@ class Scheduler(StateHashable):
         raise needed
 
     def sleep(self, seconds: float) -> None:
-        """Sleep for an unknown time."""
-        self.start_timer(seconds)[1]()
-        self.yield_control()
+        """Block the current thread until the checker wakes it. Anything can happen meanwhile, whatever the duration."""
+        self.raise_if_shut_down()
+        seconds, on_expiry = self.start_timer(seconds)
+        if seconds < 0:
+            raise ValueError("sleep length must be non-negative")
+        thread = self._current
+        if thread is None:
+            on_expiry()
+        elif not self._has_skipped_backoff and is_called_from(sys._getframe(), "KazooRetry.__call__"):  # noqa: SLF001
+            # The model can already pause a thread before it handles an error and before it submits a request, so a
+            # backoff between the two adds only states. A second one blocks, since the retry may be polling a flag.
+            self._has_skipped_backoff = True
+            on_expiry()
+        else:
+            thread.is_sleeping = True
+            self._block(thread, bool, on_expiry)
 
     def yield_control(self) -> None:
-        """Let the checker schedule any runnable thread, including this one. This models a sleep of unknown length."""
-        self.raise_if_shut_down()
-        thread = self._current
-        if thread is not None and len(self.list_runnable()) > 1:
-            thread.wake_condition = lambda: True
-            self._hub.switch()
-            self.raise_if_shut_down()
+        """Let other threads run, and time pass."""
+        self.sleep(0)
 
     def raise_if_shut_down(self) -> None:
         """Raise `ReplayFinished` if the replay is finished."""
@@ -390,11 +421,28 @@ class RLock(Lock):
             super().release()
 
 
+class _Waiter:
+    """A thread's entry in the wait queue of an event or condition."""
+
+    def __init__(self) -> None:
+        self.is_woken = False
+
+    def poll(self) -> bool:
+        return self.is_woken
+
+    def wait(self, queue: list[_Waiter], timeout: float | None) -> bool:
+        """Block until woken; after a timeout, leave ``queue``."""
+        if not get_scheduler().wait(self.poll, timeout):
+            queue.remove(self)
+        return self.is_woken
+
+
 class Event:
     """A cooperative `threading.Event`."""
 
     def __init__(self) -> None:
         self._set = False
+        self._waiting: list[_Waiter] = []
 
     def is_set(self) -> bool:
         return self._set
@@ -403,12 +451,19 @@ class Event:
 
     def set(self) -> None:
         self._set = True
+        while self._waiting:
+            self._waiting.pop().is_woken = True
 
     def clear(self) -> None:
         self._set = False
 
     def wait(self, timeout: float | None = None) -> bool:
-        return get_scheduler().wait(self.is_set, timeout)
+        """Block until the event is set, even if it is cleared again before this thread runs."""
+        get_scheduler().raise_if_shut_down()
+        if self._set:
+            return True
+        self._waiting.append(waiter := _Waiter())
+        return waiter.wait(self._waiting, timeout)
 
 
 class Condition:
@@ -417,7 +472,7 @@ class Condition:
     def __init__(self, lock: Any = None) -> None:
         self._lock = lock or RLock()
         self.acquire, self.release = self._lock.acquire, self._lock.release
-        self._waiting: deque[Event] = deque()
+        self._waiting: list[_Waiter] = []
 
     def __enter__(self) -> bool:
         return bool(self.acquire())
@@ -427,15 +482,13 @@ class Condition:
 
     def wait(self, timeout: float | None = None) -> bool:
         """Release the lock, block until notified, and acquire the lock again."""
-        self._waiting.append(woken := Event())
+        self._waiting.append(waiter := _Waiter())
         depth = self._lock._count if isinstance(self._lock, RLock) else 1  # noqa: SLF001 - as Python's
         for _ in range(depth):
             self.release()
         try:
-            return woken.wait(timeout)
+            return waiter.wait(self._waiting, timeout)
         finally:
-            if not woken.is_set():
-                self._waiting.remove(woken)
             for _ in range(depth):
                 self.acquire()
 
@@ -446,7 +499,7 @@ class Condition:
 
     def notify(self, n: int = 1) -> None:
         for _ in range(min(n, len(self._waiting))):
-            self._waiting.popleft().set()
+            self._waiting.pop(0).is_woken = True
 
     def notify_all(self) -> None:
         self.notify(len(self._waiting))
