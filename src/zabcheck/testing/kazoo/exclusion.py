@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 
     Holder = tuple[ClientState, Section]
 
+# pytest is listed because rewritten assertions refer to it, and it refers to every test.
+_PACKAGES_WITHOUT_BLOCKS = {*LIBRARY_PACKAGES, "kazoo", "pytest", "_pytest"}
+
 
 def list_client_pairs(scope: Bounds) -> list[tuple[Id, Id]]:
     """Return every pair of clients, and each client with itself, since its threads can conflict."""
@@ -85,7 +88,7 @@ def references_exclusive(work: Callable[..., object]) -> bool:
     while worklist:
         while worklist:
             value = worklist.pop()
-            if value is testing or value is testing.exclusive:
+            if value is testing.exclusive or (value is testing and "exclusive" in names):
                 return True
             if id(value) not in seen:
                 seen[id(value)] = value
@@ -130,7 +133,7 @@ def _list_references(value: Any, names: set[str], namespaces: list[dict[str, Any
 
 
 def _is_user_module(name: object) -> bool:
-    return isinstance(name, str) and name.partition(".")[0] not in (*LIBRARY_PACKAGES, "kazoo")
+    return isinstance(name, str) and name.partition(".")[0] not in _PACKAGES_WITHOUT_BLOCKS
 
 
 def _walk_code(code: CodeType) -> Iterator[CodeType]:
@@ -149,11 +152,11 @@ def _list_imported_modules(code: CodeType, package: str) -> Iterator[Any]:
             continue
         name = instruction.argval
         if name.startswith("zabcheck") and "exclusive" in code.co_names:
-            yield testing
+            yield testing.exclusive
         elif module := sys.modules.get(name) or sys.modules.get(f"{package}.{name}".rstrip(".")):
             yield module
         elif _is_user_module(name) and _unloaded_module_names_exclusive(name):
-            yield testing
+            yield testing.exclusive
 
 
 def _unloaded_module_names_exclusive(name: str) -> bool:
