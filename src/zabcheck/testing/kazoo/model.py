@@ -29,6 +29,8 @@ from zabcheck.testing.kazoo.exclusion import (
     list_client_pairs,
     references_exclusive,
 )
+from zabcheck.testing.kazoo.module_state import ModuleState
+from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import build_initial_trees, find_tracked_fields
@@ -99,10 +101,11 @@ def build_kazoo_model(
         )
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, KazooBounds, MODEL_GLOSSARY)
-    process = KazooProcess(work)
+    modules = ModuleState(work, before, after)
+    process = KazooProcess(work, modules)
     tree = build_initial_trees(find_tracked_fields(work, before, after), lambda empty: empty)[0]
     if before:
-        tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client)), Id("c0"), tree)
+        tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client), modules), Id("c0"), tree)
         if task.place != "returned":
             raise ContractError(
                 f"before() {_describe_stop(task)}", where=locate_function(before), remedy=SETUP_REMEDY
@@ -140,7 +143,7 @@ def build_kazoo_model(
                 return True
             ends = {c.name: _get_final_task(client.task).answers for c, client in s.clients.items()}
             results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
-            final_check = KazooProcess(lambda client, _: after(client, results))
+            final_check = KazooProcess(lambda client, _: after(client, results), modules)
             for _, task in _list_isolated_runs(final_check, Id("c0"), s.leader.value):
                 if task.place != "returned":
                     return because(f"after() {_describe_stop(task)}")
@@ -185,7 +188,7 @@ def _declare_properties(model: Model[Any], work: Function) -> None:
             yield Remark(
                 RemarkKind.WARNING, "with --clients 1, only threads can conflict in exclusive() blocks"
             )
-        yield from (Remark(RemarkKind.ASSUMPTION, text) for text in ASSUMPTIONS)
+        yield from (Remark(RemarkKind.ASSUMPTION, text) for text in (*ASSUMPTIONS, *list_assumptions()))
 
 
 def _describe_stop(task: Task) -> str:

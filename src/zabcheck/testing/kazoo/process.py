@@ -25,6 +25,7 @@ from zabcheck.model.recipes.narration import FAILURE_PREFIX, format_request
 from zabcheck.model.recipes.requests import Event
 from zabcheck.testing.kazoo.connection import ModelConnection
 from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE, find_expected_cause
+from zabcheck.testing.kazoo.module_state import ModuleState
 from zabcheck.testing.kazoo.patches import apply_patches
 from zabcheck.testing.kazoo.scheduler import (
     ChoiceNeeded,
@@ -79,7 +80,8 @@ class KazooProcess(Process):
     A message is a watch event, the reply to the oldest request, or one of those that `tasks` names.
     """
 
-    def __init__(self, function: Callable[[Any, str], object]) -> None:
+    def __init__(self, function: Callable[[Any, str], object], modules: ModuleState | None = None) -> None:
+        self._modules = modules or ModuleState(function)
         super().__init__(function)  # type: ignore[arg-type] # not a generator function
 
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
@@ -97,7 +99,7 @@ class KazooProcess(Process):
         """Run the function afresh through ``answers``; the last answer must be to the request ``expected``."""
         (me,) = arguments
         scheduler = Scheduler(int(me.name[1:]))
-        with use_scheduler(scheduler), apply_patches():
+        with use_scheduler(scheduler), apply_patches(self._modules):
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
             except ChoiceNeeded as needed:
