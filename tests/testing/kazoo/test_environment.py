@@ -317,6 +317,8 @@ REJECTED = {
     "local time": ("clock reading is split", "time.localtime()"),
     "time in a name": ("name contains a clock reading", "client.create(f'/{time.time()}')"),
     "stored time": ("contains a clock reading", "client.get(client.create('/a', b'%d' % time.time()))"),
+    "math": ("passed to math.sqrt()", "math.sqrt(random.random())"),
+    "shared buffer": ("StringIO that was created outside", "buffer.write(me)"),
     "wide range": ("more than 16 outcomes", "random.getrandbits(128)"),
     "distribution": ("random.gauss()", "random.gauss()"),
     "unseeded": ("without a fixed seed", "random.Random()"),
@@ -330,7 +332,7 @@ REJECTED = {
 @pytest.mark.parametrize(("message", "body"), REJECTED.values(), ids=REJECTED)
 def test_unexplorable_code_is_rejected_at_its_line(message: str, body: str, tmp_path: Path) -> None:
     with pytest.raises(ContractError) as raised:
-        check(tmp_path, body, "shared = iter([1, 2])")
+        check(tmp_path, body, "import io, math; shared, buffer = iter([1, 2]), io.StringIO()")
     assert message in str(raised.value)
     assert raised.value.where == f"{tmp_path / 'program.py'}:7"
 

@@ -14,7 +14,6 @@ import sys
 import threading
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
-from types import GeneratorType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from greenlet import getcurrent
@@ -29,6 +28,16 @@ if TYPE_CHECKING:
 _NATIVE_LOCK, _NATIVE_RLOCK = type(threading.Lock()), type(threading.RLock())
 _NATIVE_CONDITION, _NATIVE_EVENT, _NATIVE_LOCAL = threading.Condition, threading.Event, threading.local
 _NATIVE_SIMPLE_QUEUE = queue.SimpleQueue
+
+# C modules whose objects have state that a snapshot cannot see.
+_STATEFUL_MODULES = ("_io", "_socket", "array", "mmap", "sqlite3", "_hashlib")
+
+
+class NullStream(io.TextIOBase):
+    """A stream that discards clients' output, which would be repeated in every replay."""
+
+    def write(self, text: str) -> int:
+        return len(text)
 
 
 class ThreadLocal:
@@ -193,19 +202,24 @@ class _Counter:
         return self.value - self.step
 
 
-class _SharedIterator:
-    """Stands for an iterator that was created at import, and whose position cannot be restored."""
+class _SharedObject:
+    """Stands for an object that was created before the check, and whose state cannot be restored."""
 
-    def __iter__(self) -> _SharedIterator:
-        return self
+    def __init__(self, description: str) -> None:
+        self._description = description
 
-    def __next__(self, *_: object) -> NoReturn:
+    def _reject(self, *_: object) -> NoReturn:
         raise UnexplorableCode(
-            "an iterator that was created outside the client function cannot be advanced",
-            "create it inside the function",
+            f"{self._description} that was created outside the client function cannot be used",
+            "create it inside the function, or replace it with a stub",
         )
 
-    send = __next__
+    __iter__ = __next__ = __getitem__ = __setitem__ = __enter__ = __exit__ = _reject
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):
+            raise AttributeError(name)
+        return self._reject
 
 
 def replace_native_object(value: Any) -> Any:
@@ -228,9 +242,12 @@ def replace_native_object(value: Any) -> Any:
     if kind is itertools.count:
         start, _, step = repr(value).removeprefix("count(").removesuffix(")").partition(",")
         return _Counter(*(float(text) if "." in text else int(text) for text in (start, step or "1")))
-    is_native = kind is GeneratorType or vars(kind).get("__module__", "builtins") in ("builtins", "itertools")
-    if is_native and hasattr(kind, "__next__") and not issubclass(kind, io.IOBase):
-        return _SharedIterator()
+    if any(value is stream for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__)):
+        return NullStream()
+    if issubclass(kind, _NATIVE_LOCAL) or any(base.__module__ in _STATEFUL_MODULES for base in kind.__mro__):
+        return _SharedObject(f"an instance of {kind.__name__}")
+    if kind.__module__ in ("builtins", "itertools") and hasattr(kind, "__next__"):
+        return _SharedObject("an iterator")
     return None
 
 

@@ -329,7 +329,7 @@ class _Scanner:
         self._visit_namespace(function.__globals__)
         for code in codes:
             self._mention(chain(code.co_names, (text for text in code.co_consts if type(text) is str)))
-            if "globals" in code.co_names:
+            if not {"globals", "modules", "eval"}.isdisjoint(code.co_names):
                 self._mention(list(function.__globals__))
             if _uses_opcode(code, "IMPORT_NAME"):
                 self._visit_imports(code, function.__globals__.get("__package__") or "")

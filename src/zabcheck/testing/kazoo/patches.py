@@ -27,7 +27,8 @@ from datetime import date, datetime
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash
+from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash, symbolic
+from zabcheck.testing.kazoo.concurrency import NullStream
 from zabcheck.testing.kazoo.environment import Environment, get_environment, use_environment
 from zabcheck.testing.kazoo.failures import EXPECTED_ERRORS as EXPECTED_ERRORS  # noqa: PLC0414 - its former home
 from zabcheck.testing.kazoo.module_state import ModuleState, is_untracked
@@ -42,19 +43,12 @@ if TYPE_CHECKING:
 def list_assumptions() -> tuple[str, ...]:
     """Return the assumptions about the Python environment under which a check passes."""
     assumptions = (
-        "clients are separate processes on one host, and their clocks never go back",
+        "clients are separate processes on one host; clocks never go back, and sets iterate in one order",
         "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
     )
     if state_hash.CAN_READ_FRAMES:
         return assumptions
     return *assumptions, "state merging is off on this Python interpreter, so polling loops cannot be checked"
-
-
-class NullStream(io.TextIOBase):
-    """A stream that discards clients' output, which would be repeated in every replay."""
-
-    def write(self, text: str) -> int:
-        return len(text)
 
 
 def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
@@ -185,6 +179,7 @@ _PATCHES: list[tuple[Any, str, Any]] = [
     (logging.FileHandler, "_open", lambda _: NullStream()),
     (_IMPORT_SYSTEM, "_find_and_load", _import_module),
     *clock.PATCHES,
+    *symbolic.PATCHES,
     *concurrency.PATCHES,
     *randomness.PATCHES,
     *children.PATCHES,

@@ -85,7 +85,7 @@ _VALUE_TYPES = (
     attrgetter,
 )
 
-# The attributes of a connected KazooClient that kazoo changes.
+# The attributes of a connected KazooClient that kazoo changes. Kept for `zabcheck._old_names`.
 MUTABLE_CLIENT_ATTRIBUTES = (
     "_state",
     "state",
@@ -103,6 +103,8 @@ _IGNORED_THREAD_ATTRIBUTES = frozenset(
 _IGNORED_CLASS_ATTRIBUTES = frozenset({"__dict__", "__weakref__", "_abc_impl"})
 
 C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
+# C functions that call Python code once and return its result. `contextlib` uses the first two.
+_FORWARDING_FUNCTIONS = frozenset({"next", "generator.throw", "generator.send", "getattr", "setattr", "len"})
 # Py_TPFLAGS_HEAPTYPE, which is set for all classes defined in Python.
 HEAP_TYPE_FLAG = 1 << 9
 
@@ -315,16 +317,19 @@ class _DictOnly:
     """A class whose instances have only a ``__dict__``: the reference for instance sizes."""
 
 
+def _may_hide_state(value: Any) -> bool:
+    """Return whether ``value`` is C code that may keep intermediate results while it calls Python code."""
+    if isinstance(value, C_FUNCTION_TYPES):
+        return value.__qualname__ not in _FORWARDING_FUNCTIONS
+    return isinstance(value, type) and not value.__flags__ & HEAP_TYPE_FLAG
+
+
 def _list_frame_state(frame: FrameType | None) -> list[Any]:
     """Return the position, value stack and live variables of a suspended frame and of each of its callers."""
     state: list[Any] = []
     while frame is not None:
         offset, stack = read_value_stack(frame)
-        if state and any(
-            isinstance(value, C_FUNCTION_TYPES)
-            or (isinstance(value, type) and not value.__flags__ & HEAP_TYPE_FLAG)
-            for value in stack[find_call_operands(frame.f_code, offset)]
-        ):
+        if state and any(map(_may_hide_state, stack[find_call_operands(frame.f_code, offset)])):
             raise OpaqueObject  # a C caller, such as sorted(), hides its progress
         live = compute_live_variables(frame.f_code)[offset]
         state += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, offset, stack]

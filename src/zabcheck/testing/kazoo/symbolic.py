@@ -12,6 +12,7 @@ import linecache
 import math
 import operator
 import re
+import struct
 import sys
 from fractions import Fraction
 from functools import cache
@@ -32,9 +33,12 @@ if TYPE_CHECKING:
 
 CLOCK, RANDOM = "a clock reading", "a random number"
 
-# Seconds since the epoch: 11 June 2216. The pattern matches it in any unit, and as a date.
+# Seconds since the epoch: 11 June 2216. The pattern matches it as text, as a date and as a packed double.
 PLACEHOLDER = 7_777_000_000
-PLACEHOLDER_PATTERN = re.compile(r"(?<!\d)(7777000000|7\.777e\+|2216[-/.]?06[-/.]?1)|Jun.{0,16}2216")
+PLACEHOLDER_PATTERN = re.compile(
+    r"(?<!\d)(7777000000|2216[-/.]?06[-/.]?1)|Jun.{0,16}2216|"
+    + "|".join(re.escape(struct.pack(layout, PLACEHOLDER).decode("latin-1")) for layout in ("<d", ">d"))
+)
 
 # The range, in seconds, of a znode's ctime or mtime plus or minus a duration.
 _SERVER_TIMES = START_TIME // 1000 - 5 * 10**7, START_TIME // 1000 + 5 * 10**7
@@ -93,7 +97,7 @@ class SymbolicFloat(float, StateHashable):
             return NotImplemented
         if not math.isfinite(other):
             return other
-        if abs(other) == PLACEHOLDER:
+        if abs(abs(other) - PLACEHOLDER) < 10**7:
             reject_use(self.source, "combined with one that was converted to a plain number")
         return SymbolicFloat(self.terms, self.constant + Fraction(other), self.source)
 
@@ -213,6 +217,8 @@ class SymbolicFloat(float, StateHashable):
         return self._convert(float)
 
     def __round__(self, digits: Any = None) -> Any:
+        if self.source == CLOCK and digits and digits >= 3:
+            return self  # the error is below a clock's accuracy
         return self._convert(float if digits else int)
 
     __trunc__ = __floor__ = __ceil__ = __int__
@@ -235,6 +241,23 @@ class SymbolicFloat(float, StateHashable):
 
     def __reduce_ex__(self, _protocol: object) -> NoReturn:
         reject_use(self.source, "returned or pickled")
+
+
+def _guard_math_function(original: Callable[..., Any]) -> Callable[..., Any]:
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        for argument in arguments:
+            if isinstance(argument, SymbolicFloat):
+                reject_use(argument.source, f"passed to math.{original.__name__}()")
+        return original(*arguments, **keywords)
+
+    return call
+
+
+# These would read the placeholder without calling __float__.
+PATCHES: list[tuple[Any, str, Any]] = [
+    (math, name, _guard_math_function(getattr(math, name)))
+    for name in ("exp", "fabs", "fmod", "isclose", "log", "log2", "log10", "modf", "pow", "sqrt")
+]
 
 
 def _is_only_formatted(frame: FrameType) -> bool:
