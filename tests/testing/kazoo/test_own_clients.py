@@ -57,7 +57,11 @@ def restart(client: Any, me: str) -> None:
     first = client.client_id[0]
     client.create("/a", ephemeral=True)
     client.restart()
-    assert client.create("/a", ephemeral=True, include_data=True)[1].ephemeralOwner == client.client_id[0] != first
+    assert (
+        client.create("/a", ephemeral=True, include_data=True)[1].ephemeralOwner
+        == client.client_id[0]
+        != first
+    )
 
 
 def change_root(client: Any, me: str) -> None:
@@ -79,7 +83,18 @@ def change_user(_: Any, me: str) -> None:
         start(auth_data=[("digest", "ann:wrong")]).get("/a")
 
 
-@pytest.mark.parametrize("work", [subclass, restart, change_root, change_user])
+GLOBAL_CLIENT = KazooClient(HOSTS)
+
+
+def use_global_client(_: Any, me: str) -> None:
+    states = []
+    GLOBAL_CLIENT.add_listener(states.append)
+    GLOBAL_CLIENT.start()
+    GLOBAL_CLIENT.create("/a/b", makepath=True)
+    assert (states, len(GLOBAL_CLIENT.state_listeners)) == (["CONNECTED"], 1)
+
+
+@pytest.mark.parametrize("work", [subclass, restart, change_root, change_user, use_global_client])
 def test_correct_code_holds(work: Any) -> None:
     assert find_violation(work) is None
 
@@ -94,7 +109,7 @@ def test_a_replaced_connection_handler_is_ignored(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize(("stops", "violation"), [(True, None), (False, "Deadlock")])
-def test_stop_releases_ephemeral_nodes(stops: bool, violation: str | None) -> None:
+def test_stop_releases_ephemeral_nodes(*, stops: bool, violation: str | None) -> None:
     def work(_: Any, me: str) -> None:
         client = start()
         client.Lock("/lock").acquire()
@@ -130,7 +145,7 @@ def test_a_limited_connection_retry_can_give_up(max_tries: int, violation: str |
         client = start(connection_retry={"max_tries": max_tries})
         with contextlib.suppress(ConnectionLoss):
             client.exists("/a")
-        client._live.wait()
+        client._live.wait()  # noqa: SLF001 - set while connected
 
     assert find_violation(work, losses=1) == violation
 

@@ -45,15 +45,15 @@ def find_violation(work: Any, before: Any = None, after: Any = None, **scope: in
     [
         lambda names: names[0],
         lambda names: next(iter(names)),
-        lambda names: names[:][0],
+        lambda names: names[:1].pop(),
         lambda names: ",".join(names)[:2],
         lambda names: operator.add([], names)[0],
-        lambda names: list(names).pop(0),
+        lambda names: (*names, "")[0],
         lambda names: json.dumps(names)[2:4],
         lambda names: str(names)[2:4],
         lambda names: copy.deepcopy(names)[0],
         lambda names: names == ["a1", "b1", "c2"] and "a1",
-        lambda names: sorted(names, key=lambda name: name[-1])[0],
+        lambda names: sorted(names, key=lambda name: name[-1]).pop(0),
         lambda names: names.sort(key=len) or names[0],
         lambda names: min(names, key=len),
     ],
@@ -91,13 +91,18 @@ def test_sorting_children_adds_no_states() -> None:
         client.exists("/p")
 
     result = check(sort, create_children)
-    assert (result.verdict, result.distinct_states) == ("holds", check(ignore, create_children).distinct_states)
+    assert (result.verdict, result.distinct_states) == (
+        "holds",
+        check(ignore, create_children).distinct_states,
+    )
 
 
 def test_a_long_list_puts_any_three_children_in_every_order() -> None:
     orders = list_orders(list("abcdefg"))
     for three in combinations("abcdefg", 3):
-        assert {tuple(name for name in order if name in three) for order in orders} == set(permutations(three))
+        assert {tuple(name for name in order if name in three) for order in orders} == set(
+            permutations(three)
+        )
 
 
 def read_own_stat(client: Any, me: str) -> None:
@@ -159,7 +164,8 @@ def authenticate(client: Any, me: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "work", [read_own_stat, share_zxid_in_transaction, compare_whole_stats, count_queue, use_root, authenticate]
+    "work",
+    [read_own_stat, share_zxid_in_transaction, compare_whole_stats, count_queue, use_root, authenticate],
 )
 def test_correct_code_holds(work: Any) -> None:
     assert find_violation(work) is None
@@ -284,7 +290,7 @@ def test_an_untracked_field_is_refused() -> None:
         (lambda client: client.add_auth("ip", "127.0.0.1"), "scheme 'ip'"),
         (lambda client: client.create("/a", acl=[make_acl("sasl", "ann", all=True)]), "scheme 'sasl'"),
         (lambda client: client.reconfig(None, "2", None), "request Reconfig is not modeled"),
-        (lambda client: client._call(wire.Create("/a", b"", OPEN_ACL_UNSAFE, 4), None), "container and TTL"),
+        (lambda client: client._call(wire.Create("/a", b"", OPEN_ACL_UNSAFE, 4), None), "container and TTL"),  # noqa: SLF001
         (lambda client: client.server_version(), "four-letter commands"),
         (lambda client: client.get("/zookeeper/config"), "belongs to the server"),
         (lambda client: client.create("/a\n"), "character that ZooKeeper rejects"),

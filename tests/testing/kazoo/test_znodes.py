@@ -91,7 +91,7 @@ def list_ranks(numbers: list[int]) -> list[int]:
 
 
 def ask_server(client: KazooClient, request: Any) -> Any:
-    client._call(request, result := client.handler.async_result())
+    client._call(request, result := client.handler.async_result())  # noqa: SLF001 - kazoo has no public way to send a request
     try:
         return result.get(timeout=30)
     except ZookeeperError as error:

@@ -5,4 +5,5 @@ from __future__ import annotations
 ASSUMPTIONS = (
     "a client's threads switch only where they block, sleep or enter exclusive()",
     "clients share nothing but ZooKeeper, and a finished client keeps its session",
+    "more than four children are listed only in the rotations of their sorted order and of its reverse",
 )

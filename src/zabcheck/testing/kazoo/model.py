@@ -8,6 +8,7 @@ from __future__ import annotations
 import inspect
 import pickle
 from collections import Counter
+from functools import cache, partial
 from itertools import product
 from typing import TYPE_CHECKING, Any
 
@@ -33,7 +34,11 @@ from zabcheck.testing.kazoo.module_state import ModuleState
 from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
-from zabcheck.testing.kazoo.tracked_fields import build_initial_trees, find_tracked_fields
+from zabcheck.testing.kazoo.tracked_fields import (
+    build_initial_trees,
+    find_tracked_fields,
+    list_stat_assumptions,
+)
 from zabcheck.testing.kazoo.transitions import (
     ClientState,
     KazooBounds,
@@ -103,20 +108,31 @@ def build_kazoo_model(
     model: Model[Any] = Model(work.__name__, sentence, KazooBounds, MODEL_GLOSSARY)
     modules = ModuleState(work, before, after)
     process = KazooProcess(work, modules)
-    tree = build_initial_trees(find_tracked_fields(work, before, after), lambda empty: empty)[0]
-    if before:
-        tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client), modules), Id("c0"), tree)
-        if task.place != "returned":
-            raise ContractError(
-                f"before() {_describe_stop(task)}", where=locate_function(before), remedy=SETUP_REMEDY
-            )
+    setup = before and KazooProcess(lambda client, _: before(client), modules)
+
+    def set_up(tree: Tree) -> Tree:
+        if before and setup:
+            tree, task = run_in_isolation(setup, Id("c0"), tree)
+            if task.place != "returned":
+                raise ContractError(
+                    f"before() {_describe_stop(task)}", where=locate_function(before), remedy=SETUP_REMEDY
+                )
+        return tree
+
+    named_fields = find_tracked_fields(work, before, after)
+    build_initial_trees(named_fields, set_up)  # reports an error in before() when the model is loaded
+
+    @cache
+    def list_initial_trees() -> list[Tree]:
+        return build_initial_trees(named_fields, set_up, partial(run_in_isolation, process, Id("c1")))
 
     @model.initial
     def initial(scope: KazooBounds) -> Iterator[KazooState]:
         """Yield the states in which every client is connected and at its first request."""
+        trees = list_initial_trees()
         for c in clients(scope):
             # Rejects non-terminating code before it causes a state explosion.
-            run_in_isolation(process, c, tree)
+            run_in_isolation(process, c, trees[0])
         first_tasks = [list(_resolve_choices(process, c, process.begin(c))) for c in clients(scope)]
         if all(task.place == "returned" for tasks in first_tasks for task in tasks):
             raise ContractError(
@@ -124,7 +140,7 @@ def build_kazoo_model(
                 where=locate_function(work),
                 remedy="use the client that is passed as its first argument",
             )
-        for tasks in product(*first_tasks):
+        for tree, *tasks in product(trees, *first_tasks):
             s = KazooState(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
             s.request_timeouts = scope.request_timeouts
             for c, task in zip(clients(scope), tasks, strict=True):
@@ -133,7 +149,7 @@ def build_kazoo_model(
             yield s
 
     _declare_transitions(model)
-    _declare_properties(model, work)
+    _declare_properties(model, work, list_initial_trees)
     if after:
 
         @model.invariant(name="AsExpected")
@@ -164,7 +180,7 @@ def _declare_transitions(model: Model[Any]) -> None:
         model.transition(over=clients, fault=True)(fault)
 
 
-def _declare_properties(model: Model[Any], work: Function) -> None:
+def _declare_properties(model: Model[Any], work: Function, list_trees: Callable[[], list[Tree]]) -> None:
     has_blocks = references_exclusive(work)
     model.invariant(over=list_client_pairs, name="MutualExclusion", idle=NEVER_EXCLUSIVE * has_blocks)(
         is_mutually_exclusive
@@ -188,7 +204,8 @@ def _declare_properties(model: Model[Any], work: Function) -> None:
             yield Remark(
                 RemarkKind.WARNING, "with --clients 1, only threads can conflict in exclusive() blocks"
             )
-        yield from (Remark(RemarkKind.ASSUMPTION, text) for text in (*ASSUMPTIONS, *list_assumptions()))
+        for text in (*ASSUMPTIONS, *list_stat_assumptions(list_trees()[0]), *list_assumptions()):
+            yield Remark(RemarkKind.ASSUMPTION, text)
 
 
 def _describe_stop(task: Task) -> str:

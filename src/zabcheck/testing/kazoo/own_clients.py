@@ -36,18 +36,28 @@ def _start_client(client: Any) -> Any:
             f"the handler {type(client.handler).__name__} is not supported",
             "use kazoo's SequentialThreadingHandler, or a subclass",
         )
-    if not (isinstance(client._live, Event) and isinstance(client.handler.callback_queue, Queue)):
+    is_attached = isinstance(client._connection, ModelSocket)
+    if not isinstance(client._live, Event) or not (is_attached or client._stopped.is_set()):
         raise UnexplorableCode(
-            "this KazooClient or its handler was created outside the checked function",
-            "create both inside the function, or use the client that is passed to it",
+            "this KazooClient belongs to code outside the checked function",
+            "create and start it inside the function, or use the client that is passed to the function",
         )
     if client.read_only:
         raise UnexplorableCode("read-only servers are not modeled", "pass read_only=False to KazooClient")
     if client._stopped.is_set() and client._session_id is not None:
         raise UnexplorableCode("resuming a session is not modeled", "pass no client_id to KazooClient")
-    if not isinstance(client._connection, ModelSocket):
+    # The client or its handler may have been created at import. The replay's end undoes these changes.
+    if not is_attached:
         client._connection = ModelSocket(client)
+    if not isinstance(client.state_listeners, OrderedSet):
+        client.state_listeners = OrderedSet(sorted(client.state_listeners, key=_get_callable_name))
+    if not isinstance(client.handler.callback_queue, Queue):
+        client.handler.callback_queue, client.handler.completion_queue = Queue(), Queue()
     return _start_async(client)
+
+
+def _get_callable_name(listener: Any) -> str:
+    return str(getattr(listener, "__qualname__", type(listener).__qualname__))
 
 
 def _create_worker(handler: Any, queue: Queue) -> Any:

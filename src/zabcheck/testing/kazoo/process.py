@@ -195,6 +195,7 @@ class _ClientRun(StateHashable):
             sections=tuple(self._sections),
             entering=tuple(thread.name for thread in self._list_unpaused() if thread.name in self._entering),
             phase=self._phase,
+            has_abandoned_session=self._connection.has_abandoned_session,
             final=self._ending if is_finished else None,
         )
 

@@ -514,6 +514,12 @@ class Queue:
     def has_items(self) -> bool:
         return bool(self._items)
 
+    def qsize(self) -> int:
+        return len(self._items)
+
+    def empty(self) -> bool:
+        return not self._items
+
     def put(self, item: Any) -> None:
         self._items.append(item)
 

@@ -121,6 +121,8 @@ class Running(Task):
     entering: tuple[str, ...] = ()
     """The threads that are paused at the start of an `exclusive` block."""
     phase: str = CONNECTED
+    has_abandoned_session: bool = False
+    """True if the client was closed while disconnected, so that it will not resume its session."""
     final: Task | None = None
     """How the function ended, once it and all non-daemon threads have."""
 

@@ -10,7 +10,8 @@ from functools import partial
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.recipes.znodes import OPTIONAL_FIELDS, TIME_FIELDS, build_empty_tree
+from zabcheck.model.recipes.znodes import OPTIONAL_FIELDS, TIME_FIELDS, ZXID_FIELDS, build_empty_tree
+from zabcheck.testing.kazoo.module_state import is_untracked
 from zabcheck.testing.kazoo.stat import UntrackedFieldError
 
 if TYPE_CHECKING:
@@ -32,8 +33,6 @@ _FIELDS_BY_NAME: dict[str, set[str]] = {
 }
 # kazoo's queues read numChildren only in __len__.
 _QUEUE_NAMES = {"Queue", "LockingQueue"}
-
-_SKIPPED_PACKAGES = {"kazoo", "zabcheck", *sys.stdlib_module_names}
 
 # The milliseconds between transactions: they share a timestamp, or are a day apart.
 CLOCK_STEPS = (86_400_000, 0)
@@ -61,6 +60,14 @@ def build_initial_trees(
             return trees
 
 
+def list_stat_assumptions(tree: Any) -> Iterator[str]:
+    """Yield the assumptions about the fields that ``tree`` tracks."""
+    if tree.tracked & ZXID_FIELDS:
+        yield "only the order of zxids matters, also after they are converted to text"
+    if tree.tracked & TIME_FIELDS:
+        yield "the timestamps of transactions are either all equal or all a day apart"
+
+
 def find_tracked_fields(*functions: object) -> frozenset[str]:
     """Return the fields that are named in ``functions`` or in the application code that they refer to."""
     names: set[str] = set()
@@ -86,7 +93,7 @@ def find_tracked_fields(*functions: object) -> frozenset[str]:
 
 
 def _is_application_code(value: Any) -> bool:
-    return str(getattr(value, "__module__", "")).partition(".")[0] not in _SKIPPED_PACKAGES
+    return not is_untracked(getattr(value, "__module__", ""))
 
 
 def _list_wrapped(value: Any) -> list[Any]:
@@ -119,7 +126,7 @@ def _scan_function(function: Any, names: set[str]) -> list[Any]:
     for value in found:  # grows, for a chain such as package.module.function
         if type(value) is ModuleType and value not in modules:
             modules.add(value)
-            if value.__name__.partition(".")[0] not in _SKIPPED_PACKAGES:
+            if not is_untracked(value.__name__):
                 found += [vars(value).get(name) for name in own]
     return found
 

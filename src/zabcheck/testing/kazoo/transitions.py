@@ -302,11 +302,17 @@ def reconnect(s: KazooState, c: Id) -> None:
     """A suspended client resumes its session or learns that it has expired; then it opens a new one."""
     client = s.clients[c]
     require(client.phase != CONNECTED)
+    if client.open and client.task.has_abandoned_session:
+        require(client.old is None)
+        client.old, client.open = client.session, False
+        narrate(lambda: f"{c} is closed while disconnected, and leaves session {client.old} to expire")
+        resume_client(s, client, Answer(None, EXPIRE))
+        return
     if client.late is not None and client.late[0] != client.old:
         client.late = None
     if client.open:
         narrate(lambda: f"{c} reconnects")
-        resume_client(s, client, Answer(False, RECONNECT))  # noqa: FBT003 - a message's value
+        resume_client(s, client, Answer(False, RECONNECT))
     elif client.phase == SUSPENDED:
         narrate(lambda: f"{c} learns that session {client.session} has expired")
         resume_client(s, client, Answer(None, EXPIRE))
