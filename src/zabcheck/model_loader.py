@@ -96,14 +96,31 @@ def load_model_file(path: Path) -> Model[Any]:
     module = _import_file(file)
     if file == path:
         return find_model_in_module(module, f"{path}:1")
-    name = str(path).rpartition(":")[2]
+    return build_client_model(_get_client_function(module, file, str(path).rpartition(":")[2]))
+
+
+def load_client_function(source: str) -> FunctionType | None:
+    """Return the kazoo client function that `load_model` would build a model from, or ``None`` if there is none."""
+    argument = resolve_dotted_name(source)
+    if not is_model_path(argument):
+        return None
+    file = strip_function_name(argument)
+    module = _import_file(file)
+    if file != Path(argument):
+        return _get_client_function(module, file, argument.rpartition(":")[2])
+    functions = list(find_client_functions(module).values())
+    has_model = any(isinstance(value, Model) for value in vars(module).values())
+    return functions[0] if len(functions) == 1 and not has_model else None
+
+
+def _get_client_function(module: ModuleType, file: Path, name: str) -> FunctionType:
     functions = find_client_functions(module)
     if name not in functions:
         raise UsageError(
             f"{file}:1: the file defines no function '{name}' with the parameters (client, me)",
             hint=format_suggestion(name, functions),
         )
-    return build_client_model(functions[name])
+    return functions[name]
 
 
 def find_client_functions(module: ModuleType) -> dict[str, FunctionType]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable
 
     from zabcheck.conformance.recipes.workload import RecipeWorkload
@@ -51,11 +52,18 @@ def inject_faults(
     while time.monotonic() < deadline and not workload.stopping.wait(random.uniform(*FAULT_INTERVAL_RANGE)):
         if random.random() < CLIENT_FAULT_PROBABILITY:
             counts[workload.inject_client_fault(random)] += 1
-            continue
-        fault = random.choice([*UNDO_COMMANDS])
-        with suppress(UsageError):  # no server has the role at the moment
-            execute(fault)
-            counts[fault] += 1
-            workload.stopping.wait(random.uniform(*FAULT_DURATION_RANGE))
-        execute(UNDO_COMMANDS[fault])
+        else:
+            inject_server_fault(execute, random, workload.stopping, counts)
     return counts
+
+
+def inject_server_fault(
+    execute: Callable[[str], object], random: Random, stopping: threading.Event, counts: Counter[str]
+) -> None:
+    """Inject one server or link fault, count it, and undo it after a random time or once ``stopping`` is set."""
+    fault = random.choice([*UNDO_COMMANDS])
+    with suppress(UsageError):  # no server has the role at the moment
+        execute(fault)
+        counts[fault] += 1
+        stopping.wait(random.uniform(*FAULT_DURATION_RANGE))
+    execute(UNDO_COMMANDS[fault])

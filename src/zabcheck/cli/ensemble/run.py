@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from argparse import Namespace
     from collections.abc import Sequence
 
+    from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.cli.paths import CommandPaths
     from zabcheck.implementation.local.layout import EnsembleLayout
 
@@ -37,7 +38,9 @@ and partition the network; `help` lists them. --tell sends the same commands
 from another terminal or a script.
 
 With --recipe, kazoo clients run a recipe such as lock under random faults. The
-ensemble then stops, and the client and server histories are validated."""
+ensemble then stops, and the client and server histories are validated. A file
+with a kazoo function work(client, me) runs in rounds, each with before() and
+after(), until a round violates a property that `zabcheck check` checks."""
 
 EPILOG = """\
 Exit codes: 0 stopped normally, or the --tell command succeeded,
@@ -64,7 +67,9 @@ def build_parser() -> CommandParser:
     )
     recipe = parser.add_argument_group("recipes")
     add_option(
-        recipe, "--recipe NAME", "run a recipe listed by `zabcheck models`, or one defined in a .py file"
+        recipe,
+        "--recipe NAME",
+        "run a recipe listed by `zabcheck models`, or a .py file with a recipe or a kazoo function",
     )
     add_option(
         recipe, "--clients N", "number of clients (default: the model's default)", type=IntegerParser(1, 99)
@@ -75,8 +80,14 @@ def build_parser() -> CommandParser:
     add_option(
         recipe, "--seed N", "seed for fault injection (default: 0)", type=IntegerParser(0, MAX_INTEGER)
     )
+    for flag, faults in (("--losses N", "connection losses"), ("--expiries N", "session expiries")):
+        help_text = (
+            f"for a kazoo function: inject at most N {faults} per round, and no server faults "
+            "(default: 1, or 0 with --hosts)"
+        )
+        add_option(recipe, flag, help_text, type=IntegerParser(0, 99))
     help_text = (
-        "use existing servers, such as a:2181,b:2181, and inject no faults; "
+        "use existing servers, such as a:2181,b:2181, and inject no faults into them; "
         "the clients work under one new znode, which is deleted afterward"
     )
     add_option(recipe, "--hosts HOSTS", help_text)
@@ -93,9 +104,7 @@ def run(arguments: Sequence[str]) -> int:
         return ExitStatus.HOLDS
     runner = None
     if args.recipe is not None:
-        from zabcheck.cli.ensemble.workload import WorkloadRunner
-
-        runner = WorkloadRunner(args)
+        runner = _create_workload(args)
         if args.hosts is not None:
             asyncio.run(runner.run_on_hosts(args.hosts, _create_history_dir(args)))
             return runner.validate_and_report()
@@ -108,6 +117,17 @@ def run(arguments: Sequence[str]) -> int:
     with bind_control_socket(ensemble.layout.folder) as control_socket:
         asyncio.run(EnsembleShell(ensemble, quiet=args.quiet).run(control_socket, runner))
     return runner.validate_and_report() if runner else ExitStatus.HOLDS
+
+
+def _create_workload(args: Namespace) -> Workload:
+    from zabcheck.cli.ensemble.workload import WorkloadRunner
+    from zabcheck.model_loader import load_client_function
+
+    if work := load_client_function(args.recipe):
+        from zabcheck.cli.ensemble.function_workload import FunctionWorkload
+
+        return FunctionWorkload(args, work)
+    return WorkloadRunner(args)
 
 
 def check_paths(paths: CommandPaths) -> None:
@@ -156,11 +176,13 @@ def _check_option_conflicts(args: Namespace) -> None:
             hint="choose a directory with --data DIR",
         )
     given = [name for name, value in vars(args).items() if value not in (None, [], False)]
-    for name in ("clients", "variant", "seconds", "seed", "hosts"):
+    client_faults = [name for name in ("losses", "expiries") if getattr(args, name) is not None]
+    given += client_faults
+    for name in ("clients", "variant", "seconds", "seed", "hosts", "losses", "expiries"):
         if args.recipe is None and name in given:
             raise UsageError(f"--{name} requires --recipe", hint="add a recipe, such as `--recipe lock`")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed", "insecure"):
-        if args.hosts is not None and name in given:
+        if args.hosts is not None and name in given and not (name == "seed" and client_faults):
             raise UsageError(
                 f"{format_flag(name)} cannot be used with --hosts",
                 hint="remove it; it applies only to a local ensemble",

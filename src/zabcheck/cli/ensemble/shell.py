@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     import socket
     from collections.abc import Callable
 
-    from zabcheck.cli.ensemble.workload import WorkloadRunner
+    from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState
 
 P = ParamSpec("P")
@@ -49,7 +49,7 @@ class EnsembleShell:
         self._last_error = ""
         self._has_had_leader = False
 
-    async def run(self, control_socket: socket.socket, workload: WorkloadRunner | None = None) -> None:
+    async def run(self, control_socket: socket.socket, workload: Workload | None = None) -> None:
         """Start the ensemble, and stop it on ``quit``, Ctrl-C, SIGTERM or the end of ``workload``."""
         loop = asyncio.get_running_loop()
         for signum in (signal.SIGINT, signal.SIGTERM):
@@ -70,7 +70,7 @@ class EnsembleShell:
         if not self._quiet:
             print_stderr(f"zabcheck: {message}")
 
-    async def _run_tasks(self, workload: WorkloadRunner | None) -> None:
+    async def _run_tasks(self, workload: Workload | None) -> None:
         """Run the poller, the workload and the prompt concurrently until the first of them finishes."""
         tasks = [asyncio.create_task(self._poll_until_stopped())]
         if workload:
@@ -85,7 +85,7 @@ class EnsembleShell:
             if isinstance(outcome, Exception):
                 raise outcome
 
-    async def _run_workload(self, workload: WorkloadRunner) -> None:
+    async def _run_workload(self, workload: Workload) -> None:
         """Run the workload in a thread. If cancelled, wait for it, so that clients stop before the servers."""
         loop = asyncio.get_running_loop()
 

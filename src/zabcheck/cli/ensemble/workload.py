@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
+from abc import ABC, abstractmethod
 from collections import Counter
 from pathlib import Path
 from shlex import join, quote
@@ -66,31 +67,72 @@ def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tupl
     return model, query.varied_scope
 
 
-class WorkloadRunner:
+class Workload(ABC):
     """One execution of ``zabcheck run --recipe``: runs the clients, injects faults and reports the verdict."""
 
-    def __init__(self, args: Namespace) -> None:
-        self._model, self._scope = load_recipe(args.recipe, args.clients, args.variant)
+    def __init__(self, args: Namespace, title: str) -> None:
         if args.hosts is not None:
             create_client(args.hosts)  # validates the connect string
-        self._title = " with ".join([self._model.name, *args.variant])
+        self._title = title
         self._seconds = args.seconds or DEFAULT_SECONDS
         self._seed = args.seed or 0
         self._is_quiet = args.quiet
         self._stopping = threading.Event()
         self._is_interrupted = False
-        self._folder = Path()
-        self._result = WorkloadResult()
         self._faults = Counter[str]()
 
+    @abstractmethod
     def run(self, hosts: str, folder: Path, execute: Callable[[str], object] | None = None) -> None:
         """Run the workload for the configured time. This call blocks.
 
         Args:
             hosts: the ZooKeeper connect string.
             folder: the directory for the client history.
-            execute: runs a shell command on the ensemble. If None, no faults are injected.
+            execute: runs a shell command on the ensemble. If None, no server faults are injected.
         """
+
+    @abstractmethod
+    def validate_and_report(self) -> ExitStatus:
+        """Print the summary, and return the exit status."""
+
+    def stop(self) -> None:
+        """Ask a running workload to stop early. May be called from another thread."""
+        self._is_interrupted = True
+        self._stopping.set()
+
+    async def run_on_hosts(self, hosts: str, folder: Path) -> None:
+        """Run the workload on external servers, stopping early on Ctrl-C or SIGTERM."""
+        for signum in (signal.SIGINT, signal.SIGTERM):
+            asyncio.get_running_loop().add_signal_handler(signum, self.stop)
+        if not self._is_quiet:
+            print_stderr(
+                f"zabcheck: running {self._title} on {hosts} for {self._seconds:g} s; press Ctrl-C to stop"
+            )
+        await asyncio.to_thread(self.run, hosts, folder)
+
+    def _print_summary(self, summary: Summary) -> None:
+        with open_stdout() as stream:
+            if self._is_quiet:
+                print_lines([summary.verdict_line])
+            else:
+                print_summary(create_console(stream), summary)
+
+
+class WorkloadRunner(Workload):
+    """Runs a recipe of the model, and validates the client history."""
+
+    def __init__(self, args: Namespace) -> None:
+        self._model, self._scope = load_recipe(args.recipe, args.clients, args.variant)
+        for name in ("losses", "expiries"):
+            if getattr(args, name, None) is not None:
+                raise UsageError(
+                    f"--{name} applies only to a kazoo client function", hint="remove the option"
+                )
+        super().__init__(args, " with ".join([self._model.name, *args.variant]))
+        self._folder = Path()
+        self._result = WorkloadResult()
+
+    def run(self, hosts: str, folder: Path, execute: Callable[[str], object] | None = None) -> None:
         self._folder = folder
         with RecipeWorkload(
             self._model, self._scope, hosts, folder / HISTORY_FILE, self._stopping
@@ -102,21 +144,6 @@ class WorkloadRunner:
             self._result = workload.finish(
                 INTERRUPT_GRACE_SECONDS if self._is_interrupted else FINISH_TIMEOUT
             )
-
-    def stop(self) -> None:
-        """Ask a running workload to stop early. May be called from another thread."""
-        self._is_interrupted = True
-        self._stopping.set()
-
-    async def run_on_hosts(self, hosts: str, folder: Path) -> None:
-        """Run the workload on external servers, without faults, stopping early on Ctrl-C or SIGTERM."""
-        for signum in (signal.SIGINT, signal.SIGTERM):
-            asyncio.get_running_loop().add_signal_handler(signum, self.stop)
-        if not self._is_quiet:
-            print_stderr(
-                f"zabcheck: running {self._title} on {hosts} for {self._seconds:g} s; press Ctrl-C to stop"
-            )
-        await asyncio.to_thread(self.run, hosts, folder)
 
     def validate_and_report(self) -> ExitStatus:
         """Validate the recorded history, print the summary, and return the exit status."""
@@ -133,11 +160,7 @@ class WorkloadRunner:
             caveats=tuple(self._list_statistics(outcome)),
             next_commands=(("Details", f"zabcheck validate {quote(str(self._folder))}"),),
         )
-        with open_stdout() as stream:
-            if self._is_quiet:
-                print_lines([summary.verdict_line])
-            else:
-                print_summary(create_console(stream), summary)
+        self._print_summary(summary)
         return status
 
     def _compute_status(self, outcome: Outcome) -> ExitStatus:

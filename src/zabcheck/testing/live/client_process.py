@@ -1,0 +1,317 @@
+"""The process that runs one of the user's functions with a real kazoo client, and reports to its parent."""
+
+from __future__ import annotations
+
+import linecache
+import logging
+import os
+import pickle
+import signal
+import sys
+import sysconfig
+import threading
+import time
+import traceback
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import kazoo
+from kazoo.client import KazooClient
+
+import zabcheck
+from zabcheck import testing
+from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT
+from zabcheck.model_loader import load_client_function
+from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
+from zabcheck.testing.live.instrumentation import Fault, FaultKind, Instrumentation
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from multiprocessing.connection import Connection
+    from types import FrameType
+
+# Seconds that a client stays in an exclusive() block at least, so that an overlap can be observed.
+HOLD_SECONDS = 0.03
+
+_STANDARD_LIBRARY = sysconfig.get_path("stdlib")
+_LIBRARIES = tuple(f"{Path(str(package.__file__)).parent}{os.sep}" for package in (kazoo, zabcheck))
+
+
+class Command(Enum):
+    """A message to a client process.
+
+    The process sends a `ClientReport` once it has connected, and in response to REPORT and PROBE. It sends ``None``
+    when its function ends.
+    """
+
+    START = auto()
+    REPORT = auto()
+    # Also find out whether the client is blocked.
+    PROBE = auto()
+    EXIT = auto()
+
+
+class Ending(Enum):
+    """How a function ended."""
+
+    RETURNED = auto()
+    # With an error that NoFailure exempts.
+    GAVE_UP = auto()
+    FAILED = auto()
+    # The function cannot be run; `ClientReport.error` says why.
+    INVALID = auto()
+
+
+@dataclass(frozen=True)
+class ClientPlan:
+    """The arguments of a client process."""
+
+    source: str  # FILE or FILE:FUNCTION
+    # "work", "before" or "after"
+    role: str
+    name: str
+    hosts: str
+    log: Path
+    seed: int = 0
+    # Seconds between START and the call.
+    delay: float = 0.0
+    faults: tuple[Fault, ...] = ()
+    # The pickled return value of each client, for after().
+    results: dict[str, bytes | None] = field(default_factory=dict)
+
+
+@dataclass
+class Section:
+    """One stay in an `exclusive` block. Times are from `time.monotonic`, which all processes share."""
+
+    resource: str
+    is_shared: bool
+    thread: int
+    session: int | None
+    entered: float
+    left: float = float("inf")
+
+
+@dataclass(frozen=True)
+class InjectedFault:
+    """A fault that was injected."""
+
+    kind: FaultKind
+    point: str  # such as "before SetData /n"
+    where: str  # the user's file:line, or empty
+
+
+@dataclass
+class ClientReport:
+    """The observations of one client process so far."""
+
+    ending: Ending | None = None
+    error: str = ""
+    result: bytes | None = None
+    sections: list[Section] = field(default_factory=list)
+    faults: list[InjectedFault] = field(default_factory=list)
+    open_until: dict[int, float] = field(default_factory=dict)
+    point_count: int = 0
+    request_count: int = 0
+    # After a PROBE: whether only another client can make this one continue.
+    is_blocked: bool = False
+    where: str = ""  # the user's file:line that the function is at
+
+
+def run_client_process(plan: ClientPlan, pipe: Connection) -> None:
+    """Connect, and serve the parent's commands until EXIT or until the parent is gone."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent decides when to stop
+    log = os.open(plan.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o666)
+    for descriptor in (1, 2):
+        os.dup2(log, descriptor)
+    try:
+        _ClientProcess(plan, pipe).serve()
+    except Exception:  # noqa: BLE001 - the parent reports the exit and names the log
+        traceback.print_exc()
+    finally:
+        sys.stdout.flush()
+        os._exit(0)  # the function's threads may be blocked forever
+
+
+class _ClientProcess:
+    def __init__(self, plan: ClientPlan, pipe: Connection) -> None:
+        self._plan = plan
+        self._pipe = pipe
+        self._lock = threading.RLock()
+        self._report = ClientReport()
+        self._hooks = Instrumentation(plan.hosts, plan.faults, plan.seed, self._on_fault)
+        self._main = threading.main_thread()
+
+    def serve(self) -> None:
+        """Run the function in the main thread, where it may install signal handlers, and serve in another."""
+        self._hooks.install()
+        work = load_client_function(self._plan.source)
+        function = work if self._plan.role == "work" else work and work.__globals__[self._plan.role]
+        client = KazooClient()
+        try:
+            client.start(CONNECT_TIMEOUT)
+            client.sync("/")  # the server may lag behind the previous function's writes
+        except Exception as error:
+            if not find_expected_cause(error):
+                raise
+            self._pipe.send(ClientReport(Ending.GAVE_UP, type(error).__name__))
+            return
+        self._pipe.send(self._report)
+        started = threading.Event()
+        server = threading.Thread(target=self._serve_commands, args=(started,), daemon=True)
+        server.start()
+        started.wait()
+        time.sleep(self._plan.delay)
+        self._run(function, client)
+        server.join()
+
+    def _serve_commands(self, started: threading.Event) -> None:
+        with suppress(EOFError, OSError):
+            while (command := self._pipe.recv()) is not Command.EXIT:
+                if command is Command.START:
+                    started.set()
+                else:
+                    self._send_report(is_blocked=command is Command.PROBE and self._is_blocked())
+        self._hooks.stop_clients()
+        with suppress(OSError, ValueError):
+            sys.stdout.flush()
+        os._exit(0)
+
+    def _run(self, function: Any, client: KazooClient) -> None:
+        """Call the function, wait for its non-daemon threads, and record how it ended."""
+        plan = self._plan
+        self._observe_errors()
+        testing.observer = self._on_exclusive
+        results = {name: value and pickle.loads(value) for name, value in plan.results.items()}  # noqa: S301 - our own
+        arguments = {"work": (plan.name,), "before": (), "after": (results,)}[plan.role]
+        self._hooks.is_armed = True
+        try:
+            value = function(client, *arguments)
+        except BaseException as error:  # noqa: BLE001 - reported to the parent
+            cause = find_expected_cause(error)
+            self._on_error(error)
+            self._join_threads()
+            self._end(Ending.GAVE_UP, type(cause).__name__)
+            return
+        self._join_threads()
+        try:
+            result = pickle.dumps(value if plan.role == "work" else None)
+        except Exception:  # noqa: BLE001 - pickling can raise any exception
+            self._end(Ending.INVALID, f"returns a {type(value).__name__}, which cannot be pickled")
+        else:
+            self._end(Ending.RETURNED, result=result)
+
+    def _join_threads(self) -> None:
+        """Wait for non-daemon threads, as the interpreter does at exit."""
+        if pools := sys.modules.get("concurrent.futures.thread"):
+            pools._python_exit()  # noqa: SLF001 - ends the idle workers of pools that were not shut down
+        while threads := [
+            each for each in threading.enumerate() if not each.daemon and each is not self._main
+        ]:
+            threads[0].join()
+
+    def _observe_errors(self) -> None:
+        """Report the exceptions that end a thread, and those of callbacks, which kazoo only logs."""
+        log_exception = logging.Logger.exception
+
+        def on_logged_exception(logger: logging.Logger, *arguments: Any, **keywords: Any) -> None:
+            if (error := sys.exception()) and is_swallowed_by_kazoo(error):
+                self._on_error(error)
+            log_exception(logger, *arguments, **keywords)
+
+        def on_thread_exception(details: threading.ExceptHookArgs) -> None:
+            if details.exc_value and details.exc_type is not SystemExit:
+                self._on_error(details.exc_value)
+
+        logging.Logger.exception = on_logged_exception  # type: ignore[method-assign, assignment]
+        threading.excepthook = on_thread_exception
+
+    def _on_error(self, error: BaseException) -> None:
+        if not find_expected_cause(error) and not self._report.ending:
+            traceback.print_exception(error)
+            self._end(Ending.FAILED, _format_error(error))
+
+    def _end(self, ending: Ending, error: str = "", result: bytes | None = None) -> None:
+        """Record and report the first ending."""
+        with self._lock:
+            if self._report.ending:
+                return
+            self._hooks.is_armed = False
+            for section in self._report.sections:
+                section.left = min(section.left, time.monotonic())
+            self._report = replace(self._report, ending=ending, error=error, result=result)
+            with suppress(OSError):
+                self._pipe.send(None)
+
+    def _send_report(self, *, is_blocked: bool) -> None:
+        hooks = self._hooks
+        with self._lock:
+            report = replace(
+                self._report,
+                open_until=hooks.list_open_times(),
+                point_count=hooks.point_count,
+                request_count=hooks.request_count,
+                is_blocked=is_blocked,
+                where=self._locate_main_thread(),
+            )
+            self._pipe.send(report)
+
+    def _locate_main_thread(self) -> str:
+        return _locate(traceback.walk_stack(sys._current_frames()[self._main.ident or 0]))  # noqa: SLF001
+
+    def _on_fault(self, fault: Fault, point: str) -> None:
+        where = _locate(traceback.walk_stack(None)) or self._locate_main_thread()
+        self._report.faults.append(InjectedFault(fault.kind, point, where))
+
+    def _on_exclusive(self, resource: str, shared: bool, entering: bool) -> None:  # noqa: FBT001 - observer signature
+        thread, now = threading.get_ident(), time.monotonic()
+        if self._report.ending:
+            return
+        if entering:
+            self._report.sections.append(Section(str(resource), shared, thread, self._hooks.session, now))
+            self._hooks.reach_point(f"inside exclusive({resource!r})")
+            time.sleep(HOLD_SECONDS)
+            return
+        for section in reversed(self._report.sections):
+            if section.resource == str(resource) and section.thread == thread and section.left > now:
+                section.left = now
+                break
+
+    def _is_blocked(self) -> bool:
+        """Return whether no message is under way and, unless the function has ended, no thread can run or time out."""
+        if not self._hooks.is_quiescent():
+            return False
+        ignored = {thread.ident for thread in self._hooks.list_connection_threads() if thread}
+        return bool(self._report.ending) or all(
+            _is_waiting_forever(frame)
+            for ident, frame in sys._current_frames().items()  # noqa: SLF001
+            if ident not in (*ignored, threading.get_ident())
+        )
+
+
+def _is_waiting_forever(frame: FrameType) -> bool:
+    """Return whether a thread is in one of `threading`'s waits, without a timeout."""
+    is_wait = frame.f_code.co_name in ("wait", "join", "_wait_for_tstate_lock")
+    return is_wait and frame.f_globals is vars(threading) and frame.f_locals.get("timeout") in (None, -1)
+
+
+def _is_user_file(file: str) -> bool:
+    is_standard = file.startswith(_STANDARD_LIBRARY) and "-packages" not in file
+    return not (is_standard or file.startswith(("<", *_LIBRARIES)))
+
+
+def _locate(frames: Iterable[tuple[FrameType, int]]) -> str:
+    """Return ``file:line`` of the first frame in the user's code, or an empty string."""
+    places = ((frame.f_code.co_filename, line) for frame, line in frames)
+    return next((f"{file}:{line}" for file, line in places if _is_user_file(file)), "")
+
+
+def _format_error(error: BaseException) -> str:
+    """Format an exception with the line of the user's code that raised it."""
+    where = _locate(reversed(list(traceback.walk_tb(error.__traceback__))))
+    file, _, line = where.rpartition(":")
+    text = str(error) or linecache.getline(file, int(line or 0)).strip()
+    return type(error).__name__ + f": {text}" * bool(text) + f" ({where})" * bool(where)
