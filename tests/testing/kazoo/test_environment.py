@@ -141,6 +141,20 @@ PROGRAMS = {
                 time.sleep(random.uniform(0.1, 0.2))
         """,
     ),
+    "two readings in one second": ("NoFailure", "first = int(time.time())\nassert int(time.time()) > first"),
+    "two readings in different seconds": ("NoFailure", "assert int(time.time()) == int(time.time())"),
+    "whole seconds do not go back": (
+        "",
+        (
+            "first = int(time.time())\nassert int(time.time()) >= first\ntime.sleep(2)\n"
+            "assert int(float(time.time())) - first >= 2"
+        ),
+    ),
+    "polling in whole seconds": (
+        "",
+        "end = int(time.time()) + 600\nwhile int(time.time()) < end:\n    time.sleep(1)",
+    ),
+    "random index": ("NoFailure", "assert 'abc'[int(random.random() * 3)] != 'b'"),
     "datetime deadline": (
         "NoFailure",
         "end = now() + datetime.timedelta(hours=1)\nassert now() < end",
@@ -310,7 +324,7 @@ def test_polling_loop_has_finitely_many_states(tmp_path: Path) -> None:
 
 # name: (part of the message, the one line of the body or of the setup that is rejected)
 REJECTED = {
-    "integer time": ("clock reading is converted", "now = int(time.time())"),
+    "integer time": ("clock reading is converted", "list(map(int, [time.time()]))"),
     "time bucket": ("clock reading is used in nonlinear", "time.time() // 60"),
     "hour": ("clock reading is split", "datetime.datetime.now().hour"),
     "today": ("clock reading is split", "datetime.date.today()"),

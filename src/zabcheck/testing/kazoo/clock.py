@@ -69,7 +69,7 @@ def start_timer(seconds: Any) -> tuple[Any, Callable[[], None]]:
         difference = seconds.as_difference()
         if seconds.source == CLOCK and difference and difference[2] == 1:
             # A wait for `deadline - reading` begins after the reading, so it ends after the deadline.
-            start, least = difference[0], seconds.constant
+            start, least = difference[0], seconds.constant - seconds.error
         else:
             least = max(seconds.compute_lower_bound(), 0)
         seconds = 1.0

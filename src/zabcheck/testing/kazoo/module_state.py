@@ -22,11 +22,12 @@ from contextlib import contextmanager, suppress
 from enum import Enum
 from functools import cache, lru_cache, partial
 from itertools import chain
-from types import CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from types import CellType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
 from zabcheck.checker import ContractError
+from zabcheck.testing.kazoo.conversions import REDIRECTED_NAMES, redirect_conversions
 from zabcheck.testing.kazoo.snapshots import (
     AttributeSnapshot,
     ClassSnapshot,
@@ -46,6 +47,8 @@ UNTRACKED_PACKAGES = frozenset(
 LOGGING_TYPES = (logging.Logger, logging.Handler, logging.LoggerAdapter, logging.Formatter, logging.Manager)
 CACHED_FUNCTION = type(cache(len))
 _SCALAR_TYPES = frozenset({type(None), bool, int, float, complex, str, bytes, CodeType, re.Pattern, UUID})
+
+_FUNCTION_ATTRIBUTES = vars(FunctionType)["__defaults__"], vars(FunctionType)["__code__"]
 
 # The right side of an assignment whose value differs between processes.
 _PER_PROCESS_VALUE = r"\s*(?::[^=]+)?=[^#]*\b(uuid[14]|getpid|urandom|token_\w+|random\.\w+)\("
@@ -183,6 +186,7 @@ class _Scanner:
         # (snapshot, key, original, replacement)
         self._bindings: list[tuple[Snapshot, Any, Any, Any]] = []
         self._namespaces: dict[int, DictSnapshot] = {}
+        self._read_only_cells: dict[int, Snapshot] = {}
 
     def scan(self, roots: dict[str, Any]) -> None:
         """Visit everything that ``roots`` can reach, and record the contents of the containers."""
@@ -241,9 +245,13 @@ class _Scanner:
         if value is not original:
             if isinstance(snapshot, ClassSnapshot) and not hasattr(type(original), "__get__"):
                 value = staticmethod(value) if isinstance(value, FunctionType) else value
-            self._bindings.append((snapshot, key, original, value))
-            snapshot.put(key, value)
+            self._bind(snapshot, key, value)
         self._enqueue(value, f"{snapshot.path}/{label}")
+
+    def _bind(self, snapshot: Snapshot, key: Any, replacement: Any) -> None:
+        if replacement is not snapshot.get(key):
+            self._bindings.append((snapshot, key, snapshot.get(key), replacement))
+            snapshot.put(key, replacement)
 
     def _track(self, snapshot: Snapshot) -> None:
         self.snapshots.append(snapshot)
@@ -313,16 +321,21 @@ class _Scanner:
         codes = list(_walk_code(function.__code__))
         is_tracked = not is_untracked(function.__globals__.get("__name__"))
         # A library's closure may be a decorator around tracked code.
+        assigns_cells = function.__closure__ and any(_uses_opcode(code, "STORE_DEREF") for code in codes)
         for n, cell in enumerate(function.__closure__ or ()):
             if id(cell) not in self.paths:
                 self.paths[id(cell)] = f"{path}/cell {n}"
-                self._track(AttributeSnapshot(self.paths[id(cell)], cell, (type(cell).cell_contents,)))
+                snapshot = AttributeSnapshot(self.paths[id(cell)], cell, (CellType.cell_contents,))
+                self._read_only_cells[id(cell)] = snapshot
+                self._follow(snapshot, 0, 0)
+            if assigns_cells and id(cell) in self._read_only_cells:
+                self.snapshots.append(self._read_only_cells.pop(id(cell)))
         if not is_tracked:
             return
-        if function.__defaults__:
-            self._track(
-                AttributeSnapshot(f"{path}/defaults", function, (vars(FunctionType)["__defaults__"],))
-            )
+        attributes = AttributeSnapshot(path, function, _FUNCTION_ATTRIBUTES)
+        self._follow(attributes, 0, "defaults")
+        if REDIRECTED_NAMES.keys().isdisjoint(function.__globals__):
+            self._bind(attributes, 1, redirect_conversions(function.__code__))
         self._enqueue(function.__kwdefaults__, f"{path}/keyword defaults")
         if vars(function) or "." not in function.__qualname__:
             self._enqueue(vars(function), f"{path}/vars")

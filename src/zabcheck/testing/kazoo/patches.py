@@ -207,7 +207,9 @@ class _InstalledPatches:
 
     def install(self) -> None:
         for owner, name, replacement in _PATCHES:
-            original = vars(owner).get(name, MISSING) if isinstance(owner, type) else getattr(owner, name)
+            original = (
+                vars(owner).get(name, MISSING) if isinstance(owner, type) else getattr(owner, name, MISSING)
+            )
             self._originals.append((owner, name, original))
             _set_attribute(owner, name, replacement)
 
@@ -241,8 +243,8 @@ _REPLACEMENTS = {
     getattr(owner, name): replacement.__get__(None, owner) if isinstance(owner, type) else replacement
     for owner, name, replacement in _PATCHES
     if (not isinstance(owner, type) or owner in (datetime, date))
-    and callable(getattr(owner, name))
     and not name.startswith("_")
+    and callable(getattr(owner, name))
 }
 
 

@@ -13,10 +13,7 @@ from typing import Any
 
 from zabcheck.testing.kazoo.environment import get_environment
 from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler, locate_user_line
-from zabcheck.testing.kazoo.symbolic import RANDOM, SymbolicFloat
-
-# The most outcomes of one random draw that are explored.
-MAX_OUTCOMES = 16
+from zabcheck.testing.kazoo.symbolic import MAX_OUTCOMES, RANDOM, SymbolicFloat
 
 
 def _is_called_by_kazoo() -> bool:

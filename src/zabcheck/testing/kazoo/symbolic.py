@@ -7,31 +7,32 @@ except formatting: that yields a `PLACEHOLDER`, which may be logged or written t
 
 from __future__ import annotations
 
-import ast
-import linecache
+import builtins
 import math
 import operator
 import re
 import struct
 import sys
 from fractions import Fraction
-from functools import cache
-from itertools import islice
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.model.recipes.znodes import START_TIME
+from zabcheck.testing.kazoo.conversions import REDIRECTED_NAMES, is_only_formatted
 from zabcheck.testing.kazoo.environment import get_environment
 from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler, locate_user_line
 from zabcheck.testing.kazoo.state_hash import hash_running_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from types import CodeType, FrameType
 
     from zabcheck.testing.kazoo.zone import Bound, Variable
 
 CLOCK, RANDOM = "a clock reading", "a random number"
+
+# The most outcomes of one random draw that are explored.
+MAX_OUTCOMES = 16
 
 # Seconds since the epoch: 11 June 2216. The pattern matches it as text, as a date and as a packed double.
 PLACEHOLDER = 7_777_000_000
@@ -74,17 +75,21 @@ class SymbolicFloat(float, StateHashable):
     terms: dict[Variable, Fraction]
     constant: Fraction
     source: str
+    # After rounding to an integer, the number differs from the expression by less than this.
+    error: Fraction
 
-    def __new__(cls, terms: dict[Variable, Fraction], constant: Fraction, source: str) -> Any:
+    def __new__(
+        cls, terms: dict[Variable, Fraction], constant: Fraction, source: str, error: Fraction = Fraction(0)
+    ) -> Any:
         terms = {variable: coefficient for variable, coefficient in terms.items() if coefficient}
         if not terms:
             return float(constant)
         self = super().__new__(cls, PLACEHOLDER)
-        self.terms, self.constant, self.source = terms, constant, source
+        self.terms, self.constant, self.source, self.error = terms, constant, source, error
         return self
 
     def list_state(self) -> list[Any]:
-        return [*self.terms, *map(str, self.terms.values()), str(self.constant)]
+        return [*self.terms, *map(str, (*self.terms.values(), self.constant, self.error))]
 
     def __add__(self, other: Any) -> Any:
         if isinstance(other, SymbolicFloat):
@@ -92,14 +97,16 @@ class SymbolicFloat(float, StateHashable):
                 x: self.terms.get(x, 0) + other.terms.get(x, Fraction(0)) for x in self.terms | other.terms
             }
             source = CLOCK if CLOCK in (self.source, other.source) else RANDOM
-            return SymbolicFloat(terms, self.constant + other.constant, source)
+            if self.error != other.error and not any(terms.values()):
+                reject_use(source, "split into its whole and fractional parts")
+            return SymbolicFloat(terms, self.constant + other.constant, source, self.error + other.error)
         if not isinstance(other, (int, float)):
             return NotImplemented
         if not math.isfinite(other):
             return other
         if abs(abs(other) - PLACEHOLDER) < 10**7:
             reject_use(self.source, "combined with one that was converted to a plain number")
-        return SymbolicFloat(self.terms, self.constant + Fraction(other), self.source)
+        return SymbolicFloat(self.terms, self.constant + Fraction(other), self.source, self.error)
 
     def __mul__(self, other: Any) -> Any:
         if not isinstance(other, (int, float, Fraction)):
@@ -108,7 +115,7 @@ class SymbolicFloat(float, StateHashable):
             reject_use(self.source, "multiplied by an unknown or infinite number")
         factor = Fraction(other)
         terms = {variable: coefficient * factor for variable, coefficient in self.terms.items()}
-        return SymbolicFloat(terms, self.constant * factor, self.source)
+        return SymbolicFloat(terms, self.constant * factor, self.source, self.error * abs(factor))
 
     __radd__, __rmul__ = __add__, __mul__
 
@@ -138,9 +145,34 @@ class SymbolicFloat(float, StateHashable):
         difference = self - other
         if not isinstance(difference, SymbolicFloat):
             return relation(difference, 0)
+        if difference.error:
+            return difference.compare_rounded(relation)
         if relation in (operator.eq, operator.ne):
             return relation is operator.ne
         return relation(difference.choose_sign(relation), 0)
+
+    def compare_rounded(self, relation: Callable[[Any, Any], bool]) -> bool:
+        """Compare a rounded number with zero. Within the rounding error, both outcomes are explored."""
+        sign = self._get_eventual_sign()
+        exact = SymbolicFloat(self.terms, self.constant, self.source) * sign
+        if exact.shift(-self.error).choose_sign(operator.gt, "margin") > 0:
+            return relation(sign, 0)
+        if exact.shift(self.error).choose_sign(operator.gt, "opposite margin") < 0:
+            return relation(-sign, 0)
+        signs = [-1, 0, 1]
+        if self.error == 1 and self.constant.denominator == 1 and set(self.terms.values()) == {1, -1}:
+            # The difference of two integers is 0 or has the sign of the exact difference.
+            signs = [0, sign * exact.choose_sign(operator.gt, "unrounded")]
+        outcomes = sorted({f"is {relation(one, 0)}".lower() for one in signs})
+        return get_scheduler().choose(outcomes, self._describe_comparison()) == "is true"
+
+    def _get_eventual_sign(self) -> int:
+        """Return the sign that the number has once enough time has passed."""
+        return 1 if self.terms[max(self.terms, key=operator.attrgetter("number"))] > 0 else -1
+
+    def _describe_comparison(self) -> str:
+        where = Path(locate_user_line(sys._getframe(1))).name  # noqa: SLF001 - documented
+        return f"the comparison of {self.source} at {where}"
 
     def __lt__(self, other: Any) -> Any:
         return self._compare(other, operator.lt)
@@ -176,25 +208,34 @@ class SymbolicFloat(float, StateHashable):
         zone = get_environment().zone
         if difference := self.as_difference():
             x, y, scale = difference
-            return self.constant - scale * zone.get_bound(y, x)
-        return self.constant - sum(
-            abs(scale) * (zone.get_bound(zone.zero, x) if scale > 0 else zone.get_bound(x, zone.zero))
-            for x, scale in self.terms.items()
+            return self.constant - self.error - scale * zone.get_bound(y, x)
+        return (
+            self.constant
+            - self.error
+            - sum(
+                abs(scale) * (zone.get_bound(zone.zero, x) if scale > 0 else zone.get_bound(x, zone.zero))
+                for x, scale in self.terms.items()
+            )
         )
 
-    def choose_sign(self, relation: Callable[[Any, Any], bool]) -> int:
-        """Return 1 or -1, exploring both if both are possible. ``relation`` to zero describes the choice."""
+    def shift(self, offset: Fraction) -> Any:
+        """Return the number plus an exact ``offset``."""
+        return SymbolicFloat(self.terms, self.constant + offset, self.source, self.error)
+
+    def choose_sign(self, relation: Callable[[Any, Any], bool], step: str = "") -> int:
+        """Return 1 or -1, exploring both if both are possible.
+
+        Traces show the outcome of ``relation`` to zero, unless this is only one ``step`` of a comparison.
+        """
         if self.compute_lower_bound() >= 0:
             return 1
         if (-self).compute_lower_bound() >= 0:
             return -1
-        # The sign that the number has once enough time has passed.
-        sign = 1 if self.terms[max(self.terms, key=operator.attrgetter("number"))] > 0 else -1
+        sign = self._get_eventual_sign()
         # Time does not stop: a polling loop that has made no progress reaches its deadline.
-        if self.source == RANDOM or not is_repeated_state("comparison"):
-            where = Path(locate_user_line(sys._getframe(1))).name  # noqa: SLF001 - documented
+        if self.source == RANDOM or not is_repeated_state(f"comparison {step}"):
             options = tuple(f"is {relation(one, 0)}".lower() for one in (sign, -sign))
-            if get_scheduler().choose(options, f"the comparison of {self.source} at {where}") != options[0]:
+            if get_scheduler().choose(options, "" if step else self._describe_comparison()) != options[0]:
                 sign = -sign
         positive = self * sign
         if difference := positive.as_difference():
@@ -206,7 +247,7 @@ class SymbolicFloat(float, StateHashable):
         return sign
 
     def _convert(self, kind: Callable[[int], Any]) -> Any:
-        if not _is_only_formatted(sys._getframe(2)):  # noqa: SLF001 - the frame that converts
+        if not is_only_formatted(sys._getframe(2)):  # noqa: SLF001 - the frame that converts
             reject_use(self.source, "converted to a plain number")
         return kind(PLACEHOLDER)
 
@@ -217,11 +258,27 @@ class SymbolicFloat(float, StateHashable):
         return self._convert(float)
 
     def __round__(self, digits: Any = None) -> Any:
-        if self.source == CLOCK and digits and digits >= 3:
-            return self  # the error is below a clock's accuracy
-        return self._convert(float if digits else int)
+        if digits is None:
+            return math.floor(self + 0.5)
+        return math.floor(self * 10**digits + 0.5) / 10**digits
 
-    __trunc__ = __floor__ = __ceil__ = __int__
+    def __floor__(self) -> Any:
+        least, most = self.compute_lower_bound(), -(-self).compute_lower_bound()
+        if self.source == CLOCK:
+            half = Fraction(1, 2)
+            return SymbolicFloat(self.terms, self.constant - half, CLOCK, self.error + half)
+        if most - least > MAX_OUTCOMES:
+            reject_use(self.source, f"rounded to more than {MAX_OUTCOMES} values")
+        return next(n for n in count(math.floor(least)) if self < n + 1)
+
+    def __ceil__(self) -> Any:
+        return -math.floor(-self)
+
+    def __trunc__(self) -> Any:
+        return math.floor(self) if self > 0 else math.ceil(self)
+
+    def __index__(self) -> NoReturn:  # noqa: PLE0305 - always raises
+        reject_use(self.source, "used as an index or a count")
 
     def _reject_arithmetic(self, *_: object) -> NoReturn:
         reject_use(self.source, "used in nonlinear arithmetic")
@@ -253,36 +310,17 @@ def _guard_math_function(original: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-# These would read the placeholder without calling __float__.
+def _convert_to_int(*arguments: Any, **keywords: Any) -> Any:
+    is_symbolic = len(arguments) == 1 and isinstance(arguments[0], SymbolicFloat)
+    return math.trunc(arguments[0]) if is_symbolic else int(*arguments, **keywords)
+
+
 PATCHES: list[tuple[Any, str, Any]] = [
-    (math, name, _guard_math_function(getattr(math, name)))
-    for name in ("exp", "fabs", "fmod", "isclose", "log", "log2", "log10", "modf", "pow", "sqrt")
+    (builtins, REDIRECTED_NAMES["int"], _convert_to_int),
+    (builtins, REDIRECTED_NAMES["float"], lambda x=0: x if isinstance(x, SymbolicFloat) else float(x)),
+    # These would read the placeholder without calling __float__.
+    *(
+        (math, name, _guard_math_function(getattr(math, name)))
+        for name in ("exp", "fabs", "fmod", "isclose", "log", "log2", "log10", "modf", "pow", "sqrt")
+    ),
 ]
-
-
-def _is_only_formatted(frame: FrameType) -> bool:
-    """Return whether the value of the expression that ``frame`` is evaluating goes straight into text or a record."""
-    source = "".join(linecache.getlines(frame.f_code.co_filename))
-    return _get_span(frame.f_code, frame.f_lasti) in _find_formatted_spans(source)
-
-
-@cache
-def _get_span(code: CodeType, offset: int) -> tuple[int | None, ...]:
-    return next(islice(code.co_positions(), offset // 2, None))
-
-
-@cache
-def _find_formatted_spans(source: str) -> set[tuple[int | None, ...]]:
-    """Return the positions of the expressions that are formatted, logged or used as values of a dict display."""
-    formatted: list[ast.expr] = []
-    for node in ast.walk(ast.parse(source)):
-        match node:
-            case ast.FormattedValue(value=value) | ast.Call(func=ast.Name(id="str"), args=[value]):
-                formatted.append(value)
-            case ast.BinOp(left=ast.Constant(value=str() | bytes()), op=ast.Mod(), right=right):
-                formatted += [node, *(right.elts if isinstance(right, ast.Tuple) else [right])]
-            case ast.Call(func=ast.Attribute(attr="format" | "debug" | "info" | "warning" | "error")):
-                formatted += node.args
-            case ast.Dict(values=values):
-                formatted += values
-    return {(node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) for node in formatted}
