@@ -125,6 +125,7 @@ def test_an_ephemeral_node_outlives_a_stop_during_a_connection_loss() -> None:
     assert find_violation(restart, losses=1) == "NoFailure"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["losses", "expiries"])
 def test_a_session_that_is_left_open_expires(fault: str) -> None:
     def work(client: Any, me: str) -> None:
