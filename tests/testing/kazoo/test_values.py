@@ -266,7 +266,8 @@ class Helper:
 
 def test_only_the_fields_that_code_names_are_tracked() -> None:
     assert find_tracked_fields(lambda client, me: client.Lock("/lock").acquire()) == set()
-    assert find_tracked_fields(lambda client, me: Helper()) == {"czxid"}
+    assert find_tracked_fields(lambda client, me: Helper()) == set()
+    assert find_tracked_fields(lambda client, me: Helper().token) == {"czxid"}
     assert find_tracked_fields(lambda client, me: client.DataWatch("/a")) == {"mzxid"}
 
 

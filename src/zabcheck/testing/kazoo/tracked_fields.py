@@ -5,7 +5,9 @@ The search follows names through the code, so it can miss a field. That is sound
 
 from __future__ import annotations
 
+import queue
 import sys
+from collections import defaultdict
 from functools import partial
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
@@ -73,7 +75,10 @@ def find_tracked_fields(*functions: object) -> frozenset[str]:
     names: set[str] = set()
     seen: dict[int, object] = {}
     worklist = list(functions)
-    while worklist:
+    members: dict[str, list[object]] = defaultdict(list)  # of the classes found so far, until code names them
+    while worklist or (
+        worklist := [member for name in names & members.keys() for member in members.pop(name)]
+    ):
         value = worklist.pop()
         if id(value) in seen:
             continue
@@ -83,7 +88,7 @@ def find_tracked_fields(*functions: object) -> frozenset[str]:
             worklist += _scan_function(value, names)
         elif issubclass(kind, type):
             if _is_application_code(value):
-                worklist += [*vars(value).values(), *value.__bases__]  # type: ignore[attr-defined] # a class
+                worklist += _scan_class(value, members)
             else:
                 names.add(value.__name__)  # type: ignore[attr-defined] # a recipe, under any alias
         else:
@@ -108,6 +113,16 @@ def _list_wrapped(value: Any) -> list[Any]:
     return [kind] if _is_application_code(kind) else []
 
 
+def _scan_class(kind: Any, members: dict[str, list[object]]) -> list[Any]:
+    """Return the bases of a class and the members that Python or a library calls; add the rest to ``members``."""
+    found = list(kind.__bases__)
+    library_bases = [base for base in kind.__mro__ if not _is_application_code(base)]
+    for name, member in vars(kind).items():
+        is_implicit = name.startswith("__") or any(name in vars(base) for base in library_bases)
+        (found if is_implicit else members[name]).append(member)
+    return found
+
+
 def _scan_function(function: Any, names: set[str]) -> list[Any]:
     """Add the names in a function to ``names``, and return the objects that it refers to."""
     found = [vars(function).get("__wrapped__"), *(function.__defaults__ or ())]
@@ -119,7 +134,6 @@ def _scan_function(function: Any, names: set[str]) -> list[Any]:
     if not _is_application_code(function):
         return found
     own = set(_iterate_names(function.__code__))
-    names |= own
     found += [function.__globals__.get(name) for name in own]
     found += [sys.modules.get(name) for name in own]  # imported inside the function
     modules = set()
@@ -128,6 +142,9 @@ def _scan_function(function: Any, names: set[str]) -> list[Any]:
             modules.add(value)
             if not is_untracked(value.__name__):
                 found += [vars(value).get(name) for name in own]
+    if any(value is queue or value is queue.Queue for value in found):
+        own.discard("Queue")  # not kazoo's
+    names |= own
     return found
 
 
