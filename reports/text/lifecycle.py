@@ -155,7 +155,12 @@ def _merge_minor_events(
     kept = [events[0]]
     for before, event, after in zip(events, events[1:], events[2:], strict=False):
         is_near_root_cause = root_cause_number in (event.number, after.number)
-        if is_near_root_cause or event.is_always_shown or after.is_always_shown or not (is_minor(before, event) and is_minor(event, after)):
+        if (
+            is_near_root_cause
+            or event.is_always_shown
+            or after.is_always_shown
+            or not (is_minor(before, event) and is_minor(event, after))
+        ):
             kept.append(event)
     return [*kept, *events[1:][-1:]]
 
@@ -231,7 +236,12 @@ class _ChangeDescriber:
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         crashes = any(new.down and not old.down for _, old, new in changed)
         needs_cause = (
-            lost or crashes or stays_active or after.is_always_shown or after.number == self._root_cause_number or not clauses
+            lost
+            or crashes
+            or stays_active
+            or after.is_always_shown
+            or after.number == self._root_cause_number
+            or not clauses
         )
         return sanitize_line(
             self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)

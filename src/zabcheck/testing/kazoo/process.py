@@ -234,7 +234,7 @@ class _ClientRun(StateHashable):
         awaits_response = not thread.is_sleeping and (
             any(submission.thread is thread for submission in self._connection.submissions)
             or (
-                bool(self._connection.requests)
+                bool(self._connection.requests or self._list_runnable())  # a completion may still be queued
                 and is_called_from(frame, "AsyncResult.get", "AsyncResult.wait")
             )
         )
