@@ -16,7 +16,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all test-servers test-clients newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check test test-all test-servers test-clients test-projects newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab with those options
@@ -38,6 +38,9 @@ test-servers: .venv-dev/installed  ## reference and Apache servers under kills a
 
 test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)
+
+test-projects: .venv-dev/tests $(CLIENTS)/projects  ## model check the kazoo code of eight projects
+	$(DEV) -m tests.real.projects $(CLIENTS)/projects $(ARGS)
 
 newest:  ## the same as `make test`, with the newest packages instead of the locked ones
 	rm -rf .venv-newest
@@ -105,6 +108,11 @@ $(CLIENTS)/jars: tests/real/clients/spark.txt
 	$(DEV) -m pip -q download --no-deps --require-hashes -r $< -d $(CLIENTS)/download
 	tar -xzf $(CLIENTS)/download/pyspark-*.tar.gz -C $(CLIENTS) --strip-components 2 --wildcards '*/deps/jars'
 	rm -r $(CLIENTS)/download
+	@touch "$@"
+
+$(CLIENTS)/projects: requirements/projects.txt
+	rm -rf "$@"
+	$(DEV) $(PIP) --no-deps --target "$@" -r $<
 	@touch "$@"
 
 # Pinned packages. Those for `make test` are installed first, so that it starts sooner.

@@ -8,7 +8,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from random import Random
-from shlex import join
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError, locate_function
@@ -118,7 +118,8 @@ class FunctionWorkload(Workload):
             details += [Field("Fault", fault) for fault in _describe_faults(last)]
         if violations or doubt:
             details.append(Field("Workload", workload))
-        check = join(["zabcheck", "check", self._source, "--clients", str(self._clients)])
+        bounds = f"--clients {self._clients} --losses {self._losses} --expiries {self._expiries}"
+        check = f"zabcheck check {quote(self._source)} {bounds}"
         self._print_summary(
             Summary(
                 VERDICTS[status],
@@ -160,7 +161,7 @@ class FunctionWorkload(Workload):
             yield Field(
                 "Note",
                 f"two clients held {resource} after the session of one had ended ({format_count(count, 'time')}); "
-                "MutualExclusion covers only open sessions",
+                "this violates only ExclusionAcrossExpiry",
             )
         if self._log.exists() and self._log.stat().st_size:
             yield Field("Output", str(self._log))
@@ -172,7 +173,9 @@ def _describe_violations(observed: Round) -> Iterator[str]:
     for name in observed.list_violated():
         if name == "MutualExclusion":
             overlap = next(each for each in observed.list_overlaps() if each.has_open_sessions)
-            reasons = [f"{' and '.join(overlap.clients)} both hold {overlap.resource}"]
+            a, b = overlap.clients
+            holders = f"two threads of {a}" if a == b else f"{a} and {b}"
+            reasons = [f"{holders} both hold {overlap.resource}"]
         elif name == "NoFailure":
             reasons = [f"{c} raised {each.error}" for c, each in clients if each.ending is Ending.FAILED]
         elif name == "AsExpected" and after:

@@ -89,6 +89,7 @@ class Section:
 
     resource: str
     is_shared: bool
+    token: int | None
     thread: int
     session: int | None
     entered: float
@@ -266,19 +267,23 @@ class _ClientProcess:
         where = _locate(traceback.walk_stack(None)) or self._locate_main_thread()
         self._report.faults.append(InjectedFault(fault.kind, point, where))
 
-    def _on_exclusive(self, resource: str, shared: bool, entering: bool) -> None:  # noqa: FBT001 - observer signature
+    def _on_exclusive(self, resource: str, shared: bool, entering: bool, token: int | None = None) -> None:  # noqa: FBT001 - observer signature
         thread, now = threading.get_ident(), time.monotonic()
         if self._report.ending:
             return
         if entering:
-            self._report.sections.append(Section(str(resource), shared, thread, self._hooks.session, now))
+            self._report.sections.append(
+                Section(str(resource), shared, token, thread, self._hooks.session, now)
+            )
             self._hooks.reach_point(f"inside exclusive({resource!r})")
             time.sleep(HOLD_SECONDS)
             return
-        for section in reversed(self._report.sections):
-            if section.resource == str(resource) and section.thread == thread and section.left > now:
-                section.left = now
-                break
+        # A block that a generator or an ExitStack holds open may be left by another thread.
+        matching = [
+            each for each in self._report.sections if each.resource == str(resource) and each.left > now
+        ]
+        if matching:
+            ([each for each in matching if each.thread == thread] or matching)[-1].left = now
 
     def _is_blocked(self) -> bool:
         """Return whether no message is under way and, unless the function has ended, no thread can run or time out."""

@@ -17,11 +17,10 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import KazooException
-from kazoo.handlers.threading import AsyncResult, KazooTimeoutError
+from kazoo.handlers.threading import AsyncResult
 from kazoo.hosts import collect_hosts
 from kazoo.protocol.connection import ConnectionHandler
-from kazoo.protocol.serialization import Close, Connect, Ping
+from kazoo.protocol.serialization import Close, Connect, Ping, Sync
 from kazoo.protocol.states import KeeperState
 
 from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT, SILENT_LOGGER, stop_client
@@ -61,6 +60,10 @@ class _MonitorClient(KazooClient):  # type: ignore[misc] # kazoo has no types
     """A client of the instrumentation itself, which the hooks ignore."""
 
 
+class _Probe(Sync):  # type: ignore[misc] # kazoo has no types
+    """A request of the instrumentation itself, which the hooks ignore."""
+
+
 class Instrumentation:
     """The hooks of one process. `install` patches kazoo for the rest of the process's life.
 
@@ -76,6 +79,8 @@ class Instrumentation:
     ) -> None:
         self.point_count = 0
         self.request_count = 0
+        # The session that gave the latest response.
+        self.session: int | None = None
         # Fault points count only while this is set.
         self.is_armed = False
         self._hosts = hosts
@@ -101,13 +106,8 @@ class Instrumentation:
         self._hook(KazooClient, "_session_callback", self._on_state_change)
         self._hook(ConnectionHandler, "_connect", self._on_connect)
         self._hook(ConnectionHandler, "_submit", self._on_send)
+        self._hook(ConnectionHandler, "_read_response", self._on_response)
         self._hook(AsyncResult, "get", self._on_result)
-
-    @property
-    def session(self) -> int | None:
-        """The session id of the client that was started last and is still running."""
-        running = [client for client in self._clients if not client._stopped.is_set()]
-        return running[-1]._session_id if running else None
 
     def list_connection_threads(self) -> list[threading.Thread]:
         """Return kazoo's I/O threads."""
@@ -124,14 +124,10 @@ class Instrumentation:
         running = [client for client in self._clients if not client._stopped.is_set()]
         if not all(client.connected for client in running) or not self._reachable.is_set():
             return False
-        was_armed, self.is_armed = self.is_armed, False
-        try:
-            for client in running:
-                client.sync_async("/").get(timeout=1)
-        except (KazooException, KazooTimeoutError):
-            return False
-        finally:
-            self.is_armed = was_armed
+        for client in running:
+            client._call(_Probe("/"), result := client.handler.async_result())
+            if not (result.wait(1) and result.successful()):
+                return False
         return all(deadline < time.monotonic() for deadline in list(self._ended_by.values()))
 
     def stop_clients(self) -> None:
@@ -206,7 +202,7 @@ class Instrumentation:
         return start_async(client)
 
     def _on_request(self, call: Any, client: Any, request: Any, result: Any) -> Any:
-        if self.is_armed:
+        if self.is_armed and not isinstance(request, _Probe):
             self.request_count += 1
             if self._random.random() < JITTER_PROBABILITY:
                 time.sleep(self._random.uniform(0, MAX_JITTER))
@@ -219,8 +215,14 @@ class Instrumentation:
             self._record_if_open(client)
             self._closed_sessions.add(client._session_id)
         submit(connection, request, *arguments, **keywords)
-        if not isinstance(request, (Close, Connect, Ping)):
+        if not isinstance(request, (Close, Connect, Ping, _Probe)):
             self.reach_point(f"during {_describe_request(client, request)}", client, is_in_flight=True)
+
+    def _on_response(self, read_response: Any, connection: Any, *arguments: Any) -> Any:
+        client = connection.client
+        if not isinstance(client._pending[0][0], _Probe):
+            self.session = client._session_id
+        return read_response(connection, *arguments)
 
     def _on_result(self, get: Any, result: Any, *arguments: Any, **keywords: Any) -> Any:
         has_blocked = not result.ready()

@@ -6,7 +6,7 @@ import multiprocessing
 import time
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
-from itertools import combinations, product
+from itertools import combinations
 from multiprocessing.connection import wait
 from random import Random
 from typing import TYPE_CHECKING, Any, Self
@@ -40,7 +40,7 @@ OUTAGES = (0.0, 0.05, 0.3)
 
 @dataclass(frozen=True)
 class Overlap:
-    """Two clients that were in conflicting `exclusive` blocks at the same time."""
+    """Two clients, or two threads of one client, that were in conflicting `exclusive` blocks at the same time."""
 
     resource: str
     clients: tuple[str, str]
@@ -59,17 +59,24 @@ class Round:
     is_complete: bool = False
 
     def list_overlaps(self) -> list[Overlap]:
+        """Return the overlaps of conflicting blocks, except those that a fencing token makes safe."""
         overlaps = []
-        for (a, first), (b, second) in combinations(self.clients.items(), 2):
-            for one, other in product(first.sections, second.sections):
-                start = max(one.entered, other.entered)
-                conflicts = one.resource == other.resource and not (one.is_shared and other.is_shared)
-                if conflicts and start < min(one.left, other.left):
-                    ends = (
-                        first.open_until.get(one.session or 0, 0),
-                        second.open_until.get(other.session or 0, 0),
-                    )
-                    overlaps.append(Overlap(one.resource, (a, b), start < min(ends)))
+        stays = [
+            (name, section, report.open_until.get(section.session or 0, 0))
+            for name, report in self.clients.items()
+            for section in report.sections
+        ]
+        for (a, one, one_end), (b, other, other_end) in combinations(stays, 2):
+            start = max(one.entered, other.entered)
+            conflicts = one.resource == other.resource and not (one.is_shared and other.is_shared)
+            if not conflicts or (a, one.thread) == (b, other.thread) or start >= min(one.left, other.left):
+                continue
+            has_open_sessions = start < min(one_end, other_end)
+            if not has_open_sessions and one.token is not None and other.token is not None:
+                lower_end = one_end if one.token < other.token else other_end
+                if one.token != other.token and lower_end <= start:
+                    continue
+            overlaps.append(Overlap(one.resource, (a, b), has_open_sessions))
         return overlaps
 
     def list_violated(self) -> list[str]:

@@ -1,0 +1,164 @@
+"""``zabcheck run --recipe`` with a kazoo function ``work(client, me)``."""
+
+from __future__ import annotations
+
+import threading
+from textwrap import dedent
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.implementation.servers import ServerProcess
+from zabcheck.testing.live.client_process import ClientReport, Section
+from zabcheck.testing.live.rounds import Round, RoundRunner
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+CORRECT = """
+from kazoo.client import KazooClient
+from zabcheck.testing import exclusive
+
+calls = []
+
+def before(client):
+    client.create("/app/n", b"0", makepath=True)
+
+def work(client, me):
+    calls.append(me)
+    own = KazooClient("127.0.0.1:1/app")
+    own.start()
+    with own.Lock("/lock"), exclusive("n"):
+        own.set("/n", b"%d" % (int(own.get("/n")[0]) + 1))
+    print("output of", me)
+    return calls
+
+def after(client, results):
+    assert results == {"c1": ["c1"], "c2": ["c2"]}
+    assert client.get("/app/n")[0] == b"2"
+"""
+VIOLATIONS = {
+    "MutualExclusion": """
+        from zabcheck.testing import exclusive
+        def work(client, me):
+            with exclusive("printer"):
+                client.create("/" + me)
+                while len(client.get_children("/")) < 2:
+                    pass
+        """,
+    "NoFailure": """
+        def work(client, me):
+            client.handler.spawn(client.get, "/missing").join()
+        """,
+    "Deadlock": """
+        def work(client, me):
+            client.Lock("/lock").acquire()
+        """,
+    "AsExpected": """
+        def work(client, me):
+            client.create("/" + me, ephemeral=True)
+        def after(client, results):
+            assert not client.get_children("/")
+        """,
+}
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerProcess]:
+    process = ServerProcess(tmp_path_factory.mktemp("server")).start()
+    yield process
+    process.end()
+
+
+def write_program(folder: Path, source: str) -> str:
+    (folder / "program.py").write_text(dedent(source))
+    return str(folder / "program.py")
+
+
+@pytest.mark.servers
+def test_correct_code_conforms_and_leaves_no_znodes(zabcheck, server: ServerProcess, tmp_path: Path) -> None:
+    """Each client has its own module state, and its own KazooClient is redirected with its chroot."""
+    options = ("--hosts", server.hosts, "--seconds", 0.1, "--data", tmp_path / "run")
+    assert zabcheck("run", "--recipe", write_program(tmp_path, CORRECT), *options).status == 0
+    assert "output of c2" in (tmp_path / "run" / "clients.log").read_text()
+    with server.client() as client:
+        assert client.get_children("/") == ["zookeeper"]
+
+
+@pytest.mark.servers
+@pytest.mark.parametrize("name", VIOLATIONS)
+def test_reports_the_violated_property(zabcheck, server: ServerProcess, tmp_path: Path, name: str) -> None:
+    program = write_program(tmp_path, VIOLATIONS[name])
+    outcome = zabcheck("run", "--recipe", program, "--hosts", server.hosts, "--data", tmp_path / "run")
+    assert (outcome.status, outcome.out.split()[:3]) == (1, ["violates:", "work:", f"{name}:"])
+
+
+@pytest.mark.servers
+def test_unreached_block_is_inconclusive(zabcheck, server: ServerProcess, tmp_path: Path) -> None:
+    source = """
+        from zabcheck.testing import exclusive
+        def work(client, me):
+            if client.exists("/enabled"):
+                with exclusive("printer"):
+                    pass
+        """
+    options = ("--hosts", server.hosts, "--seconds", 0.1, "--data", tmp_path / "run")
+    assert zabcheck("run", "--recipe", write_program(tmp_path, source), *options).status == 3
+
+
+@pytest.mark.servers
+@pytest.mark.parametrize(("fault", "session_count"), [("losses", 1), ("expiries", 2)])
+def test_only_an_expiry_replaces_the_session(
+    server: ServerProcess, tmp_path: Path, fault: str, session_count: int
+) -> None:
+    source = """
+        import time
+        from contextlib import suppress
+        def work(client, me):
+            states = []
+            client.add_listener(states.append)
+            with suppress(Exception):
+                client.exists("/")
+            while "CONNECTED" not in states:
+                time.sleep(0.01)
+        """
+    program = write_program(tmp_path, source)
+    with RoundRunner(program, server.hosts, tmp_path / "log", threading.Event(), clients=1) as runner:
+        report = runner.run_round(**{fault: 1}).clients["c1"]
+    assert (len(report.faults), len(report.open_until)) == (1, session_count)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "expected"),
+    [
+        # (is shared, token, entered, left, end of the session)
+        ((False, None, 1, 4, 9), (False, None, 2, 3, 9), [True]),
+        ((False, None, 1, 2, 9), (False, None, 3, 4, 9), []),
+        ((True, None, 1, 4, 9), (True, None, 2, 3, 9), []),
+        ((False, None, 1, 5, 2), (False, None, 3, 4, 9), [False]),
+        ((False, 7, 1, 5, 2), (False, 8, 3, 4, 9), []),
+        ((False, 8, 1, 5, 2), (False, 7, 3, 4, 9), [False]),
+    ],
+)
+def test_classifies_overlaps(first: tuple, second: tuple, expected: list[bool]) -> None:
+    reports = {
+        name: ClientReport(sections=[Section("r", shared, token, 0, 1, entered, left)], open_until={1: end})
+        for name, (shared, token, entered, left, end) in (("c1", first), ("c2", second))
+    }
+    assert [overlap.has_open_sessions for overlap in Round(reports).list_overlaps()] == expected
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--losses 0",
+        "--recipe lock --expiries 1",
+        "--recipe program.py --variant x",
+        "--recipe program.py:other",
+    ],
+)
+def test_rejects_bad_options(zabcheck, monkeypatch, tmp_path: Path, options: str) -> None:
+    monkeypatch.chdir(tmp_path)
+    write_program(tmp_path, CORRECT)
+    assert zabcheck("run", *options.split()).status == 2

@@ -1,0 +1,2 @@
+def work(client, me):
+    client.create("/" + me, include_data=True)

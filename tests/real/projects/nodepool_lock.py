@@ -1,0 +1,25 @@
+"""Nodepool: a locked node has one user."""
+
+from nodepool.zk import ZooKeeperClient
+from nodepool.zk.zookeeper import Node, ZooKeeper
+
+from zabcheck.testing import exclusive
+
+# Nodepool requires the TLS files to exist. Nothing reads them.
+TLS = {"tls_cert": __file__, "tls_key": __file__, "tls_ca": __file__}
+
+
+def before(client):
+    client.create("/nodepool/nodes/1", b'{"state": "ready"}', makepath=True)
+    client.create("/nodepool/nodes/1/lock")
+    client.create("/nodepool/components")
+
+
+def work(client, me):
+    connection = ZooKeeperClient("127.0.0.1:2181", **TLS)
+    connection.connect()
+    store, node = ZooKeeper(connection, enable_cache=False), Node("1")
+    store.lockNode(node)
+    with exclusive("the node"):
+        pass
+    store.unlockNode(node)

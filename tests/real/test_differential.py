@@ -1,0 +1,45 @@
+"""A sample of the differential test of kazoo checking; ``python -m tests.real.differential`` runs all of it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.real.differential.comparison import CASES, PROGRAMS, compare_case, compare_random, start_server
+from tests.real.ensemble import is_installed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+needs_server = pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed")
+
+
+@pytest.fixture(scope="module")
+def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with start_server(tmp_path_factory.mktemp("server")) as address:
+        yield address
+
+
+def test_every_program_has_an_expected_answer() -> None:
+    assert {file.stem for file in PROGRAMS.glob("*.py")} == set(CASES)
+
+
+@needs_server
+@pytest.mark.servers
+@pytest.mark.parametrize("name", ["acl_ignored", "slow_callback", "two_threads"])
+def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path: Path, name: str) -> None:
+    comparison = compare_case(name, hosts, tmp_path, rounds=1)
+    assert CASES[name][2] in comparison.observed
+    assert (comparison.refusal, comparison.missed) == ("", set())
+
+
+@needs_server
+@pytest.mark.servers
+@pytest.mark.parametrize("seed", [0, 1, 2])
+def test_checker_reaches_every_outcome_on_the_server(hosts: str, tmp_path: Path, seed: int) -> None:
+    comparison = compare_random(seed, hosts, tmp_path, rounds=4)
+    assert comparison.observed
+    assert comparison.faults
+    assert (comparison.refusal, comparison.missed) == ("", set())
