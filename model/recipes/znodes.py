@@ -52,7 +52,7 @@ ZXID_FIELDS = frozenset({"czxid", "mzxid", "pzxid"})
 TIME_FIELDS = frozenset({"ctime", "mtime"})
 OPTIONAL_FIELDS = ZXID_FIELDS | TIME_FIELDS | {"cversion", "numChildren"}
 
-# The leader's clock at the first transaction, in milliseconds since 1970.
+# The first timestamp that any client observes, in milliseconds since 1970.
 START_TIME = 1_700_000_000_000
 
 Outcome = tuple[Tree, Any, tuple[Effect, ...]]
@@ -60,7 +60,10 @@ Outcome = tuple[Tree, Any, tuple[Effect, ...]]
 
 @dataclass(frozen=True)
 class Znode(Node):
-    """A node with its ACL and ``Stat``. A field that the tree does not track is ``None``."""
+    """A node with its ACL and ``Stat``. A field that the tree does not track is ``None``.
+
+    ``ctime`` and ``mtime`` hold the number of a transaction, whose time is chosen when a client observes it.
+    """
 
     acl: Acl = OPEN_ACL
     aversion: int = 0
@@ -94,8 +97,8 @@ class StatTree(Tree):
     """A tree that maintains the ``tracked`` fields of each node's ``Stat``, as ``DataTree`` does."""
 
     tracked: frozenset[str] = frozenset()
-    clock_step: int = 0
-    """The milliseconds between two transactions."""
+    settings: frozenset[tuple[str, int]] = frozenset()
+    """The properties of the ensemble that clients have observed, and that later observations must agree with."""
     committed: int = 0
     """The number of transactions that have left a zxid or a time in a node. Nobody can observe the others."""
     is_stamped: bool = False
@@ -104,7 +107,7 @@ class StatTree(Tree):
     def stamp(self, effects: tuple[Effect, ...]) -> tuple[Tree, tuple[Effect, ...]]:
         if not self.tracked:
             return self, effects
-        zxid, now = make_zxid(self.committed + 1), START_TIME + self.committed * self.clock_step
+        zxid, now = make_zxid(self.committed + 1), self.committed + 1
         nodes, assigned = self.nodes, set()
         stamped: list[Effect] = []
 
@@ -128,20 +131,28 @@ class StatTree(Tree):
                 if new != old:
                     nodes = nodes - {old} | {new}
                     stamped.append(MetadataUpdate(new))
-        is_stamped = self.is_stamped or bool(
-            assigned & ZXID_FIELDS or (self.clock_step and assigned & TIME_FIELDS)
-        )
+        is_stamped = self.is_stamped or bool(assigned & (ZXID_FIELDS | TIME_FIELDS))
         return replace(self, nodes=nodes, is_stamped=is_stamped), tuple(stamped)
 
     def commit(self) -> Tree:
         return replace(self, committed=self.committed + 1, is_stamped=False) if self.is_stamped else self
 
 
-def build_empty_tree(tracked: frozenset[str], clock_step: int = 0) -> StatTree:
+def build_empty_tree(tracked: frozenset[str]) -> StatTree:
     """Return the tree of a new ensemble. The root's ``Stat`` counts ``/zookeeper``, which the model omits."""
     fields: dict[str, Any] = dict.fromkeys(OPTIONAL_FIELDS, 0) | {"cversion": -1, "numChildren": 1}
     root = Znode("", **{name: fields[name] for name in tracked})
-    return StatTree(frozenset({root}), tracked=tracked, clock_step=clock_step)
+    return StatTree(frozenset({root}), tracked=tracked)
+
+
+def get_setting(tree: Any, name: str) -> int | None:
+    """Return one of a `StatTree`'s settings, or ``None`` if no client has observed it."""
+    return dict(tree.settings).get(name)
+
+
+def record_setting(tree: Any, name: str, value: int) -> Any:
+    """Return a `StatTree` with a setting fixed."""
+    return replace(tree, settings=tree.settings | {(name, value)})
 
 
 def _find_znode(nodes: Nodes, path: Path) -> Znode | None:

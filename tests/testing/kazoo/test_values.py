@@ -244,6 +244,18 @@ def test_only_zxids_order_the_nodes_of_two_clients(field: str, violation: str | 
     assert find_violation(work, clients=2) == violation
 
 
+def test_clients_agree_on_timestamps() -> None:
+    def work(client: Any, me: str) -> Any:
+        paths = sorted(["/p/a1", "/p/b1"], reverse=me == "c2")
+        return {path: client.exists(path).ctime for path in paths}
+
+    def after(client: Any, results: Any) -> None:
+        assert results["c1"] == results["c2"]
+        assert results["c1"]["/p/a1"] <= results["c1"]["/p/b1"] == client.exists("/p/b1").mtime
+
+    assert find_violation(work, create_children, after, clients=2) is None
+
+
 def test_a_zxid_keeps_its_order_in_data_and_results() -> None:
     def work(client: Any, me: str) -> Any:
         token = client.set("/p", me.encode()).mzxid

@@ -35,7 +35,7 @@ from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import (
-    build_initial_trees,
+    build_initial_tree,
     find_tracked_fields,
     list_stat_assumptions,
 )
@@ -47,6 +47,7 @@ from zabcheck.testing.kazoo.transitions import (
     arrive,
     decide,
     expire,
+    list_options,
     list_thread_slots,
     listen,
     lose,
@@ -58,6 +59,7 @@ from zabcheck.testing.kazoo.transitions import (
     reset,
     resume_client,  # noqa: F401 - a released name
     run,
+    select_option,
     set_task,
     time_out,
     time_out_request,
@@ -120,19 +122,19 @@ def build_kazoo_model(
         return tree
 
     named_fields = find_tracked_fields(work, before, after)
-    build_initial_trees(named_fields, set_up)  # reports an error in before() when the model is loaded
+    build_initial_tree(named_fields, set_up)  # reports an error in before() when the model is loaded
 
     @cache
-    def list_initial_trees() -> list[Tree]:
-        return build_initial_trees(named_fields, set_up, partial(run_in_isolation, process, Id("c1")))
+    def get_initial_tree() -> Tree:
+        return build_initial_tree(named_fields, set_up, partial(run_in_isolation, process, Id("c1")))
 
     @model.initial
     def initial(scope: KazooBounds) -> Iterator[KazooState]:
         """Yield the states in which every client is connected and at its first request."""
-        trees = list_initial_trees()
+        tree = get_initial_tree()
         for c in clients(scope):
             # Rejects non-terminating code before it causes a state explosion.
-            run_in_isolation(process, c, trees[0])
+            run_in_isolation(process, c, tree)
         first_tasks = [list(_resolve_choices(process, c, process.begin(c))) for c in clients(scope)]
         if all(task.place == "returned" for tasks in first_tasks for task in tasks):
             raise ContractError(
@@ -140,7 +142,7 @@ def build_kazoo_model(
                 where=locate_function(work),
                 remedy="use the client that is passed as its first argument",
             )
-        for tree, *tasks in product(trees, *first_tasks):
+        for tasks in product(*first_tasks):
             s = KazooState(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
             s.request_timeouts = scope.request_timeouts
             for c, task in zip(clients(scope), tasks, strict=True):
@@ -149,7 +151,7 @@ def build_kazoo_model(
             yield s
 
     _declare_transitions(model)
-    _declare_properties(model, work, list_initial_trees)
+    _declare_properties(model, work, get_initial_tree)
     if after:
 
         @model.invariant(name="AsExpected")
@@ -180,7 +182,7 @@ def _declare_transitions(model: Model[Any]) -> None:
         model.transition(over=clients, fault=True)(fault)
 
 
-def _declare_properties(model: Model[Any], work: Function, list_trees: Callable[[], list[Tree]]) -> None:
+def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[], Tree]) -> None:
     has_blocks = references_exclusive(work)
     model.invariant(over=list_client_pairs, name="MutualExclusion", idle=NEVER_EXCLUSIVE * has_blocks)(
         is_mutually_exclusive
@@ -204,7 +206,7 @@ def _declare_properties(model: Model[Any], work: Function, list_trees: Callable[
             yield Remark(
                 RemarkKind.WARNING, "with --clients 1, only threads can conflict in exclusive() blocks"
             )
-        for text in (*ASSUMPTIONS, *list_stat_assumptions(list_trees()[0]), *list_assumptions()):
+        for text in (*ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
             yield Remark(RemarkKind.ASSUMPTION, text)
 
 
@@ -245,8 +247,10 @@ def _list_isolated_runs(process: KazooProcess, me: Id, tree: Tree) -> Iterator[t
             if task.ended or (task.final and not task.is_busy) or own_visits[key] == MAX_VISITS:
                 break
             if isinstance(task.request, Choice) and not visits[key]:
-                others = range(len(task.request.options) - 1, 0, -1)
-                branches += [(leader.value, task, Answer(index, CHOICE)) for index in others]
+                for value, _ in list_options(task.request, leader)[:0:-1]:
+                    branch = Leader(leader.value)
+                    other = select_option(task.request, branch, value)
+                    branches.append((branch.value, task, other))
             message = _answer_in_isolation(task, leader, me, own_visits[key])
             if message is None:
                 break
@@ -259,7 +263,7 @@ def _list_isolated_runs(process: KazooProcess, me: Id, tree: Tree) -> Iterator[t
 def _answer_in_isolation(task: Any, leader: Leader, me: Id, turn: int) -> Answer | None:
     """Return the next message for a client that runs alone. A timer expires only if nothing else can happen."""
     if isinstance(task.request, Choice):
-        return Answer(0, CHOICE)
+        return select_option(task.request, leader, list_options(task.request, leader)[0][0])
     if task.runnable:
         return Answer(task.runnable[turn % len(task.runnable)], RUN)
     if task.entering:

@@ -103,7 +103,7 @@ class KazooProcess(Process):
             try:
                 return _ClientRun(self.function, me, answers, scheduler).replay(expected)
             except ChoiceNeeded as needed:
-                return Running(Choice(needed.options, needed.subject), None, answers)
+                return Running(Choice(needed.options, needed.subject, needed.settings), None, answers)
             except UnexplorableCode as refused:
                 raise refused.error from None
             finally:

@@ -12,7 +12,7 @@ from collections import deque
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from greenlet import getcurrent, greenlet
 
@@ -101,10 +101,11 @@ class UnexplorableCode(BaseException):
 class ChoiceNeeded(BaseException):
     """Ends a replay at a call of `Scheduler.choose` for which it has no answer."""
 
-    def __init__(self, options: tuple[str, ...], subject: str) -> None:
+    def __init__(self, options: tuple[str, ...], subject: str, settings: tuple[int, ...] = ()) -> None:
         super().__init__()
         self.options = options
         self.subject = subject
+        self.settings = settings
 
 
 class StateHashable:
@@ -282,7 +283,24 @@ class Scheduler(StateHashable):
         index = self.read_choice() if len(options) > 1 else 0
         if index is not None:
             return options[index]
-        needed = ChoiceNeeded(tuple(map(str, options if subject else range(len(options)))), subject)
+        return self._end_replay(
+            ChoiceNeeded(tuple(map(str, options if subject else range(len(options)))), subject)
+        )
+
+    def choose_setting(self, subject: str, options: dict[int, str]) -> int:
+        """Return a property of the ensemble, which is the same for all clients. ``subject`` identifies it.
+
+        The first client to ask chooses a key of its ``options``. Traces show that key's text, unless it is empty.
+        """
+        self.raise_if_shut_down()
+        if subject not in self.extensions:
+            value = self.read_choice()
+            if value is None:
+                self._end_replay(ChoiceNeeded(tuple(options.values()), subject, tuple(options)))
+            self.extensions[subject] = value
+        return int(self.extensions[subject])
+
+    def _end_replay(self, needed: ChoiceNeeded) -> NoReturn:
         if getcurrent() is not self._hub:
             # Raising in the thread would run the client's exception handlers.
             self.fatal_error = needed

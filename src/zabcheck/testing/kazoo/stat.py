@@ -8,8 +8,15 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from kazoo.protocol.states import ZnodeStat
 
 from zabcheck.checker import ContractError
-from zabcheck.model.recipes.znodes import OPTIONAL_FIELDS, ZXID_FIELDS, make_zxid, to_znode
-from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode
+from zabcheck.model.recipes.znodes import (
+    OPTIONAL_FIELDS,
+    START_TIME,
+    TIME_FIELDS,
+    ZXID_FIELDS,
+    make_zxid,
+    to_znode,
+)
+from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -39,6 +46,9 @@ _CONVERSIONS = ("bool", "int", "index", "float", "str", "format", "hash", "neg",
 
 # Code may start a search for the smallest zxid or session id from a constant that is at least this large.
 _UPPER_BOUND = 2**63 - 1
+
+# The possible milliseconds between two transactions.
+_CLOCK_STEPS = {86_400_000: "a day apart", 0: "in the same millisecond"}
 
 
 class UntrackedFieldError(ContractError):
@@ -144,8 +154,44 @@ class SessionId(_Identifier):
         )
 
 
+class _Timestamp(StateHashable):
+    """The time of a transaction. The checker chooses the speed of the leader's clock once code reads two of them."""
+
+    def __init__(self, transaction: int) -> None:
+        self._transaction = transaction
+
+    def __repr__(self) -> str:
+        return f"<time of transaction {self._transaction}>"
+
+    def __eq__(self, other: object) -> bool:
+        return self.resolve() == _resolve(other)
+
+    def __hash__(self) -> int:
+        return hash(self.resolve())
+
+    def list_state(self) -> list[Any]:
+        return [self._transaction]
+
+    def resolve(self) -> int:
+        """Return the time in milliseconds since 1970."""
+        choose = get_scheduler().choose_setting
+        distance = self._transaction - choose("the first observed transaction", {self._transaction: ""})
+        return START_TIME + (distance and distance * choose("transactions are committed", _CLOCK_STEPS))
+
+
+def _resolve(value: Any) -> Any:
+    return value.resolve() if isinstance(value, _Timestamp) else value
+
+
 class Stat(ZnodeStat, StateHashable):  # type: ignore[misc] # kazoo has no types
-    """A ``ZnodeStat`` whose untracked fields are `Unknown`."""
+    """A ``ZnodeStat`` whose untracked fields are `Unknown`, and whose timestamps are chosen when they are read."""
+
+    ctime = property(operator.itemgetter(ZnodeStat._fields.index("ctime")))
+    mtime = property(operator.itemgetter(ZnodeStat._fields.index("mtime")))
+
+    def __getitem__(self, index: Any) -> Any:
+        value = tuple.__getitem__(self, index)
+        return tuple(map(_resolve, value)) if isinstance(index, slice) else _resolve(value)
 
     def list_state(self) -> list[Any]:
         return list(tuple.__iter__(self))
@@ -158,16 +204,22 @@ class Stat(ZnodeStat, StateHashable):  # type: ignore[misc] # kazoo has no types
         values = self.list_state()
         if untracked := frozenset(value.name for value in values if isinstance(value, Unknown)):
             _refuse_untracked(untracked)
-        return iter(values)
+        return iter([_resolve(value) for value in values])
 
 
 def build_stat(node: Node) -> Stat:
     """Return a node's ``Stat``."""
     znode = to_znode(node)
-    optional = {}
+    optional: dict[str, Any] = {}
     for name in OPTIONAL_FIELDS:
         value = getattr(znode, name)
-        optional[name] = Unknown(name) if value is None else Zxid(value) if name in ZXID_FIELDS else value
+        if value is None:
+            value = Unknown(name)
+        elif name in ZXID_FIELDS:
+            value = Zxid(value)
+        elif name in TIME_FIELDS and value:
+            value = _Timestamp(value)
+        optional[name] = value
     return Stat(
         version=znode.version,
         aversion=znode.aversion,

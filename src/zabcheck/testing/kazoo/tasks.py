@@ -38,6 +38,8 @@ class Choice:
 
     options: tuple[str, ...]
     subject: str = ""
+    settings: tuple[int, ...] = ()
+    """For a property of the ensemble, the value of each option. The answer is then a value instead of an index."""
 
 
 @dataclass(frozen=True)

@@ -36,30 +36,26 @@ _FIELDS_BY_NAME: dict[str, set[str]] = {
 # kazoo's queues read numChildren only in __len__.
 _QUEUE_NAMES = {"Queue", "LockingQueue"}
 
-# The milliseconds between transactions: they share a timestamp, or are a day apart.
-CLOCK_STEPS = (86_400_000, 0)
 
-
-def build_initial_trees(
+def build_initial_tree(
     tracked: frozenset[str],
     set_up: Callable[[Tree], Tree],
     try_out: Callable[[Tree], object] = lambda _: None,
-) -> list[Tree]:
-    """Return the result of ``set_up`` on an empty tree, for each speed of the leader's clock that code can observe.
+) -> Tree:
+    """Return the result of ``set_up`` on an empty tree.
 
     ``try_out`` runs the checked code once. The fields that either function uses are added to ``tracked``.
     """
     while True:
-        steps = CLOCK_STEPS if tracked & TIME_FIELDS else (0,)
         try:
-            trees = [set_up(build_empty_tree(tracked, step)) for step in steps]
-            try_out(trees[0])
+            tree = set_up(build_empty_tree(tracked))
+            try_out(tree)
         except UntrackedFieldError as error:
             if error.fields <= tracked:
                 raise
             tracked |= error.fields
         else:
-            return trees
+            return tree
 
 
 def list_stat_assumptions(tree: Any) -> Iterator[str]:

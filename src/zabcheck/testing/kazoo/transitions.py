@@ -24,6 +24,7 @@ from zabcheck.model.recipes.narration import (
 )
 from zabcheck.model.recipes.requests import READS, WRITES, Event
 from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients
+from zabcheck.model.recipes.znodes import get_setting, record_setting
 from zabcheck.testing.kazoo.tasks import (
     CHOICE,
     CONNECTED,
@@ -42,7 +43,7 @@ from zabcheck.testing.kazoo.tasks import (
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.model.recipes.tree import Change
+    from zabcheck.model.recipes.tree import Change, Leader
 
 # Fairness is per transition instance, so each thread has its own. Threads beyond this number share instances.
 THREAD_SLOTS = 8
@@ -110,15 +111,30 @@ def set_task(client: ClientState, task: Any) -> None:
         client.server.discard()
 
 
+def list_options(choice: Choice, leader: Leader) -> list[tuple[int, str]]:
+    """Return the possible answers to a choice, each with its text for the trace or ""."""
+    if not choice.settings:
+        return [(index, text if choice.subject else "") for index, text in enumerate(choice.options)]
+    fixed = leader.view(get_setting, choice.subject)
+    return list(zip(choice.settings, choice.options, strict=True)) if fixed is None else [(fixed, "")]
+
+
+def select_option(choice: Choice, leader: Leader, value: int) -> Answer:
+    """Return the message that answers a choice. The choice of a setting binds all clients."""
+    if choice.settings:
+        leader.apply(record_setting, choice.subject, value)
+    return Answer(value, CHOICE)
+
+
 def resume_client(s: KazooState, client: ClientState, *messages: Answer) -> None:
     """Deliver ``messages`` to a client, and make the choices that its code then asks for."""
     is_switch = messages[0].error == RUN
     task = s.process.resume(client.task, messages[0] if is_switch else Answer(messages), client.name)
     while isinstance(choice := task.request, Choice):
-        index = choose(range(len(choice.options)))
-        if choice.subject:
-            narrate(partial("{}: {} {}".format, client.name, choice.subject, choice.options[index]))
-        task = s.process.resume(task, Answer(index, CHOICE), client.name)
+        value, text = choose(list_options(choice, s.leader))
+        if text:
+            narrate(partial("{}: {} {}".format, client.name, choice.subject, text))
+        task = s.process.resume(task, select_option(choice, s.leader, value), client.name)
     set_task(client, task)
 
 

@@ -169,13 +169,8 @@ def _convert_exists(identities: frozenset[znodes.Identity], answer: Answer) -> A
     if answer.value is None:
         return None
     if not znodes.to_znode(answer.value).permits(znodes.READ, identities):
-        scheduler, key = get_scheduler(), "exists() checks ACLs"
-        if key not in scheduler.extensions:
-            options = ("ignores ACLs", "needs the READ permission")
-            scheduler.extensions[key] = (
-                scheduler.choose(options, "in this ZooKeeper release, exists()") == options[1]
-            )
-        if scheduler.extensions[key]:
+        options = {0: "ignores ACLs", 1: "needs the READ permission"}
+        if get_scheduler().choose_setting("in this ZooKeeper release, exists()", options):
             return exceptions.NoAuthError()
     return build_stat(answer.value)
 
