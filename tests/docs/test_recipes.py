@@ -7,29 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from zabcheck import check
+from zabcheck import Options, check
 from zabcheck.model import RECIPES, shipped
 
 DOCS = Path(__file__).parents[2] / "docs"
 RECIPES_PAGE = (DOCS / "models/recipes.md").read_text(encoding="utf-8")
 KAZOO_PAGE = (DOCS / "guides/kazoo.md").read_text(encoding="utf-8")
-
-LOCKED_INCREMENT = """\
-import threading
-
-def before(client):
-    client.create("/count", b"0")
-
-def work(client, me):
-    with client.Lock("/lock", me):
-        value = int(client.get("/count")[0])
-        {pause}
-        client.set("/count", b"%d" % (value + 1))
-    return True
-
-def after(client, results):
-    assert int(client.get("/count")[0]) >= sum(map(bool, results.values()))
-"""
 
 
 def test_every_recipe_and_variant_is_listed() -> None:
@@ -51,9 +34,11 @@ def test_the_kazoo_example_holds(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_documented_pause_exposes_a_write_after_expiry(tmp_path: Path) -> None:
-    pause = "threading.Event().wait(3)"
-    assert f"`{pause}`" in KAZOO_PAGE
-    (tmp_path / "increment.py").write_text(LOCKED_INCREMENT.format(pause=pause), encoding="utf-8")
-    result = check(tmp_path / "increment.py", {"losses": 0, "expiries": 1})
-    assert result.properties["AsExpected"].verdict == "violated"
+@pytest.mark.parametrize(("marker", "verdict"), [("# use the printer", "violated"), ("token=", "holds")])
+def test_only_the_fenced_lock_is_exclusive_across_expiry(tmp_path: Path, marker: str, verdict: str) -> None:
+    (code,) = (
+        block for block in re.findall(r"```python\n(.*?)```", KAZOO_PAGE, re.DOTALL) if marker in block
+    )
+    (tmp_path / "my_lock.py").write_text(f"from zabcheck.testing import exclusive\n{code}", encoding="utf-8")
+    options = Options(properties=("ExclusionAcrossExpiry",))
+    assert check(tmp_path / "my_lock.py", {"losses": 0}, options).verdict == verdict

@@ -7,7 +7,14 @@ import sys
 from pathlib import Path
 from tempfile import mkdtemp
 
-from tests.real.differential.comparison import CASES, Comparison, compare_case, compare_random, start_server
+from tests.real.differential.comparison import (
+    CASES,
+    REFUSED,
+    Comparison,
+    compare_case,
+    compare_random,
+    start_server,
+)
 
 MIN_VERDICT_RATE = 0.9
 
@@ -42,9 +49,8 @@ def main() -> int:
             fixed.append(comparison := compare_case(name, hosts, folder, args.rounds))
             report(name, comparison)
             expected = CASES[name][2]
-            if comparison.refusal or (
-                expected not in comparison.reachable if expected else comparison.reachable
-            ):
+            is_right = expected in comparison.reachable if expected else not comparison.reachable
+            if not (name in REFUSED if comparison.refusal else is_right):
                 wrong.append(name)
         for seed in range(args.first_seed, args.first_seed + args.seeds):
             generated.append(comparison := compare_random(seed, hosts, folder, args.rounds))

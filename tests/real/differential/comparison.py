@@ -63,6 +63,8 @@ CASES = {
         (0, 0, None),
     ),
 }
+# The clients of this program compare their clocks.
+REFUSED = ("lease_datetime",)
 
 
 @dataclass

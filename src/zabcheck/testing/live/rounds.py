@@ -35,7 +35,7 @@ DEADLOCK_PROBES = 3
 EXIT_TIMEOUT = 3.0
 ADMIN_TIMEOUT = 20.0
 START_DELAYS = (0.0, 0.0, 0.01, 0.05, 0.15)
-OUTAGES = (0.0, 0.05, 0.3)
+OUTAGES = (0.0, 0.05, 0.3, 0.8)
 
 
 @dataclass(frozen=True)
