@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import gc
 from typing import Any
 
 import kazoo.client
@@ -96,6 +97,43 @@ def use_global_client(_: Any, me: str) -> None:
 
 @pytest.mark.parametrize("work", [subclass, restart, change_root, change_user, use_global_client])
 def test_correct_code_holds(work: Any) -> None:
+    assert find_violation(work) is None
+
+
+def use_after_stop(client: Any, me: str) -> None:
+    client.stop()
+    client.create("/a")
+
+
+def forget_to_start(_: Any, me: str) -> None:
+    KazooClient(HOSTS).create("/a")
+
+
+def stop_in_callback(client: Any, me: str) -> None:
+    client.exists("/a", watch=lambda _: client.stop())
+    client.create("/a")
+
+
+@pytest.mark.parametrize("work", [use_after_stop, forget_to_start, stop_in_callback])
+def test_a_misused_client_fails(work: Any) -> None:
+    assert find_violation(work) == "NoFailure"
+
+
+def test_a_finalizer_does_not_stop_the_client_of_a_later_replay() -> None:
+    class Application:
+        def __init__(self) -> None:
+            self.client, self.cycle = start(), self
+
+        def __del__(self) -> None:
+            self.client.stop()
+            self.client.close()
+
+    def work(_: Any, me: str) -> None:
+        application = Application()
+        gc.collect(1)
+        application.client.create("/a")
+        application.client.delete("/a")
+
     assert find_violation(work) is None
 
 

@@ -25,6 +25,7 @@ from zabcheck.model.recipes.requests import Event, Node
 from zabcheck.model.recipes.znodes import CloseSession, CreateZnode
 from zabcheck.testing.kazoo.children import list_orders
 from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE
+from zabcheck.testing.kazoo.scheduler import Event as CooperativeEvent
 from zabcheck.testing.kazoo.scheduler import (
     Scheduler,
     StateHashable,
@@ -98,6 +99,18 @@ class CooperativeHandler(SequentialThreadingHandler):  # type: ignore[misc] # ka
         self.spawn = scheduler.spawn
 
 
+class _StopFlag(CooperativeEvent):
+    """A client's ``_stopped`` event. It is also set after the replay, when a finalizer may call ``stop()``."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.scheduler = get_scheduler()
+        self.set()
+
+    def is_set(self) -> bool:
+        return self._set or self.scheduler.is_shut_down
+
+
 class ModelSocket(ConnectionHandler):  # type: ignore[misc] # as above
     """Replaces a client's connection thread and socket. It has no state of its own."""
 
@@ -105,21 +118,23 @@ class ModelSocket(ConnectionHandler):  # type: ignore[misc] # as above
         replaced = client._connection
         super().__init__(client, replaced.retry_sleeper, replaced.logger, replaced.sasl_options)
         self._write_sock = self
+        self._scheduler = get_scheduler()
+        client._stopped = _StopFlag()
 
     def start(self) -> None:
-        get_scheduler().extensions[ModelConnection.__name__].attach(self.client)
+        self._scheduler.extensions[ModelConnection.__name__].attach(self.client)
 
     def send(self, _wake: bytes) -> None:
         """Submit the newest request in the client's queue. kazoo calls this to wake its connection thread."""
-        get_scheduler().extensions[ModelConnection.__name__].submit(self.client)
+        self._scheduler.extensions[ModelConnection.__name__].submit(self.client)
 
     def stop(self, _timeout: float | None = None) -> bool:
         """Wait for the session to close. kazoo joins its connection thread here, without a timeout."""
         client = self.client
-        return get_scheduler().wait(lambda: client._state == KeeperState.CLOSED)
+        return self._scheduler.wait(lambda: client._state == KeeperState.CLOSED)
 
     def close(self) -> None:
-        if self.client._state != KeeperState.CLOSED:
+        if self.client._state != KeeperState.CLOSED and not self._scheduler.is_shut_down:
             raise Exception("Cannot close connection until it is stopped")  # noqa: TRY002 - as kazoo
 
 
@@ -138,7 +153,7 @@ class ModelConnection(StateHashable):
         self._unsent: list[tuple[Any, Any, Submission, Any]] = []
         # True from when a disconnected client leaves its session open until the model reports that session as expired.
         self.has_abandoned_session = False
-        self._is_expired = False
+        self._is_expired = self._has_given_up = False
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
         self._is_online = True
@@ -150,7 +165,7 @@ class ModelConnection(StateHashable):
     def list_state(self) -> list[Any]:
         unsent = [(request, pending) for request, _, _, pending in self._unsent]
         session = [self._session, self._is_online, self._is_expired, self.has_abandoned_session]
-        return [self.client, self.requests, unsent, *session, self._may_own_ephemerals]
+        return [self.client, self.requests, unsent, *session, self._may_own_ephemerals, self._has_given_up]
 
     def attach(self, client: KazooClient) -> None:
         """Start a session for ``client``, in place of a client that is stopped or has no state on the server.
@@ -280,6 +295,10 @@ class ModelConnection(StateHashable):
         message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + wire.write_string(path)
         self.client._connection._read_watch_event(message, 0)
 
+    def is_use_after_close(self, error: BaseException | None) -> bool:
+        """Return whether ``error`` comes from a client that the code has stopped or not started, not from a fault."""
+        return isinstance(error, exceptions.ConnectionClosedError) and not self._has_given_up
+
     @property
     def paused_threads(self) -> list[Any]:
         """The threads that submit a request once the client has reconnected, and do not run before."""
@@ -296,6 +315,7 @@ class ModelConnection(StateHashable):
         if self.client._state != KeeperState.CLOSED:
             self._set_session_state(KeeperState.CONNECTING)
             if was_closing or _gives_up_reconnecting(self.client):
+                self._has_given_up |= not was_closing
                 self._abandon_session()
 
     def expire_session(self) -> None:

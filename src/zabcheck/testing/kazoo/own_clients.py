@@ -19,6 +19,7 @@ from zabcheck.testing.kazoo.scheduler import Event, Queue, UnexplorableCode, get
 
 _initialize = KazooClient.__init__
 _start_async = KazooClient.start_async
+_stop = SequentialThreadingHandler.stop
 _create_thread_worker = SequentialThreadingHandler._create_thread_worker
 
 
@@ -67,6 +68,18 @@ def _create_worker(handler: Any, queue: Queue) -> Any:
     return worker
 
 
+def _stop_handler(handler: Any) -> None:
+    """Stop a handler. Idle workers stay blocked instead of ending, which saves the interleavings of their exits."""
+    scheduler, queues = get_scheduler(), (handler.completion_queue, handler.callback_queue)
+    conditions = [queue.has_items for queue in queues if isinstance(queue, Queue) and queue.empty()]
+    idle = [t for t in scheduler.list_live() if t.wake_condition in conditions and t is not scheduler.current]
+    if len(idle) == len(handler._workers):
+        handler._workers.clear()
+        for thread in idle:
+            thread.wake_condition = bool  # always false
+    _stop(handler)
+
+
 def _refuse_command(*_: object, **__: object) -> NoReturn:
     raise UnexplorableCode(
         "four-letter commands, which command() and server_version() send, are not modeled",
@@ -80,6 +93,7 @@ PATCHES: list[tuple[Any, str, Any]] = [
     (KazooClient, "command", _refuse_command),
     (SequentialThreadingHandler, "queue_impl", Queue),
     (SequentialThreadingHandler, "_create_thread_worker", _create_worker),
+    (SequentialThreadingHandler, "stop", _stop_handler),
     # A handler that is never stopped must not outlive its replay.
     (threading_handler, "atexit", SimpleNamespace(register=lambda _: None, unregister=lambda _: None)),
 ]

@@ -304,6 +304,8 @@ class _ClientRun(StateHashable):
             value = self._function(client, me)
         except Exception as error:  # noqa: BLE001 - reported as a failure of the client, unless it is expected
             self._ending = Task(None, type(find_expected_cause(error) or error).__name__)
+            if self._connection.is_use_after_close(find_expected_cause(error)):
+                self._scheduler.user_error = self._scheduler.user_error or error
             self._scheduler.on_uncaught_error(error)
         else:
             pickled = self._pickle_result(value)

@@ -136,6 +136,8 @@ class CooperativeThread(StateHashable):
         return [self.name, self.daemon, *waiting, self.greenlet]
 
     def join(self, timeout: float | None = None) -> None:
+        if self.greenlet is getcurrent():
+            raise RuntimeError("cannot join current thread")
         get_scheduler().wait(lambda: self.greenlet.dead, timeout)
 
     def is_alive(self) -> bool:
@@ -329,6 +331,11 @@ class Scheduler(StateHashable):
     def yield_control(self) -> None:
         """Let other threads run, and time pass."""
         self.sleep(0)
+
+    @property
+    def is_shut_down(self) -> bool:
+        """True once the replay is finished."""
+        return bool(self._shutdown_count)
 
     def raise_if_shut_down(self) -> None:
         """Raise `ReplayFinished` if the replay is finished."""
