@@ -150,7 +150,7 @@ def _merge_minor_events(
 ) -> list[LifecycleEvent]:
     """Drop each minor event that is followed by another minor event, whose sentence then covers both.
 
-    The first and last events, the root cause and its predecessor are always kept.
+    The first and last events are kept, as are the root cause, the steps that the model lists and their predecessors.
     """
     kept = [events[0]]
     for before, event, after in zip(events, events[1:], events[2:], strict=False):

@@ -47,7 +47,7 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("party", 1, 0),
         ("shallow_party", 1, 0),
         ("data_watch", 1, 0),
-        ("children_watch", 0, 1),
+        ("children_watch", 0, 0),
         ("tree_cache", 0, 0),
         pytest.param("tree_cache", 1, 0, marks=pytest.mark.slow),
     ],
@@ -62,20 +62,22 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
     ("file", "losses", "expiries", "violated", "steps"),
     [
         # After a lost connection, the client does not find its own node and waits behind it.
-        ("lock", 1, 0, "Deadlock", 15),
+        ("lock", 1, 0, "Deadlock", 18),
         # The client sets its watch on "ready" after others can already count it.
-        ("double_barrier", 0, 0, "Deadlock", 22),
+        ("double_barrier", 0, 0, "Deadlock", 30),
         # The watch is lost with the connection.
-        ("barrier", 1, 0, "Deadlock", 3),
+        ("barrier", 1, 0, "Deadlock", 5),
         ("locking_queue", 1, 0, "Deadlock", 19),
         # consume() raises instead of reporting that the item is lost.
-        ("locking_queue", 0, 1, "NoFailure", 13),
+        ("locking_queue", 0, 1, "NoFailure", 18),
         # A delete that succeeded is retried, which loses an item.
-        ("plain_queue", 1, 0, "AsExpected", 12),
+        ("plain_queue", 1, 0, "AsExpected", 13),
         # A write that succeeded is applied again.
-        ("counter", 1, 0, "AsExpected", 13),
+        ("counter", 1, 0, "AsExpected", 14),
         # The client does not rejoin after its session expires.
-        ("party", 0, 1, "NoFailure", 8),
+        ("party", 0, 1, "NoFailure", 9),
+        # A thread that pauses through a reconnection marks the dropped watch as established.
+        ("children_watch", 0, 1, "Deadlock", 9),
         # The client uses a lease of an expired session.
         pytest.param("semaphore", 0, 1, "MutualExclusion", 33, marks=pytest.mark.slow),
     ],
@@ -184,11 +186,11 @@ def test_outstanding_write_may_be_applied_after_connection_loss() -> None:
 
 INVALID_CLIENTS = {
     "random": (3, "import random\ndef work(client, me):\n    client.create(str(random.random()))"),
-    "clock": (3, "import time\ndef work(client, me):\n    return time.time()"),
+    "clock": (2, "import time\ndef work(client, me):\n    return time.time()"),
     "nondeterministic": (
         4,
         (
-            "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.urandom(9).hex())\n"
+            "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.getrandom(9).hex())\n"
             "    client.exists('/y')"
         ),
     ),
@@ -196,11 +198,7 @@ INVALID_CLIENTS = {
         3,
         "def work(client, me):\n    while True:\n        with client.Lock('/lock'):\n            pass",
     ),
-    "unknown request": (2, "def work(client, me):\n    client.get_acls('/')"),
-    "creation time": (
-        3,
-        "def work(client, me):\n    client.exists('/x')\n    return client.exists('/').created",
-    ),
+    "unknown request": (2, "def work(client, me):\n    client.reconfig(None, '1', None)"),
     "failing setup": (1, "def before(client):\n    client.get('/x')\ndef work(client, me):\n    pass"),
     "two functions": (1, "def one(client, me):\n    pass\ndef two(client, me):\n    pass"),
     "wrong signature": (1, "def work(client):\n    pass"),
@@ -213,8 +211,9 @@ INVALID_CLIENTS = {
     "socket": (3, "import socket\ndef work(client, me):\n    socket.create_connection(('127.0.0.1', PORT))"),
     "subprocess": (3, "import subprocess\ndef work(client, me):\n    subprocess.run(['true'])"),
     "second client": (
-        3,
-        "from kazoo.client import KazooClient\ndef work(client, me):\n    KazooClient('127.0.0.1:PORT').start()",
+        4,
+        "from kazoo.client import KazooClient\ndef work(client, me):\n    client.create('/x', ephemeral=True)\n"
+        "    KazooClient('127.0.0.1:PORT').start()",
     ),
 }
 

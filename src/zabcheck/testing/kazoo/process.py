@@ -142,6 +142,7 @@ class _ClientRun(StateHashable):
         self._last_origin = ""
         self._origins: dict[Any, str] = {}
         self._ending: Task | None = None  # of the function; other threads may still run
+        scheduler.default_location = locate_function(function)
         scheduler.read_choice = self._read_choice
         self._connection = ModelConnection(scheduler)
         self._main = scheduler.spawn(self._run_main_thread, self._connection.client, me.name)
@@ -302,6 +303,10 @@ class _ClientRun(StateHashable):
         """Call the user's function and record how it ended."""
         try:
             value = self._function(client, me)
+        except SystemExit:
+            raise UnexplorableCode(
+                f"'{self._function.__name__}' raises SystemExit", "return, or raise another exception"
+            ) from None
         except Exception as error:  # noqa: BLE001 - reported as a failure of the client, unless it is expected
             self._ending = Task(None, type(find_expected_cause(error) or error).__name__)
             if self._connection.is_use_after_close(find_expected_cause(error)):

@@ -94,7 +94,7 @@ class UnexplorableCode(BaseException):
     def __init__(self, message: str, remedy: str, frame: FrameType | None = None, where: str = "") -> None:
         super().__init__(message)
         where = where or locate_user_line(frame or sys._getframe(1))  # noqa: SLF001 - documented, despite the underscore
-        self.error = ContractError(message, where=where, remedy=remedy)
+        self.error = ContractError(message, where=where or get_scheduler().default_location, remedy=remedy)
         get_scheduler().fatal_error = self  # raised again by the scheduler, even if client code catches it
 
 
@@ -175,6 +175,8 @@ class Scheduler(StateHashable):
         self.fatal_error: BaseException | None = None
         # Fails the client: an assertion error in a callback, or an exception that ended a user's thread.
         self.user_error: BaseException | None = None
+        # ``file:line`` for an error that is raised while no user code is on the stack.
+        self.default_location = ""
         self._shutdown_count = 0
         self._has_skipped_backoff = False
         # A virtual clock's hook: maps a timeout to its length in seconds and a function to call if it expires.
@@ -190,7 +192,7 @@ class Scheduler(StateHashable):
         def run() -> None:
             try:
                 function(*arguments, **keywords)
-            except ReplayFinished:
+            except (ReplayFinished, SystemExit):  # in Python, SystemExit silently ends a thread
                 pass
             except Exception as error:  # noqa: BLE001 - Python would print it
                 self.on_uncaught_error(error)
@@ -327,10 +329,6 @@ class Scheduler(StateHashable):
         else:
             thread.is_sleeping = True
             self._block(thread, bool, on_expiry)
-
-    def yield_control(self) -> None:
-        """Let other threads run, and time pass."""
-        self.sleep(0)
 
     @property
     def is_shut_down(self) -> bool:
