@@ -5,6 +5,7 @@ Containers are accessed through the methods of their built-in base class, so tha
 
 from __future__ import annotations
 
+import gc
 from contextlib import suppress
 from itertools import chain
 from operator import is_
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 MISSING: Any = type("Missing", (), {})
 
 # The number of snapshots that are compared in one pass of C code.
-_GROUP_SIZE = 64
+_GROUP_SIZE = 32
 
 
 class Snapshot:
@@ -170,23 +171,23 @@ class AttributeSnapshot(Snapshot):
 
     def __init__(self, path: str, owner: Any, descriptors: tuple[Any, ...]) -> None:
         super().__init__(path, _View(lambda: [self.get(key) for key in range(len(descriptors))]))
-        self._owner, self._descriptors = owner, descriptors
+        self.owner, self._descriptors = owner, descriptors
 
     def list_keys(self) -> list[Any]:
         return list(range(len(self._descriptors)))
 
     def get(self, key: Any) -> Any:
         try:
-            return self._descriptors[key].__get__(self._owner)
+            return self._descriptors[key].__get__(self.owner)
         except (AttributeError, ValueError):  # ValueError: an empty cell
             return MISSING
 
     def put(self, key: Any, value: Any) -> None:
         if value is not MISSING:
-            self._descriptors[key].__set__(self._owner, value)
+            self._descriptors[key].__set__(self.owner, value)
         else:
             with suppress(AttributeError):
-                self._descriptors[key].__delete__(self._owner)
+                self._descriptors[key].__delete__(self.owner)
 
     def _write(self, contents: list[Any]) -> None:
         for key, value in enumerate(contents):
@@ -206,25 +207,35 @@ class _View:
         return len(self._read())
 
 
+class _Group:
+    """Snapshots whose containers can be compared without running Python code for each."""
+
+    def __init__(self, snapshots: list[Snapshot]) -> None:
+        self.snapshots = snapshots
+        self._owners = [one.owner for one in snapshots if isinstance(one, AttributeSnapshot)]
+        self._views = [
+            view for one in snapshots if not isinstance(one, AttributeSnapshot) for view in one.views
+        ]
+        self._sizes, self._contents = list(map(len, self._views)), list(chain.from_iterable(self._views))
+        self._referents = gc.get_referents(*self._owners)
+
+    def is_unchanged(self) -> bool:
+        referents = gc.get_referents(*self._owners)
+        return (
+            list(map(len, self._views)) == self._sizes
+            and all(map(is_, chain.from_iterable(self._views), self._contents))
+            and len(referents) == len(self._referents)
+            and all(map(is_, referents, self._referents))
+        )
+
+
 class SnapshotSet:
     """Finds the changed containers among many. Each replay does so three times, so unchanged groups are skipped."""
 
     def __init__(self, snapshots: list[Snapshot]) -> None:
-        self._groups = []
-        for start in range(0, len(snapshots), _GROUP_SIZE):
-            group = snapshots[start : start + _GROUP_SIZE]
-            views = [view for snapshot in group for view in snapshot.views]
-            sized = [view for one in group if not isinstance(one, AttributeSnapshot) for view in one.views]
-            self._groups.append(
-                (group, views, sized, list(map(len, sized)), list(chain.from_iterable(views)))
-            )
+        self._groups = [_Group(snapshots[n : n + _GROUP_SIZE]) for n in range(0, len(snapshots), _GROUP_SIZE)]
 
     def list_changed(self) -> list[Snapshot]:
         """Return the snapshots whose containers differ from the recorded contents."""
-        return [
-            snapshot
-            for group, views, sized, sizes, contents in self._groups
-            if list(map(len, sized)) != sizes or not all(map(is_, chain.from_iterable(views), contents))
-            for snapshot in group
-            if snapshot.has_changed()
-        ]
+        suspects = (one for group in self._groups if not group.is_unchanged() for one in group.snapshots)
+        return [snapshot for snapshot in suspects if snapshot.has_changed()]

@@ -254,6 +254,15 @@ def _list_members(members: Any) -> list[Any]:
     return ordered + _list_fields(members)
 
 
+def _list_proxy_target(proxy: Any) -> list[Any]:
+    try:
+        return [proxy.__getattribute__.__self__]
+    except ReferenceError:
+        return []
+    except AttributeError:  # the target is a class
+        raise OpaqueObject from None
+
+
 def _reject_opaque(_obj: Any) -> list[Any]:
     raise OpaqueObject
 
@@ -281,6 +290,7 @@ _SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
     (CellType, lambda cell: [cell.cell_contents] if cell != CellType() else []),
     (partial, lambda call: [call.func, call.args, call.keywords]),
     (weakref.ref, lambda reference: [reference()]),
+    (weakref.ProxyTypes, _list_proxy_target),
     (ContextVar, lambda variable: [variable.name]),
     (re.Pattern, lambda pattern: [pattern.pattern, pattern.flags]),
     (re.Match, lambda match: [match.re, match.string, match.regs]),
