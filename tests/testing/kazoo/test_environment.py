@@ -64,6 +64,7 @@ STORES = {
     "queue": ("seen = queue.Queue()", "seen.put(x)", "seen.get()"),
     "thread-local": ("local = threading.local()", "local.seen = x", "local.seen"),
     "client": ("", "client.seen = x", "client.seen"),
+    "client class": ("", "type(client).seen = x", "client.seen"),
     "handler": ("", "client.handler.seen = x", "client.handler.seen"),
     "local class": ("", "class A: seen = x", "A.seen"),
 }
@@ -234,6 +235,19 @@ PROGRAMS = {
         "NoFailure",
         "q = queue.Queue()\nclient.exists_async('/a').rawlink(q.put)\nq.get(timeout=5)",
     ),
+    "queue is polled with a timeout": (
+        "",
+        """
+        q = queue.Queue()
+        client.exists_async('/a').rawlink(q.put)
+        while True:
+            try:
+                q.get(timeout=1)
+                break
+            except queue.Empty:
+                pass
+        """,
+    ),
     "queue blocks": ("Deadlock", "queue.SimpleQueue().get()"),
     "bounded queue": (
         "",
@@ -333,6 +347,8 @@ REJECTED = {
     "stored time": ("contains a clock reading", "client.get(client.create('/a', b'%d' % time.time()))"),
     "math": ("passed to math.sqrt()", "math.sqrt(random.random())"),
     "shared buffer": ("StringIO that was created outside", "buffer.write(me)"),
+    "CPU clock": ("time.process_time()", "time.process_time()"),
+    "process pool": ("multiprocessing", "__import__('multiprocessing').Pool(1)"),
     "wide range": ("more than 16 outcomes", "random.getrandbits(128)"),
     "distribution": ("random.gauss()", "random.gauss()"),
     "unseeded": ("without a fixed seed", "random.Random()"),

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import math
 import queue
+import sched
 import sys
 import threading
 import time
+import timeit
 from datetime import UTC, date, datetime, timedelta
 from fractions import Fraction
 from functools import partial
@@ -30,7 +32,8 @@ from zabcheck.testing.kazoo.symbolic import (
     PLACEHOLDER,
     PLACEHOLDER_PATTERN,
     SymbolicFloat,
-    is_repeated_state,
+    finish_visit,
+    record_visit,
     reject_use,
 )
 
@@ -85,9 +88,9 @@ def _do_nothing() -> None:
 
 
 def _expire_timer(start: Variable, seconds: str) -> None:
-    # Forgetting a sleep only adds behaviours, and keeps the states of a polling loop finite.
-    if not is_repeated_state("timer"):
-        get_environment().zone.constrain(start, _advance(), -Fraction(seconds))
+    visits = record_visit("timer")
+    get_environment().zone.constrain(start, _advance(), -Fraction(seconds))
+    finish_visit(*visits)
 
 
 def _sleep(seconds: Any) -> None:
@@ -108,6 +111,10 @@ def _make_clock(origin: int, units_per_second: int) -> Callable[[], Any]:
 
 def _reject_calendar_use(*_: object, **__: object) -> NoReturn:
     reject_use(CLOCK, "split into calendar fields")
+
+
+def _reject_clock(name: str, *_: object) -> NoReturn:
+    raise UnexplorableCode(f"the clock time.{name}() is not modeled", "use time.time() or time.monotonic()")
 
 
 def _check_text(text: str) -> str:
@@ -356,6 +363,13 @@ PATCHES: list[tuple[Any, str, Any]] = [
     ),
     *((time, name, _make_clock(EARLIEST_TIME, 10**9)) for name in ("monotonic_ns", "perf_counter_ns")),
     *((time, name, _make_calendar_function(getattr(time, name))) for name in ("gmtime", "localtime")),
+    (timeit, "default_timer", _make_clock(EARLIEST_TIME, 1)),
+    (sched.scheduler.__init__, "__defaults__", (_make_clock(EARLIEST_TIME, 1), _sleep)),
+    *(
+        (time, f"{name}{suffix}", partial(_reject_clock, name + suffix))
+        for name in ("clock_gettime", "process_time", "thread_time")
+        for suffix in ("", "_ns")
+    ),
     (time, "strftime", _format_time),
     (time, "ctime", _format_ctime),
     (datetime, "now", staticmethod(lambda tz=None: _make_datetime(read_clock(), tz))),

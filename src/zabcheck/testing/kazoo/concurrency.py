@@ -149,7 +149,8 @@ def _get_pool_state(pool: Any) -> Any:
 def _submit(pool: Any, function: Any, /, *arguments: Any, **keywords: Any) -> Future[Any]:
     if pool._shutdown:  # noqa: SLF001
         raise RuntimeError("cannot schedule new futures after shutdown")
-    state, future = _get_pool_state(pool), Future[Any]()
+    state = _get_pool_state(pool)
+    future: Future[Any] = Future()
     call = future, function, arguments, keywords
     if state.workers < pool._max_workers:  # noqa: SLF001
         # Each new worker has its own first call, so that the calls can start in any order.

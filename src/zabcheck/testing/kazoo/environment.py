@@ -20,6 +20,18 @@ _REJECTED_WRITE_ERRORS = (BadVersionError, NodeExistsError, NoNodeError, NotEmpt
 
 
 @dataclass
+class Visit:
+    """The latest use of the clock in some state of the client."""
+
+    # The number of the oldest variable that was compared, which identifies the deadline.
+    deadline: int = -1
+    has_passed: bool = False
+    # The number of times that the thread had been resumed.
+    run_count: int = -1
+    now: Variable | None = None
+
+
+@dataclass
 class Environment:
     """A client's module state, clock and UUID source."""
 
@@ -32,7 +44,7 @@ class Environment:
     now: Variable | None = None
     # The results of outstanding writes, and the states at which the clock was used since the last write.
     pending_writes: list[Any] = field(default_factory=list)
-    loop_states: set[str] = field(default_factory=set)
+    loop_states: dict[str, Visit] = field(default_factory=dict)
     # The sort keys of the UUIDs that user code has drawn.
     uuid_ranks: list[int] = field(default_factory=list)
     # Gives futures a hash that does not depend on their address. It affects only the order of sets.

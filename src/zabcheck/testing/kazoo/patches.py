@@ -7,6 +7,7 @@ user code call these modules as usual, and need no changes.
 from __future__ import annotations
 
 import _thread
+import asyncio
 import atexit
 import builtins
 import ctypes
@@ -20,12 +21,17 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import warnings
 from contextlib import contextmanager, suppress
 from datetime import date, datetime
+from multiprocessing.context import BaseContext, DefaultContext
+from multiprocessing.process import BaseProcess
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
+
+from kazoo.client import KazooClient
 
 from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash, symbolic
 from zabcheck.testing.kazoo.concurrency import NullStream
@@ -143,6 +149,18 @@ _FORBIDDEN: list[tuple[Any, str, str, str]] = [
         "environment variables and the working directory cannot be changed during a check",
         "set them at import",
     ),
+    *(
+        (owner, "new_event_loop", "asyncio cannot be used during a check", "use threads instead")
+        for owner in (asyncio, asyncio.events)
+    ),
+    *(
+        (owner, name, "multiprocessing cannot be used during a check", "use a ThreadPoolExecutor instead")
+        for owner, name in (
+            (BaseContext, "get_context"),
+            (DefaultContext, "get_context"),
+            (BaseProcess, "start"),
+        )
+    ),
     (signal, "alarm pause", "signals cannot be used during a check", "use a timed wait instead"),
     (_thread, "start_new_thread", "_thread cannot be used during a check", "use threading.Thread instead"),
 ]
@@ -156,6 +174,7 @@ _PATCHES: list[tuple[Any, str, Any]] = [
         if hasattr(owner, name)
     ),
     *((owner, "open", _open_file) for owner in (builtins, io)),
+    (tempfile, "_get_candidate_names", _reject_file_change),
     (os, "open", _open_descriptor),
     *(
         (os, name, _reject_file_change)
@@ -294,6 +313,7 @@ def limit_run_time() -> Iterator[None]:
 def apply_patches(modules: ModuleState | None = None) -> Iterator[None]:
     """Run the block as the current scheduler's client: with the patches, a time limit and its own module state."""
     modules = modules or ModuleState()
+    client_attributes = set(vars(KazooClient))
     get_scheduler().start_timer = clock.start_timer
     with modules.isolate(_find_replacement), use_environment(Environment(modules)), limit_run_time():
         try:
@@ -301,3 +321,5 @@ def apply_patches(modules: ModuleState | None = None) -> Iterator[None]:
             yield
         finally:
             _installed.uninstall()
+            for name in vars(KazooClient).keys() - client_attributes:
+                delattr(KazooClient, name)

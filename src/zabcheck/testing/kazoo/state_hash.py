@@ -27,6 +27,7 @@ from types import (
     CellType,
     FunctionType,
     GeneratorType,
+    GenericAlias,
     MappingProxyType,
     MethodType,
     ModuleType,
@@ -80,6 +81,7 @@ _VALUE_TYPES = (
     time,
     timedelta,
     timezone,
+    GenericAlias,
     PurePath,
     itemgetter,
     attrgetter,
@@ -97,6 +99,7 @@ MUTABLE_CLIENT_ATTRIBUTES = (
 )
 # The attributes of a KazooClient that are not hashed. So are its recipe constructors, such as `Lock`.
 IGNORED_CLIENT_ATTRIBUTES = frozenset({"_connection", "logger", "hosts"})
+CLIENT_CLASS_ATTRIBUTES = frozenset(vars(KazooClient))
 _IGNORED_THREAD_ATTRIBUTES = frozenset(
     {"_stderr", "_invoke_excepthook", "_handle", "_os_thread_handle", "_started", "_context"}
 )
@@ -117,8 +120,7 @@ def hash_state(*roots: object) -> str | None:
     """Return a digest of ``roots`` and everything reachable from them, or ``None`` if part of that is opaque."""
     environment = get_environment()
     environment.forget_loop_states_after_write()
-    loops = sorted(environment.loop_states), environment.pending_writes
-    return _hash_graph((*roots, loops, environment.now), with_zone=True)
+    return _hash_graph((*roots, environment.pending_writes, environment.now), with_zone=True)
 
 
 def hash_running_state(label: str) -> str | None:
@@ -143,6 +145,11 @@ def _hash_graph(roots: Iterable[object], *, with_zone: bool) -> str | None:
         return None
     if with_zone and serializer.variables:
         serializer.lines.append(environment.zone.project(serializer.variables))
+        # A deadline to which nothing refers any more cannot be compared again.
+        indices = {0: "origin"} | {one.number: str(n) for n, one in enumerate(serializer.variables)}
+        for state, visit in sorted(environment.loop_states.items()):
+            if visit.deadline < 0 or (visit.deadline in indices and not visit.has_passed):
+                serializer.lines.append(f"{state} {indices.get(visit.deadline)}")
     return blake2b("\n".join(serializer.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
 
@@ -222,7 +229,8 @@ def _list_fields(obj: Any) -> list[Any]:
 
 def _list_client_state(client: Any) -> list[Any]:
     recipes = {name for name, value in vars(client).items() if type(value) is partial and name[0].isupper()}
-    return _list_attributes(client, IGNORED_CLIENT_ATTRIBUTES | recipes)
+    added = _list_attributes(KazooClient, CLIENT_CLASS_ATTRIBUTES)
+    return _list_attributes(client, IGNORED_CLIENT_ATTRIBUTES | recipes) + added
 
 
 def _list_retry_state(retry: Any) -> list[Any]:

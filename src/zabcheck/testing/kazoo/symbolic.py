@@ -18,9 +18,11 @@ from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from greenlet import getcurrent
+
 from zabcheck.model.recipes.znodes import START_TIME
 from zabcheck.testing.kazoo.conversions import REDIRECTED_NAMES, is_only_formatted
-from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.environment import Visit, get_environment
 from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler, locate_user_line
 from zabcheck.testing.kazoo.state_hash import hash_running_state
 
@@ -54,19 +56,29 @@ def reject_use(source: str, use: str) -> NoReturn:
     )
 
 
-def is_repeated_state(event: str) -> bool:
-    """Return whether the client was in the same state at an earlier ``event``, and has changed no znode since.
+def record_visit(event: str) -> tuple[Visit | None, Visit]:
+    """Return the records of the previous and of this occurrence of ``event`` in the client's current state.
 
-    The steps in between were then an iteration of a polling loop, which has the same effect as a pause.
+    There is a previous one only if no znode was changed since. The steps in between were then an iteration of a
+    polling loop, which has the same effect as a pause.
     """
     environment = get_environment()
     environment.forget_loop_states_after_write()
-    state = hash_running_state(event)
+    state, visit = hash_running_state(event), Visit()
     if state is None or environment.pending_writes:
-        return False
-    is_repeated = state in environment.loop_states
-    environment.loop_states.add(state)
-    return is_repeated
+        return None, visit
+    visit.run_count = next(one.run_count for one in get_scheduler().threads if one.greenlet is getcurrent())
+    previous = environment.loop_states.get(state)
+    environment.loop_states[state] = visit
+    return previous, visit
+
+
+def finish_visit(previous: Visit | None, visit: Visit) -> None:
+    """Forget the duration of a repeated iteration. That only adds behaviours, and keeps a loop's states finite."""
+    environment = get_environment()
+    visit.now = environment.now
+    if previous and previous.now:
+        environment.zone.widen(previous.now)
 
 
 class SymbolicFloat(float, StateHashable):
@@ -232,11 +244,19 @@ class SymbolicFloat(float, StateHashable):
         if (-self).compute_lower_bound() >= 0:
             return -1
         sign = self._get_eventual_sign()
-        # Time does not stop: a polling loop that has made no progress reaches its deadline.
-        if self.source == RANDOM or not is_repeated_state(f"comparison {step}"):
+        previous, visit = record_visit(f"comparison {step}") if self.source == CLOCK else (None, Visit())
+        # Variable 0 is the origin, which stands for a constant deadline.
+        visit.deadline = min(variable.number for variable in self.terms) if len(self.terms) > 1 else 0
+        if previous and previous.deadline == visit.deadline and not previous.has_passed:
+            visit.has_passed = True  # time does not stop, so a loop without progress reaches its deadline
+        elif previous and previous.has_passed and previous.run_count == visit.run_count:
+            visit.has_passed = False  # missing the deadline again would lead back here, without ever blocking
+        else:
             options = tuple(f"is {relation(one, 0)}".lower() for one in (sign, -sign))
-            if get_scheduler().choose(options, "" if step else self._describe_comparison()) != options[0]:
-                sign = -sign
+            subject = "" if step else self._describe_comparison()
+            visit.has_passed = get_scheduler().choose(options, subject) == options[0]
+        if not visit.has_passed:
+            sign = -sign
         positive = self * sign
         if difference := positive.as_difference():
             x, y, scale = difference
@@ -244,6 +264,7 @@ class SymbolicFloat(float, StateHashable):
             # The servers' clock is not the client's, so one comparison with a znode's time says nothing about the next.
             if not _SERVER_TIMES[0] < abs(bound) < _SERVER_TIMES[1]:
                 get_environment().zone.constrain(y, x, bound)
+        finish_visit(previous, visit)
         return sign
 
     def _convert(self, kind: Callable[[int], Any]) -> Any:

@@ -56,6 +56,12 @@ class Zone:
                 for z, rest in from_y:
                     row[z] = min(row.get(z, inf), to_y + rest)
 
+    def widen(self, mark: Variable) -> None:
+        """Forget how much time has passed between ``mark`` and later variables, as seen from earlier variables."""
+        for x, row in self._bounds.items():
+            if x < mark.number and mark.number in row:
+                row.update({y: max(bound, row[mark.number]) for y, bound in row.items() if y > mark.number})
+
     def project(self, variables: list[Variable]) -> str:
         """Return a canonical form of the constraints between ``variables``."""
         variables = [self.zero, *variables]
