@@ -186,6 +186,43 @@ def enters_block_from_two_threads(client: Any, me: str) -> None:
     use()
 
 
+def initializes_after_starting_thread(client: Any, me: str) -> None:
+    paths: list[str] = []
+    start_thread(lambda: client.exists(paths[0]))
+    paths.append("/x")
+
+
+def signals_before_publishing(client: Any, me: str) -> None:
+    paths: list[str] = []
+    ready = threading.Event()
+    start_thread(lambda: ready.wait() and client.exists(paths[0]))
+    ready.set()
+    paths.append("/x")
+
+
+def releases_lock_between_read_and_write(client: Any, me: str) -> None:
+    counts, lock = [0], threading.Lock()
+
+    def add() -> None:
+        with lock:
+            count = counts[0]
+        with lock:
+            counts[0] = count + 1
+
+    client.exists("/x")
+    thread = start_thread(add)
+    add()
+    thread.join()
+    assert counts == [2]
+
+
+def continues_block_in_new_session(client: Any, me: str) -> None:
+    with suppress(NodeExistsError):
+        client.create("/lock", ephemeral=True)
+        with exclusive("it"):
+            client.exists("/x")
+
+
 def unlocks_after_inner_block(client: Any, me: str) -> None:
     with suppress(NodeExistsError):
         client.create("/lock")
@@ -210,6 +247,10 @@ def unlocks_after_inner_block(client: Any, me: str) -> None:
         (leaves_thread_waiting, {}, "Deadlock"),
         (polls_flag_that_nothing_sets, {}, "EverybodyDone"),
         (enters_block_from_two_threads, {}, "MutualExclusion"),
+        (initializes_after_starting_thread, {}, "NoFailure"),
+        (signals_before_publishing, {}, "NoFailure"),
+        (releases_lock_between_read_and_write, {}, "NoFailure"),
+        (continues_block_in_new_session, {"clients": 2, "expiries": 1}, "MutualExclusion"),
         (unlocks_after_inner_block, {"clients": 2}, "MutualExclusion"),
     ],
 )
@@ -292,9 +333,11 @@ def leaves_polling_daemon(client: Any, me: str) -> None:
 
 
 def pulses_event(client: Any, me: str) -> None:
-    waiting, pulse = threading.Event(), threading.Event()
-    start_thread(lambda: (waiting.set(), pulse.wait()))  # type: ignore[func-returns-value]
-    waiting.wait()
+    waiting: list[str] = []
+    pulse = threading.Event()
+    start_thread(lambda: (waiting.append(me), pulse.wait()))  # type: ignore[func-returns-value]
+    while not waiting:
+        time.sleep(1)
     pulse.set()
     pulse.clear()
     client.exists("/x")
@@ -362,6 +405,7 @@ def make_holder(get_token: Any) -> Any:
     return work
 
 
+@pytest.mark.slow
 def test_expired_holder_violates_only_the_opt_in_property() -> None:
     work = make_holder(lambda _: None)
     result = check(work, clients=2, expiries=1)
@@ -369,6 +413,7 @@ def test_expired_holder_violates_only_the_opt_in_property() -> None:
     assert get_outcome(check(work, "ExclusionAcrossExpiry", clients=2, expiries=1)) == "ExclusionAcrossExpiry"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("get_token", "verdict"), [(lambda n: n, "holds"), (lambda n: -n, "violated"), (lambda _: 7, "violated")]
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 ASSUMPTIONS = (
-    "a client's threads switch only where they block, sleep or enter exclusive()",
+    "a client's threads switch only where they block, sleep, synchronize or enter exclusive()",
     "clients share nothing but ZooKeeper, and a finished client keeps its session",
     "more than four children are listed only in the rotations of their sorted order and of its reverse",
     "session ids matter only for equality, also after they are converted to text",

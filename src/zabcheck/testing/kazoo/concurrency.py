@@ -19,7 +19,15 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from greenlet import getcurrent
 
 from zabcheck.testing.kazoo.environment import get_environment
-from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, RLock, UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.scheduler import (
+    Condition,
+    Event,
+    Lock,
+    RLock,
+    UnexplorableCode,
+    get_scheduler,
+    offer_switch,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -100,6 +108,7 @@ def _start_thread(thread: Any) -> None:
         raise RuntimeError("threads can only be started once")
     thread.greenlet = get_scheduler().spawn(thread.run)
     thread.greenlet.daemon = thread.daemon
+    offer_switch()
 
 
 def _join_thread(thread: Any, timeout: float | None = None) -> None:

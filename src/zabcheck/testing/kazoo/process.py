@@ -140,6 +140,8 @@ class _ClientRun(StateHashable):
         # thread. Code that enters a block after an expiry that it was not told of still acts for the old session.
         self._has_expired = self._was_interrupted = False
         self._last_origin = ""
+        # True after a reply that renews the session of an open block, which the properties must see.
+        self._must_pause = False
         self._origins: dict[Any, str] = {}
         self._ending: Task | None = None  # of the function; other threads may still run
         scheduler.default_location = locate_function(function)
@@ -256,7 +258,7 @@ class _ClientRun(StateHashable):
     def _run_sole_thread(self) -> None:
         """Run threads for as long as there is no alternative. Otherwise the model decides what happens next."""
         while not self._scheduler.user_error and len(runnable := self._list_runnable()) == 1:
-            if self._can_be_resumed():
+            if self._must_pause or self._can_be_resumed():
                 return
             self._switch_to(runnable[0])
 
@@ -327,6 +329,7 @@ class _ClientRun(StateHashable):
 
     def _deliver(self, message: Answer) -> None:
         """Deliver one message. Only a message that names a thread runs one."""
+        self._must_pause = False
         if message.error in (RUN, TIMEOUT_ERROR, CONTINUE):
             self._resume_thread(message.value, message.error)
         elif message.error in (DISCONNECT, EXPIRE, RECONNECT):
@@ -339,6 +342,7 @@ class _ClientRun(StateHashable):
             submission = self._connection.submissions[0]
             self._last_origin = submission.where or self._origins.get(submission, "")
             self._has_expired = self._was_interrupted = False
+            self._must_pause = any(section.outlived_session for section in self._sections)
             self._mark_sections(outlived_session=False)
             self._connection.deliver_reply(message)
 

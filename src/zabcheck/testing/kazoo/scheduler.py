@@ -1,4 +1,4 @@
-"""Cooperative threads on greenlets: a thread runs until it blocks, and the checker then picks the next one.
+"""Cooperative threads on greenlets: the checker picks the next one whenever a thread blocks or synchronizes.
 
 `Lock`, `RLock`, `Event`, `Condition` and `Queue` replace the standard classes of the same names.
 """
@@ -203,6 +203,8 @@ class Scheduler(StateHashable):
         used_names = {thread.name for thread in self.threads}
         name = next(name for n in count(1) if (name := f"thread {n}") not in used_names)
         self.threads.append(thread := CooperativeThread(name, run, self._hub))
+        if is_user_frame(sys._getframe(1)):  # noqa: SLF001 - the caller
+            offer_switch()
         return thread
 
     def on_uncaught_error(self, error: BaseException) -> None:
@@ -277,6 +279,14 @@ class Scheduler(StateHashable):
         if timed_out and on_expiry:
             on_expiry()
         return not timed_out
+
+    def preempt(self) -> None:
+        """Let the checker run another thread first, if one is runnable."""
+        thread = self._current
+        if thread is None or thread.greenlet is not getcurrent() or self.is_shut_down:
+            return
+        if any(other is not thread and other.wake_condition() for other in self.list_live()):
+            self._block(thread, lambda: True, None)
 
     def choose(self, options: Sequence[T], subject: str = "") -> T:
         """Return one of ``options``; the checker explores each. Their order must be deterministic.
@@ -390,6 +400,23 @@ def use_scheduler(scheduler: Scheduler) -> Iterator[None]:
         _scheduler_stack.pop()
 
 
+def offer_switch() -> None:
+    """Preempt the current thread if user code has just started a thread, released a lock or signaled.
+
+    kazoo's own synchronization is not preempted, except in ``rawlink()``: that would multiply the states of every call.
+    Neither is that of `concurrent.futures`, which locks in the order of ``id()``.
+    """
+    frame: FrameType | None = sys._getframe(1)  # noqa: SLF001 - the caller
+    while frame is not None and not is_user_frame(frame):
+        name = frame.f_code.co_qualname
+        is_atomic = frame.f_globals.get("__name__", "").startswith(("kazoo.", "concurrent."))
+        if name == "Condition.wait" or (is_atomic and name != "AsyncResult.rawlink"):
+            return
+        frame = frame.f_back
+    if frame is not None and _scheduler_stack:
+        get_scheduler().preempt()
+
+
 class Lock:
     """A cooperative `threading.Lock`."""
 
@@ -408,6 +435,7 @@ class Lock:
         if not self._held:
             raise RuntimeError("release unlocked lock")
         self._held = False
+        offer_switch()
 
     def locked(self) -> bool:
         return self._held
@@ -476,6 +504,7 @@ class Event:
         self._set = True
         while self._waiting:
             self._waiting.pop().is_woken = True
+        offer_switch()
 
     def clear(self) -> None:
         self._set = False
