@@ -207,6 +207,7 @@ PROGRAMS = {
     "two UUIDs descend": ("NoFailure", "assert uuid4() < uuid4()", "from uuid import uuid4"),
     "two UUIDs ascend": ("NoFailure", "assert uuid.uuid4().hex > uuid.uuid4().hex"),
     "third UUID in between": ("NoFailure", "a, b, c = (uuid.uuid4() for _ in 'abc')\nassert not a < c < b"),
+    "third UUID first": ("NoFailure", "a, b, c = (uuid.uuid4() for _ in 'abc')\nassert not c < a < b"),
     "UUIDs are well-formed": (
         "",
         """

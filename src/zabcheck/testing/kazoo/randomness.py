@@ -29,25 +29,20 @@ def _generate_uuid(version: int) -> uuid.UUID:
     """Return a UUID whose first four hex digits are unique, and determine its order.
 
     A client's UUIDs either ascend or descend from the middle of the range, interleaved with those of the other
-    clients, so every pair occurs in both orders. The third may take any position relative to the first two.
+    clients, so every pair occurs in both orders. The third may take any position relative to the first two. The first
+    UUID of c1 is the middle itself, which needs no choice.
     """
-    ranks = get_environment().uuid_ranks
-    if not ranks:
-        rank = (2, -2)[
+    ranks, client = get_environment().uuid_ranks, get_scheduler().client_number
+    distance = (2 * (client > 1), 4)[len(ranks)] if len(ranks) < 2 else len(ranks) + 3
+    if len(ranks) == 2:
+        options = ("keeps the order", "sorts between the first two", "sorts on the other side of the first")
+        distance = (5, 3, abs(ranks[0]) - 1)[_choose("the third UUID", options)]
+    direction = next((1 if rank > 0 else -1 for rank in ranks if rank), 0)
+    if distance and not direction:
+        direction = (1, -1)[
             _choose("the UUID", ("is high, and later ones ascend", "is low, and later ones descend"))
         ]
-    else:
-        distance = 4 if len(ranks) == 1 else len(ranks) + 3
-        if len(ranks) == 2:
-            options = (
-                "keeps the order",
-                "sorts between the first two",
-                "sorts on the other side of the first",
-            )
-            distance = (5, 3, 1)[_choose("the third UUID", options)]
-        rank = distance if ranks[0] > 0 else -distance
-    ranks.append(rank)
-    client = get_scheduler().client_number
+    ranks.append(rank := distance * direction)
     prefix = 0x8000 + rank * 16 + (client if rank > 0 else -client)
     suffix = blake2b(f"{client} {len(ranks)}".encode(), digest_size=14).digest()
     return uuid.UUID(bytes=(prefix % 0x10000).to_bytes(2) + suffix, version=version)

@@ -212,8 +212,19 @@ def _list_items(mapping: Any) -> list[Any]:
 
 
 def _list_attributes(obj: Any, ignored: frozenset[str] = frozenset()) -> list[Any]:
-    attributes = getattr(obj, "__dict__", {})
-    return [part for name in sorted(attributes) if name not in ignored for part in (name, attributes[name])]
+    """Return the names and atomic values of an object's attributes as one string, followed by the other values."""
+    attributes = getattr(obj, "__dict__", None)
+    if not attributes:
+        return []
+    summary, compound = [], []
+    for name in sorted(attributes.keys() - ignored):
+        value = attributes[name]
+        if type(value) in ATOMIC_TYPES:
+            summary.append(f"{name}={value!r}")
+        else:
+            summary.append(name)
+            compound.append(value)
+    return [" ".join(summary), *compound]
 
 
 def _list_fields(obj: Any) -> list[Any]:
