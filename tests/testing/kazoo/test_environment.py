@@ -204,6 +204,11 @@ PROGRAMS = {
             assert False
         """,
     ),
+    "retry ends at its deadline": (
+        "",
+        "def attempt():\n    raise ForceRetryError\nKazooRetry(max_tries=-1, deadline=600)(attempt)",
+        "from kazoo.retry import ForceRetryError, KazooRetry",
+    ),
     "two UUIDs descend": ("NoFailure", "assert uuid4() < uuid4()", "from uuid import uuid4"),
     "two UUIDs ascend": ("NoFailure", "assert uuid.uuid4().hex > uuid.uuid4().hex"),
     "third UUID in between": ("NoFailure", "a, b, c = (uuid.uuid4() for _ in 'abc')\nassert not a < c < b"),

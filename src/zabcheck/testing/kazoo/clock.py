@@ -23,7 +23,7 @@ from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol import serialization as wire
 from kazoo.recipe.lease import MultiNonBlockingLease, NonBlockingLease
-from kazoo.retry import KazooRetry
+from kazoo.retry import ForceRetryError, KazooRetry
 
 from zabcheck.testing.kazoo.environment import get_environment
 from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler
@@ -99,10 +99,32 @@ def _sleep(seconds: Any) -> None:
     get_scheduler().sleep(seconds)
 
 
+class _RetryClock:
+    """The time as a `KazooRetry` sees it: its deadline may have passed after any failed attempt.
+
+    Applications send most requests through a retry, so this avoids a variable in the zone for each request.
+    """
+
+    def __add__(self, _seconds: object) -> _RetryClock:
+        return self
+
+    def __ge__(self, _deadline: object) -> bool:
+        retry = sys._getframe(1).f_locals["self"]
+        if retry.delay * (1 - retry.max_jitter) >= retry.deadline:
+            return True
+        # Connection errors end when faults do, but only the deadline ends other retries without progress.
+        if isinstance(sys.exception(), ForceRetryError) and record_visit("retry")[0]:
+            return True
+        return get_scheduler().choose(("passes", "does not pass"), "the deadline of a retry") == "passes"
+
+
 def _make_clock(origin: int, units_per_second: int) -> Callable[[], Any]:
     def read() -> Any:
+        caller = sys._getframe(1).f_globals.get("__name__")  # noqa: SLF001 - documented
+        if caller == "kazoo.retry":
+            return _RetryClock()
         # kazoo's locks only compute how much of a timeout is left, and a timeout can expire at any time anyway.
-        if sys._getframe(1).f_globals.get("__name__") == "kazoo.recipe.lock":  # noqa: SLF001 - the caller
+        if caller == "kazoo.recipe.lock":
             return 0
         return (read_clock() - origin) * units_per_second
 
@@ -162,7 +184,7 @@ class _SymbolicTime(StateHashable):
         return self._subtract(other) >= 0
 
     def __eq__(self, other: object) -> Any:
-        return type(other) is type(self) and self.value == other.value  # type: ignore[attr-defined]
+        return type(other) is type(self) and self.value == other.value
 
     def __ne__(self, other: object) -> Any:
         return not self == other
@@ -220,7 +242,7 @@ class SymbolicTimedelta(_SymbolicTime, timedelta):
 
     __repr__ = __str__
     __floordiv__ = __rfloordiv__ = __rtruediv__ = __mod__ = __rmod__ = __divmod__ = _reject_calendar_use
-    days = seconds = microseconds = property(_reject_calendar_use)  # type: ignore[assignment]
+    days = seconds = microseconds = property(_reject_calendar_use)
 
 
 class SymbolicDatetime(_SymbolicTime, datetime):
@@ -245,7 +267,7 @@ class SymbolicDatetime(_SymbolicTime, datetime):
     def astimezone(self, tz: Any = None) -> Any:
         return _make_datetime(self.value, tz or UTC)
 
-    def replace(self, *fields: Any, **named: Any) -> Any:  # type: ignore[override]
+    def replace(self, *fields: Any, **named: Any) -> Any:
         zones = self.tzinfo, named.pop("tzinfo", self.tzinfo)
         if fields or named or any(zone and zone.utcoffset(_PLACEHOLDER_DATE) for zone in zones):
             _reject_calendar_use()
@@ -256,8 +278,8 @@ class SymbolicDatetime(_SymbolicTime, datetime):
 
     date = time = timetz = timetuple = utctimetuple = toordinal = _reject_calendar_use
     weekday = isoweekday = isocalendar = _reject_calendar_use
-    year = month = day = property(_reject_calendar_use)  # type: ignore[assignment]
-    hour = minute = second = microsecond = property(_reject_calendar_use)  # type: ignore[assignment]
+    year = month = day = property(_reject_calendar_use)
+    hour = minute = second = microsecond = property(_reject_calendar_use)
 
 
 def _make_timedelta(seconds: Any) -> timedelta:

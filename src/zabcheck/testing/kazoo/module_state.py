@@ -228,7 +228,7 @@ class _Scanner:
             elif kind is staticmethod and (parts := self._replace_all([value.__func__])):
                 replacement = staticmethod(*parts)
             elif kind is partial and (parts := self._replace_all([value.func, *value.args])):
-                replacement = partial(*parts, **value.keywords)
+                replacement = partial(parts[0], *parts[1:], **value.keywords)
             if replacement is None:
                 return value
             self._replacements[id(value)] = value, replacement
@@ -274,7 +274,7 @@ class _Scanner:
             self._visit_instance(obj, path)
 
     def _visit_instance(self, obj: Any, path: str) -> None:
-        kind = type(obj)
+        kind: Any = type(obj)
         parts: Iterable[Any] = ()
         if issubclass(kind, dict):
             if obj is sys.modules or obj is sys.modules["builtins"].__dict__:
@@ -283,7 +283,7 @@ class _Scanner:
             parts = [obj.default_factory] if kind is defaultdict else ()
         elif base := next((base for base in (list, deque, set, bytearray) if issubclass(kind, base)), None):
             self._track(SequenceSnapshot(path, obj, base))
-            parts = base.__iter__(obj) if base is set else ()  # type: ignore[attr-defined]
+            parts = base.__iter__(obj) if base is set else ()
         elif issubclass(kind, (tuple, frozenset)):
             parts = obj
         elif kind is MethodType:

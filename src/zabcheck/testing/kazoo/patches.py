@@ -52,7 +52,7 @@ def list_assumptions() -> tuple[str, ...]:
         "clients are separate processes on one host; clocks never go back, and sets iterate in one order",
         "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
     )
-    if state_hash.CAN_READ_FRAMES:
+    if state_hash.CAN_READ_FRAMES:  # type: ignore[attr-defined] # the flag that hashing consults
         return assumptions
     return *assumptions, "state merging is off on this Python interpreter, so polling loops cannot be checked"
 

@@ -69,8 +69,14 @@ _ITERABLES: tuple[Any, ...] = (
     range(0),
     deque(),
 )
-ITERATOR_TYPES = (*(type(iter(one)) for one in _ITERABLES), type(reversed([])), reversed, enumerate, zip)
-_VIEW_TYPES = (type({}.keys()), type({}.values()), type({}.items()))
+ITERATOR_TYPES: tuple[type, ...] = (
+    *(type(iter(one)) for one in _ITERABLES),
+    type(reversed([])),
+    reversed,
+    enumerate,
+    zip,
+)
+_VIEW_TYPES: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
 # Immutable values that their repr() determines.
 _VALUE_TYPES = (
     range,
@@ -143,7 +149,7 @@ def _hash_graph(roots: Iterable[object], *, with_zone: bool) -> str | None:
         serializer.add((*roots, environment.modules.list_changes(), environment.uuid_ranks))
     except (OpaqueObject, RecursionError):
         return None
-    if with_zone and serializer.variables:
+    if with_zone and (serializer.variables or environment.loop_states):
         serializer.lines.append(environment.zone.project(serializer.variables))
         # A deadline to which nothing refers any more cannot be compared again.
         indices = {0: "origin"} | {one.number: str(n) for n, one in enumerate(serializer.variables)}
@@ -180,7 +186,7 @@ class _GraphSerializer:
     def add(self, objects: Iterable[Any]) -> None:
         """Append the serialization of each object to ``lines``."""
         for obj in objects:
-            kind = type(obj)
+            kind: Any = type(obj)
             if kind in ATOMIC_TYPES:
                 self.lines.append(repr(obj))
             elif id(obj) in self._object_ids:
@@ -230,7 +236,8 @@ def _list_attributes(obj: Any, ignored: frozenset[str] = frozenset()) -> list[An
 def _list_fields(obj: Any) -> list[Any]:
     """Return the slots and the attributes of an instance."""
     slots: list[Any] = []
-    for slot in list_slots(type(obj)):
+    kind: Any = type(obj)
+    for slot in list_slots(kind):
         try:
             slots += slot.__name__, slot.__get__(obj)
         except AttributeError:
@@ -246,10 +253,8 @@ def _list_client_state(client: Any) -> list[Any]:
 
 def _list_retry_state(retry: Any) -> list[Any]:
     """Omit the counters that cannot end the retries, so that unlimited retries reach no new states."""
-    ignored = {"_attempts"} if retry.max_tries in (None, -1) else set()
-    if retry.deadline is None:
-        ignored.add("_cur_delay")
-    return _list_attributes(retry, frozenset(ignored))
+    is_unlimited = retry.max_tries in (None, -1)
+    return _list_attributes(retry, frozenset({"_cur_delay", "_attempts"} if is_unlimited else {"_cur_delay"}))
 
 
 def _list_function_state(function: Any) -> list[Any]:
@@ -327,7 +332,7 @@ _SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
     *(
         (base, lambda obj, base=base: [base.__repr__(obj), *_list_fields(obj)])
         for base in (int, float, str, bytes)
-    ),  # type: ignore[misc]
+    ),
 ]
 
 
