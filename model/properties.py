@@ -95,6 +95,26 @@ PROPERTIES = {
     "AllCollected": Entry(
         "Once faults stop, every log source has a collector.", fault="leave a log source without a collector"
     ),
+    "LiveMembership": Entry(
+        "A collector has a status znode only while it has an open session, and always while it collects.",
+        fault="list a dead collector as a member, or omit a working one",
+    ),
+    "Registration": Entry(
+        "No collector fails to register, even repeatedly, or collects without its host znode.",
+        fault="leave a collector unregistered",
+    ),
+    "DurableAssignment": Entry(
+        "A collector's list of log sources outlives its session.",
+        fault="lose a collector's list of log sources",
+    ),
+    "HeartbeatAccuracy": Entry(
+        "A collector is declared dead only if it wrote no heartbeat after the one that the previous poll saw.",
+        fault="declare a collector dead despite a recent heartbeat",
+    ),
+    "MinimalReassignment": Entry(
+        "Local reassignment takes no more log sources from live collectors than an even load requires.",
+        fault="move a log source that no failure or new collector affects",
+    ),
     "EverybodyDone": Entry(
         "Once faults stop, every client finishes.", fault="leave a client waiting forever"
     ),

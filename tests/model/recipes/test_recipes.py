@@ -40,6 +40,12 @@ FLAWS = {  # the length of each known bug's shortest counterexample
     ("barrier", "any-event-opens"): 3,
     ("double-barrier", "watches-too-late"): 12,
     ("collectors", "as-taught"): 18,
+    ("collectors", "persistent-status"): 2,
+    ("collectors", "adopts-old-status"): 11,
+    ("collectors", "fails-if-registered"): 5,
+    ("collectors", "ephemeral-host"): 7,
+    ("collectors", "trusts-stale-heartbeat"): 13,
+    ("collectors", "reassigns-all"): 13,
 }
 
 SLOW = ("resigns-blindly", "adopts-old-node")
