@@ -16,7 +16,11 @@ from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.conformance.recipes.driver import stop_client
 from zabcheck.conformance.recipes.lagging_servers import LaggingServers, wait_until
 from zabcheck.conformance.recipes.paths import format_path
-from zabcheck.conformance.recipes.replay_plan import hoist_connection_losses, list_expected_progress
+from zabcheck.conformance.recipes.replay_plan import (
+    SESSION_CLOSING_STEPS,
+    hoist_connection_losses,
+    list_expected_progress,
+)
 from zabcheck.conformance.recipes.stepped_client import (
     CONNECTION_LOSS,
     SESSION_EXPIRY,
@@ -25,8 +29,14 @@ from zabcheck.conformance.recipes.stepped_client import (
 )
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.errors import ServerError
-from zabcheck.model.recipes import requests, service
-from zabcheck.model.recipes.narration import describe_response, describe_wait, format_event, format_request
+from zabcheck.model.recipes import collectors, requests, service
+from zabcheck.model.recipes.narration import (
+    describe_ending,
+    describe_response,
+    describe_wait,
+    format_event,
+    format_request,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -46,7 +56,7 @@ EVENT_TIMEOUT = 0.5
 SERVER_REPLY_STEPS = (service.read, service.answer, service.wake, service.rest)
 
 # Steps that no client observes yet.
-SILENT_STEPS = (service.decide, service.arrive, service.expire, service.reap)
+SILENT_STEPS = (service.decide, service.arrive, service.expire, service.reap, collectors.crash)
 
 
 def explain_unsupported(model: Coordination, run: ReplayedRun) -> str:
@@ -145,6 +155,8 @@ class _RecipeReplay:
             self._catch_up(client_id)
         request, notices_later = client.request, client_id in after.disconnected
         response = self._perform(number, step, client, notices_later=notices_later)
+        if step is collectors.crash:
+            client.task, client.claims = after.tasks[client_id], {}
         if step in SILENT_STEPS or (step is service.lose and notices_later):
             return ""
         client.resume_recipe(response)
@@ -186,13 +198,13 @@ class _RecipeReplay:
         elif step is service.arrive:
             self._send_and_await_log(lambda: client.send_request(client.late_request))
             self._move_client(client, reports_loss=False)
-        elif step in (service.expire, service.reap):
+        elif step in SESSION_CLOSING_STEPS:
             with self._servers.unblock_server(spare):
                 self._send_and_await_log(
                     lambda: (
-                        client.expire_session(spare)
-                        if step is service.expire
-                        else client.close_abandoned_session()
+                        client.close_abandoned_session()
+                        if step is service.reap
+                        else client.expire_session(spare)
                     )
                 )
         elif step in (service.notice, service.reset):
@@ -273,14 +285,18 @@ class _RecipeReplay:
 
     def describe_clients(self, *, expects_stuck: bool) -> Iterator[str]:
         """Yield one sentence per client on its claims or pending request, and its ephemeral znodes."""
+        if not expects_stuck:
+            self._catch_up()  # the last step's write may still be uncommitted
         self._servers.unblock_replication()
         nodes = dict(self._walk_znodes("/"))
         waiting = [client_id for client_id, client in self._clients.items() if not client.task.ended]
         for client_id, client in self._clients.items():
             if client.claims:
                 description = " and ".join(f"{client_id} {claim}" for claim in client.claims)
+            elif client.task.place == collectors.CRASHED:
+                description = f"{client_id} has crashed"
             elif client_id not in waiting:
-                description = f"{client_id} has finished"
+                description = f"{client_id} {describe_ending(client.task.place)}"
             elif expects_stuck:
                 alone = ", with no other client running" if waiting == [client_id] else ""
                 description = f"{client_id} is still blocked after {STUCK_SECONDS:g} s{alone}"

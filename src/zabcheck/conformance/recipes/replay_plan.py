@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.model.recipes import service
+from zabcheck.model.recipes import collectors, service
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.counterexample.replay import ReplayedRun
 
 # Closing a session is a transaction even if the session owns no znode.
-SESSION_CLOSING_STEPS = (service.expire, service.reap)
+SESSION_CLOSING_STEPS = (service.expire, service.reap, collectors.crash)
 
 
 @dataclass(frozen=True)
