@@ -7,8 +7,8 @@ from taskflow.jobs.backends.impl_zookeeper import ZookeeperJobBoard
 
 from zabcheck.testing import exclusive
 
-# The compatibility check sends a four-letter command.
-SETTINGS = {"path": "/board/jobs", "check_compatible": False}
+# Without connect(), the board has no watcher, whose threads would multiply the states.
+SETTINGS = {"path": "/board/jobs"}
 
 
 def before(client):
@@ -18,7 +18,6 @@ def before(client):
 
 def work(client, me):
     board = ZookeeperJobBoard(me, SETTINGS, client, emit_notifications=False)
-    board.connect()
     for job in board.iterjobs(ensure_fresh=True):
         with suppress(UnclaimableJob):
             board.claim(job, me)
