@@ -324,6 +324,11 @@ class ModelConnection(StateHashable):
         if self.client._session_id is None:  # stopped, or started during the disconnection
             return
         self._is_expired = True
+        options = ("only in the new session", "before the client learns of the expiry")
+        while (
+            self._unsent and get_scheduler().choose(options, "the paused request is submitted") == options[1]
+        ):
+            self.client._pending.append(self._unsent.pop(0)[-1])
         self._forget_requests()
         self._set_session_state(KeeperState.EXPIRED_SESSION)
         self.client._session_id = None
