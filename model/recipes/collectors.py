@@ -422,8 +422,7 @@ def durable_assignment(before: State, after: State, c: Id) -> bool | because:
 def heartbeat_accuracy(s: State, c: Id) -> bool | because:
     """A collector is declared dead only if it wrote no heartbeat since the coordinator's previous poll."""
     status = s.leader.view(_find_node, get_status_path(f"/{c}", s.scope))
-    polled = None if status is None else parse_dead_mark(status)
-    if polled is None or status.version == polled + 1:
+    if status is None or (polled := parse_dead_mark(status)) is None or status.version == polled + 1:
         return True
     return because(f"{c} is declared dead, although it wrote a heartbeat after version {polled} of {status}")
 
