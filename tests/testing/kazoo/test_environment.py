@@ -46,6 +46,11 @@ STORES = {
     "global": ("seen = None\ndef put(x):\n    global seen\n    seen = x", "put(x)", "seen"),
     "new global": ("", "globals()['fresh'] = x", "fresh"),
     "list": ("seen = []", "seen.append(x)", "seen[0]"),
+    "computed name": (
+        "import sys\nseen = []\nself = sys.modules[__name__]",
+        "getattr(self, 'SEEN'.lower()).append(x)",
+        "getattr(self, 'SEEN'.lower())[0]",
+    ),
     "dict key": ("seen = {'old': 1}", "seen[x] = seen.pop('old')", "next(iter(seen))"),
     "set in a tuple": ("seen = (set(),)", "seen[0].add(x)", "min(seen[0])"),
     "class attribute": ("class A:\n    seen = None", "A.seen = x", "A.seen"),
@@ -355,6 +360,7 @@ REJECTED = {
     "shared buffer": ("StringIO that was created outside", "buffer.write(me)"),
     "CPU clock": ("time.process_time()", "time.process_time()"),
     "process pool": ("multiprocessing", "__import__('multiprocessing').Pool(1)"),
+    "time as bytes": ("clock reading is used in", "int(time.time()).to_bytes(8)"),
     "wide range": ("more than 16 outcomes", "random.getrandbits(128)"),
     "distribution": ("random.gauss()", "random.gauss()"),
     "unseeded": ("without a fixed seed", "random.Random()"),
@@ -376,6 +382,15 @@ def test_unexplorable_code_is_rejected_at_its_line(message: str, body: str, tmp_
 def test_rejects_an_identity_that_is_drawn_at_import(tmp_path: Path) -> None:
     with pytest.raises(ContractError, match=r"program.py:5: 'NODE' is computed from uuid4\(\) at import"):
         check(tmp_path, "client.create('/' + NODE)", "NODE = str(uuid.uuid4())")
+
+
+def test_endless_polling_names_the_object_that_prevents_merging(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zabcheck.testing.kazoo.process.MAX_MESSAGES", 5)
+    body = "view = memoryview(b'')\nwhile not client.exists('/go'):\n    len(view)"
+    with pytest.raises(ContractError, match="not merged because it keeps an instance of memoryview"):
+        check(tmp_path, body)
 
 
 def test_check_leaves_the_interpreter_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

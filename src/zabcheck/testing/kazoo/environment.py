@@ -49,6 +49,8 @@ class Environment:
     uuid_ranks: list[int] = field(default_factory=list)
     # Gives futures a hash that does not depend on their address. It affects only the order of sets.
     future_count: int = 0
+    # Why the latest state could not be hashed.
+    merging_obstacle: str = ""
 
     def forget_loop_states_after_write(self) -> None:
         """Clear ``loop_states`` if a write may have succeeded."""

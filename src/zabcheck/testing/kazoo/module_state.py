@@ -163,6 +163,11 @@ def _walk_code(code: CodeType) -> Iterator[CodeType]:
             yield from _walk_code(constant)
 
 
+def _is_local(namespace: dict[str, Any]) -> bool:
+    """Return whether a module is the user's own, as opposed to an installed package."""
+    return not re.search(r"(site|dist)-packages", str(namespace.get("__file__")))
+
+
 def _uses_opcode(code: CodeType, name: str) -> bool:
     return dis.opmap[name] in code.co_code[::2]
 
@@ -186,6 +191,7 @@ class _Scanner:
         # (snapshot, key, original, replacement)
         self._bindings: list[tuple[Snapshot, Any, Any, Any]] = []
         self._namespaces: dict[int, DictSnapshot] = {}
+        self._uses_computed_names = False
         self._read_only_cells: dict[int, Snapshot] = {}
 
     def scan(self, roots: dict[str, Any]) -> None:
@@ -194,6 +200,9 @@ class _Scanner:
             self._enqueue(root, path)
         while self._queue:
             self._visit(*self._queue.popleft())
+            if self._uses_computed_names and not self._queue:
+                deferred = self._deferred.items()
+                self._mention([name for name, namespaces in deferred if any(map(_is_local, namespaces))])
         for snapshot in self.snapshots:
             snapshot.record()
 
@@ -344,6 +353,8 @@ class _Scanner:
             self._mention(chain(code.co_names, (text for text in code.co_consts if type(text) is str)))
             if not {"globals", "modules", "eval"}.isdisjoint(code.co_names):
                 self._mention(list(function.__globals__))
+            if _is_local(function.__globals__) and not {"getattr", "vars"}.isdisjoint(code.co_names):
+                self._uses_computed_names = True
             if _uses_opcode(code, "IMPORT_NAME"):
                 self._visit_imports(code, function.__globals__.get("__package__") or "")
 

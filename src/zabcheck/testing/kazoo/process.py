@@ -39,7 +39,7 @@ from zabcheck.testing.kazoo.scheduler import (
     select_own_line,
     use_scheduler,
 )
-from zabcheck.testing.kazoo.state_hash import hash_state
+from zabcheck.testing.kazoo.state_hash import explain_missing_hash, hash_state
 from zabcheck.testing.kazoo.tasks import (
     CHOICE,
     CONNECTED,
@@ -172,8 +172,10 @@ class _ClientRun(StateHashable):
             return task.final
         switches = sum(answer.error == RUN for answer in self._answers)
         if len(self._answers) - switches + switches // SWITCHES_PER_MESSAGE > MAX_MESSAGES:
+            obstacle = explain_missing_hash(self)
             raise self._make_error(
-                f"still reaches new states after {MAX_MESSAGES} responses and events",
+                f"still reaches new states after {MAX_MESSAGES} responses and events"
+                + (f"; equal states are not merged because {obstacle}" if obstacle else ""),
                 "make the function terminate, for example by checking one iteration of its main loop",
             )
         # The task's fields belong to the state: some of them cannot be derived from the client's objects.

@@ -74,6 +74,8 @@ ITERATOR_TYPES: tuple[type, ...] = (
     type(reversed([])),
     reversed,
     enumerate,
+    map,
+    filter,
     zip,
 )
 _VIEW_TYPES: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
@@ -129,6 +131,13 @@ def hash_state(*roots: object) -> str | None:
     return _hash_graph((*roots, environment.pending_writes, environment.now), with_zone=True)
 
 
+def explain_missing_hash(*roots: object) -> str:
+    """Return why `hash_state` has no digest for ``roots``, or an empty string if it has one."""
+    if not CAN_READ_FRAMES:
+        return "this Python interpreter's frames cannot be read"
+    return "" if hash_state(*roots) else get_environment().merging_obstacle
+
+
 def hash_running_state(label: str) -> str | None:
     """Return a digest of the client's state as its running thread sees it, without the constraints on the clock."""
     scheduler = get_scheduler()
@@ -147,7 +156,11 @@ def _hash_graph(roots: Iterable[object], *, with_zone: bool) -> str | None:
     serializer = _GraphSerializer(environment.modules.paths)
     try:
         serializer.add((*roots, environment.modules.list_changes(), environment.uuid_ranks))
-    except (OpaqueObject, RecursionError):
+    except OpaqueObject as opaque:
+        environment.merging_obstacle = str(opaque)
+        return None
+    except RecursionError:
+        environment.merging_obstacle = "it keeps a deeply nested object"
         return None
     if with_zone and (serializer.variables or environment.loop_states):
         serializer.lines.append(environment.zone.project(serializer.variables))
@@ -284,11 +297,11 @@ def _list_proxy_target(proxy: Any) -> list[Any]:
     except ReferenceError:
         return []
     except AttributeError:  # the target is a class
-        raise OpaqueObject from None
+        return _reject_opaque(proxy)
 
 
-def _reject_opaque(_obj: Any) -> list[Any]:
-    raise OpaqueObject
+def _reject_opaque(obj: Any) -> list[Any]:
+    raise OpaqueObject(f"it keeps an instance of {type(obj).__name__}, which cannot be inspected")
 
 
 # (classes, a function that returns the references on which an instance's future behaviour depends), by priority
@@ -364,7 +377,7 @@ def _list_frame_state(frame: FrameType | None) -> list[Any]:
     while frame is not None:
         offset, stack = read_value_stack(frame)
         if state and any(map(_may_hide_state, stack[find_call_operands(frame.f_code, offset)])):
-            raise OpaqueObject  # a C caller, such as sorted(), hides its progress
+            raise OpaqueObject("it blocks in a callback of C code, such as the key of sorted()")
         live = compute_live_variables(frame.f_code)[offset]
         state += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, offset, stack]
         state += [part for item in frame.f_locals.items() if item[0] in live for part in item]

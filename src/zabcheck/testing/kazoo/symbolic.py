@@ -307,6 +307,9 @@ class SymbolicFloat(float, StateHashable):
     __floordiv__ = __rfloordiv__ = __rtruediv__ = __mod__ = __rmod__ = _reject_arithmetic
     __divmod__ = __rdivmod__ = __pow__ = __rpow__ = is_integer = as_integer_ratio = _reject_arithmetic
 
+    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = __lshift__ = __rshift__ = _reject_arithmetic
+    to_bytes = bit_length = hex = _reject_arithmetic
+
     def __format__(self, spec: str) -> str:
         # A separator or a short precision would make the placeholder unrecognizable.
         return repr(self)
