@@ -108,7 +108,7 @@ class StatTree(Tree):
         if not self.tracked:
             return self, effects
         zxid, now = make_zxid(self.committed + 1), self.committed + 1
-        nodes, assigned = self.nodes, set()
+        nodes, assigned = self.nodes, set[str]()
         stamped: list[Effect] = []
 
         def update(node: Node, **fields: int) -> Znode:
@@ -157,7 +157,7 @@ def record_setting(tree: Any, name: str, value: int) -> Any:
 
 def _find_znode(nodes: Nodes, path: Path) -> Znode | None:
     node = find(nodes, path)
-    return node and to_znode(node)
+    return to_znode(node) if node else None
 
 
 def _require_permission(tree: Tree, path: Path, permission: int, identities: frozenset[Identity]) -> None:

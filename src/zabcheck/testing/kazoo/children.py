@@ -29,7 +29,7 @@ def list_orders(names: list[str]) -> list[tuple[str, ...]]:
     return [(*order[n:], *order[:n]) for order in (names, names[::-1]) for n in range(len(names))]
 
 
-class ChildList(list[str], StateHashable):
+class ChildList(list[str], StateHashable):  # noqa: PLW1641 - lists are unhashable
     """A list of distinct names whose order is chosen by the first operation that depends on it."""
 
     def __init__(self, names: Iterable[str] = (), path: str | None = None) -> None:
@@ -73,8 +73,6 @@ class ChildList(list[str], StateHashable):
 
     def __ne__(self, other: object) -> bool:
         return not self == other
-
-    __hash__ = None
 
     def __radd__(self, other: list[str]) -> list[str]:
         return list.__add__(other, self.copy()) if isinstance(other, list) else NotImplemented

@@ -329,10 +329,13 @@ class ModelConnection(StateHashable):
             self._unsent and get_scheduler().choose(options, "the paused request is submitted") == options[1]
         ):
             self.client._pending.append(self._unsent.pop(0)[-1])
+        was_closing = any(isinstance(request, wire.Close) for request, _, _ in self.client._pending)
         self._forget_requests()
         self._set_session_state(KeeperState.EXPIRED_SESSION)
         self.client._session_id = None
         self._set_session_state(KeeperState.CONNECTING)
+        if was_closing:
+            self._abandon_session()
 
     def reject_queued(self) -> None:
         """Fail the requests queued after an expiry, as kazoo does until it starts to connect again."""

@@ -164,7 +164,7 @@ class _Timestamp(StateHashable):
         return f"<time of transaction {self._transaction}>"
 
     def __eq__(self, other: object) -> bool:
-        return self.resolve() == _resolve(other)
+        return bool(self.resolve() == _resolve(other))
 
     def __hash__(self) -> int:
         return hash(self.resolve())
