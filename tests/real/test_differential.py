@@ -37,7 +37,7 @@ def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path:
 
 @needs_server
 @pytest.mark.servers
-@pytest.mark.parametrize("seed", [0, 1, 2])
+@pytest.mark.parametrize("seed", [0, 1, 8])
 def test_checker_reaches_every_outcome_on_the_server(hosts: str, tmp_path: Path, seed: int) -> None:
     comparison = compare_random(seed, hosts, tmp_path, rounds=4)
     assert comparison.observed

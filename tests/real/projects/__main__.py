@@ -23,8 +23,8 @@ FAULTS = {
 
 # By harness and fault: the violated property, or "holds".
 EXPECTED = {
-    "patroni_config": {"loss": "holds", "expiry": "holds"},
-    "patroni_leader": {"loss": "holds", "expiry": "holds"},
+    "patroni_config": {"loss": "AsExpected", "expiry": "AsExpected"},
+    "patroni_leader": {"loss": "holds", "expiry": "MutualExclusion"},
     "tooz_lock": {"loss": "holds", "expiry": "holds"},
     "salt_semaphore": {"loss": "holds", "expiry": "holds"},
     "zuul_lock": {"loss": "holds", "expiry": "holds"},

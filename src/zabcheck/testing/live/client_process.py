@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 import kazoo
 from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionClosedError
 
 import zabcheck
 from zabcheck import testing
@@ -231,7 +232,9 @@ class _ClientProcess:
         threading.excepthook = on_thread_exception
 
     def _on_error(self, error: BaseException) -> None:
-        if not find_expected_cause(error) and not self._report.ending:
+        cause = find_expected_cause(error)
+        is_use_after_close = isinstance(cause, ConnectionClosedError) and not self._hooks.has_given_up
+        if (not cause or is_use_after_close) and not self._report.ending:
             traceback.print_exception(error)
             self._end(Ending.FAILED, _format_error(error))
 

@@ -81,6 +81,8 @@ class Instrumentation:
         self.request_count = 0
         # The session that gave the latest response.
         self.session: int | None = None
+        # Whether a client has closed because its connection_retry was exhausted.
+        self.has_given_up = False
         # Fault points count only while this is set.
         self.is_armed = False
         self._hosts = hosts
@@ -242,6 +244,7 @@ class Instrumentation:
             self._ended_by[session] = time.monotonic() + client._session_timeout / 1000 + EXPIRY_MARGIN
         if state in (KeeperState.CONNECTED, KeeperState.EXPIRED_SESSION):
             self._ended_by.pop(session, None)
+        self.has_given_up |= state == KeeperState.CLOSED and not client._stopped.is_set()
         callback(client, state)
 
     def _record_if_open(self, client: Any) -> bool:
