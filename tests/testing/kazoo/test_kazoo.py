@@ -67,7 +67,7 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
         ("double_barrier", 0, 0, "Deadlock", 30),
         # The watch is lost with the connection.
         ("barrier", 1, 0, "Deadlock", 5),
-        ("locking_queue", 1, 0, "Deadlock", 19),
+        ("locking_queue", 1, 0, "Deadlock", 31),
         # consume() raises instead of reporting that the item is lost.
         ("locking_queue", 0, 1, "NoFailure", 18),
         # A delete that succeeded is retried, which loses an item.
