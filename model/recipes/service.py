@@ -223,7 +223,9 @@ def coordination(
     return model
 
 
-def flaw(model: Model[Any], name: str, sentence: str, caught_by: str, source: str = "", **needs: int) -> None:
+def flaw(
+    model: Model[Any], name: str, sentence: str, caught_by: str, source: str = "", **needs: int | str
+) -> None:
     """Declare a variant that reproduces a known bug, the property that it violates, and the bounds that it needs."""
 
     def switch_on(scope: Any) -> Any:
