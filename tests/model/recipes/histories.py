@@ -330,7 +330,7 @@ def project_answer(value: Any) -> Any:
     if isinstance(value, tuple):
         return tuple(map(project_answer, value))
     if isinstance(value, list):
-        found = [project_answer(one) for one in value]
+        found = [project_answer(one) for one in list.copy(value)]  # without choosing an order of children
         return sorted(found) if all(isinstance(one, str) for one in found) else found
     return type(value) if isinstance(value, Exception) else value
 
