@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 from itertools import product
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.conformance.recipes.test_replay import find_counterexample
 from zabcheck import check
 from zabcheck.checker import Options
 from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.conformance.recipes.replay import count_required_servers, replay_recipe
+from zabcheck.implementation.local.apache import ensemble_of
 from zabcheck.model.recipes.collectors import count_necessary_moves, model, rebalance
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 SMALLEST = {"clients": 2, "sources": 1}
 
@@ -35,6 +41,19 @@ def test_ephemeral_host_leaves_a_source_uncollected() -> None:
     scope = SMALLEST | {"expiries": 1}
     result = check("collectors", scope, Options(properties=("AllCollected",)), variant="ephemeral-host")
     assert result.properties["AllCollected"].verdict == "violated"
+
+
+@pytest.mark.servers
+def test_crash_replays_on_servers(tmp_path: Path) -> None:
+    run = find_counterexample("collectors", "ephemeral-host")
+    ensemble = ensemble_of(tmp_path, count_required_servers(run), None)
+    try:
+        ensemble.start()
+        outcome = replay_recipe(model, run, ensemble)
+    finally:
+        ensemble.stop()
+    assert (outcome.difference, outcome.steps) == ("", len(run.path))
+    assert sum(client.endswith("has crashed") for client in outcome.clients) == 1  # and owns no znode
 
 
 class Schedule:
