@@ -79,7 +79,7 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
         # A thread that pauses through a reconnection marks the dropped watch as established.
         ("children_watch", 0, 1, "Deadlock", 9),
         # The client uses a lease of an expired session.
-        pytest.param("semaphore", 0, 1, "MutualExclusion", 33, marks=pytest.mark.slow),
+        pytest.param("semaphore", 0, 1, "MutualExclusion", 32, marks=pytest.mark.slow),
     ],
 )
 def test_kazoo_recipe_has_its_known_violation(
