@@ -7,7 +7,7 @@ from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import RetryFailedError
 
 # Errors that a lost connection or a timeout explains. A client may end with one of them without failing the check.
-EXPECTED_ERRORS = (
+EXPECTED_ERRORS: tuple[type[BaseException], ...] = (
     exceptions.ConnectionLoss,
     exceptions.SessionExpiredError,
     exceptions.OperationTimeoutError,

@@ -236,6 +236,7 @@ def run_in_isolation(process: KazooProcess, me: Id, tree: Tree) -> tuple[Tree, T
 
 def _list_isolated_runs(process: KazooProcess, me: Id, tree: Tree) -> Iterator[tuple[Tree, Task]]:
     """Yield the result of `run_in_isolation` for each combination of the client's choices, depth first."""
+    task: Any
     visits: Counter[Any] = Counter()
     branches: list[tuple[Tree, Any, Answer | None]] = [(tree, process.begin(me), None)]
     while branches:

@@ -65,6 +65,7 @@ class ClientState(Client):
     """
 
     task: Any
+    beliefs: frozenset[Any] = frozenset()  # (resource, is shared) for each open exclusive() block
     asked: int = 0  # type: ignore[assignment] # a recipe has at most one
     runnable: tuple[str, ...] = ()
     timed: tuple[str, ...] = ()
