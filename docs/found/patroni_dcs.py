@@ -12,12 +12,13 @@ from typing import Any
 from uuid import uuid4
 
 from kazoo.client import KazooClient
-from patroni.dcs.zookeeper import ZooKeeper
-from patroni.postgresql.mpp import Null
 
 
 def connect(hosts: str, namespace: str, name: str) -> Any:
     """Return the DCS object of the cluster member ``name``."""
+    from patroni.dcs.zookeeper import ZooKeeper  # noqa: PLC0415 - so that --help works without Patroni
+    from patroni.postgresql.mpp import Null  # noqa: PLC0415 - as above
+
     settings = {"namespace": namespace, "scope": "db", "ttl": 30, "retry_timeout": 10, "loop_wait": 10}
     return ZooKeeper({"hosts": hosts, "name": name, **settings}, Null())
 

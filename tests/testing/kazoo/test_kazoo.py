@@ -165,7 +165,7 @@ def lock_with_timeout(client: Any, me: str) -> None:
         (no_lock, "MutualExclusion"),
         (readers, ""),
         (lost_wakeup, "Deadlock"),
-        (two_threads, "NoFailure"),
+        pytest.param(two_threads, "NoFailure", marks=pytest.mark.slow),
         (asserts_in_a_callback, "NoFailure"),
         (polls, ""),
         (lock_with_timeout, ""),
