@@ -127,7 +127,9 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         known_bugs=tuple(remark for remark in model_remarks if isinstance(remark, KnownBug)),
         bounds=list_main_bounds(problem.scope),
         guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
-        assumptions=tuple(r.text for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.ASSUMPTION),
+        assumptions=tuple(
+            r.text for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.ASSUMPTION
+        ),
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
     )
 

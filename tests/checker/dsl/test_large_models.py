@@ -6,16 +6,13 @@ import subprocess
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
 from tests.checker.agreement import ENGINES, TWO_PHASE_COUNTS, agree, interpreted, native, needs_core
 from tests.errors import is_one_error
 from zabcheck.checker import Model, Options, UsageError, check, choose, option, require
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 MANY = 70_000  # more than 2**16
 
@@ -33,13 +30,10 @@ class State:
     y: int = 0
 
 
-def make_model(name: str) -> Model[Scope]:
-    """Return a model with one initial state and one transition, which sets ``y`` to 1."""
+def make_model(name: str, initial=lambda scope: State()) -> Model[Scope]:
+    """Return a model with one transition, which sets ``y`` to 1."""
     model = Model(name, "more than 16 bits can number", Scope)
-
-    @model.initial
-    def initial(scope: Scope) -> State:
-        return State()
+    model.initial(initial)
 
     @model.transition()
     def end(s: State) -> None:
@@ -57,12 +51,7 @@ def numbers(scope: Scope) -> range:
 @needs_core
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 def test_supports_many_initial_states(workers: int, store: str) -> None:
-    model = make_model("beginnings")
-
-    @model.initial
-    def initial(scope: Scope) -> Iterator[State]:
-        return (State(x) for x in numbers(scope))
-
+    model = make_model("beginnings", lambda scope: (State(x) for x in numbers(scope)))
     result = native(model, Scope(), workers=workers, store=store)
     assert result.states_by_depth == (MANY, MANY)
 

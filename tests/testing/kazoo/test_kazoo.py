@@ -190,8 +190,8 @@ INVALID_CLIENTS = {
     "nondeterministic": (
         4,
         (
-            "import os\ndef work(client, me):\n    client.exists('/x')\n    client.create('/' + os.getrandom(9).hex())\n"
-            "    client.exists('/y')"
+            "import os\ndef work(client, me):\n    client.exists('/x')\n"
+            "    client.create('/' + os.getrandom(9).hex())\n    client.exists('/y')"
         ),
     ),
     "endless": (
@@ -212,8 +212,10 @@ INVALID_CLIENTS = {
     "subprocess": (3, "import subprocess\ndef work(client, me):\n    subprocess.run(['true'])"),
     "second client": (
         4,
-        "from kazoo.client import KazooClient\ndef work(client, me):\n    client.create('/x', ephemeral=True)\n"
-        "    KazooClient('127.0.0.1:PORT').start()",
+        (
+            "from kazoo.client import KazooClient\ndef work(client, me):\n    client.create('/x', ephemeral=True)\n"
+            "    KazooClient('127.0.0.1:PORT').start()"
+        ),
     ),
 }
 
