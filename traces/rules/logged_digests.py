@@ -14,6 +14,7 @@ from zabcheck.traces.event import (
     SyncReceived,
     UptodateReceived,
 )
+from zabcheck.traces.readers.logs.patterns import DIGEST_MISMATCH_MESSAGE
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.base import Rule
 
@@ -39,7 +40,8 @@ class LoggedDigestRule(Rule):
 
     A mismatch is repaired by a completed SNAP, an empty disk or a matching digest. A restart alone reloads the same
     tree. But every process logs its first mismatch, so a restarted follower that takes new transactions without one
-    is repaired.
+    is repaired. For the same reason, a mismatch in the digest of a fuzzy snapshot is transient if the transactions
+    after it match.
 
     A mismatch that the leader logs too shows a wrong digest rather than a different tree. Healthy leaders compute
     such digests when writes to the root and to its children are pipelined.
@@ -52,6 +54,8 @@ class LoggedDigestRule(Rule):
         self._snapshot_zxids: dict[int | None, int] = {}
         # The zxids at which a leader's tree did not match the digest that the leader had computed.
         self._miscomputed_zxids: set[int] = set()
+        # The servers whose current process logged a mismatch after a transaction.
+        self._txn_mismatches: set[int | None] = set()
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -72,12 +76,19 @@ class LoggedDigestRule(Rule):
         is_obsolete = event.zxid is not None and event.zxid <= self._snapshot_zxids.get(event.server, -1)
         if event.what == "digest mismatch" and not is_obsolete:
             earlier = self._mismatches.get(event.server)
-            self._mismatches[event.server] = _Mismatch(earlier.alarm if earlier else event, event.zxid)
-            if event.zxid is not None and self.context.roles.get(event.server).role == "leading":
+            role = self.context.roles.get(event.server).role
+            if DIGEST_MISMATCH_MESSAGE not in (event.text or ""):
+                self._txn_mismatches.add(event.server)
+            is_in_snapshot = role == "starting" and event.server not in self._txn_mismatches
+            self._mismatches[event.server] = _Mismatch(
+                earlier.alarm if earlier else event, event.zxid, has_restarted=is_in_snapshot
+            )
+            if event.zxid is not None and role == "leading":
                 self._miscomputed_zxids.add(event.zxid)
 
     def _on_started(self, event: Started) -> None:
         self._snapshot_zxids.pop(event.server, None)
+        self._txn_mismatches.discard(event.server)
         if mismatch := self._mismatches.get(event.server):
             mismatch.has_restarted, mismatch.is_receiving_snapshot = True, False
 

@@ -76,6 +76,25 @@ def find_empty_quorum(histories: Mapping[int, DiskHistory], members: RecordedEns
     return empty if has_data and members.is_quorum(frozenset(empty) & frozenset(members.voters)) else {}
 
 
+def find_detached_quorum(histories: Mapping[int, DiskHistory], members: RecordedEnsemble) -> frozenset[int]:
+    """Return a quorum of directories that end before another's log starts, in an earlier epoch; else an empty set.
+
+    Such directories are much older copies, or were wiped and began a new history. The disks cannot show which.
+    """
+    for ahead in histories.values():
+        detached = frozenset(
+            sid
+            for sid, history in histories.items()
+            if ahead.contiguous_ranges
+            and history.epoch_files
+            and 0 < (history.epoch_files.accepted or 0) < ahead.last_zxid >> 32
+            and history.last_zxid + 1 < ahead.contiguous_ranges[0][0].zxid
+        )
+        if members.is_quorum(detached & frozenset(members.voters)):
+            return detached
+    return frozenset()
+
+
 def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:
     """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
     for activity, reason, *_ in reversed(status.errors if status else {}):

@@ -67,7 +67,7 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.disk_replacement import DiskReplacementTracker
 from zabcheck.traces.rules.incident_builder import build_incident
 from zabcheck.traces.rules.log_completeness import STEP_EVENTS
-from zabcheck.traces.rules.only_copy import find_empty_quorum, find_only_copy_on_disk
+from zabcheck.traces.rules.only_copy import find_detached_quorum, find_empty_quorum, find_only_copy_on_disk
 from zabcheck.traces.rules.server_state import ServerStatus
 
 if TYPE_CHECKING:
@@ -460,7 +460,10 @@ class ServerStatusRule(Rule):
         histories = self._disk_rule.get_final_histories()
         if not (incident and incident.loss) and (holders := find_only_copy_on_disk(histories, self.members)):
             yield Problem(ProblemKind.ONLY_COPY, holders)
-        elif incident is None and (empty := find_empty_quorum(histories, self.members)):
+        elif incident is None and (
+            empty := find_empty_quorum(histories, self.members)
+            or find_detached_quorum(histories, self.members)
+        ):
             # A wiped quorum can reuse the epoch. Without logs, that looks like directories copied before any write.
             yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sorted(empty)))
         if incident is None:
