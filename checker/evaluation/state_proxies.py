@@ -295,7 +295,8 @@ class FixedMapNode(SchemaNode):
         """Raise `ContractError` unless ``value`` is a mapping with the same keys."""
         if not isinstance(value, Mapping):
             self.reject_value(value, "a dict with the same keys")
-        if value.__class__ is not dict and not has_same_class(value, self.template):
+        is_plain = value.__class__ is dict or isinstance(value, NestedFixedKeyDict)
+        if not is_plain and not has_same_class(value, self.template):
             self.reject_value(value, _describe_dict(self.template))
         keys = self.fields or self.children
         if mismatched := [

@@ -12,6 +12,7 @@ ignores signals, so readers bound the size of such calls, and RLIMIT_DATA bounds
 from __future__ import annotations
 
 import _thread
+import gc
 import math
 import os
 import resource
@@ -210,9 +211,13 @@ def _iter_frames(frame: FrameType | None) -> Iterator[tuple[FrameType, str]]:
 
 
 def _is_preemptible(frame: FrameType | None) -> bool:
-    """Return false in this module, and during the import of any of zabcheck's, which could not be imported again."""
+    """Return false in this module, and during the import of any of zabcheck's, which could not be imported again.
+
+    Also return false in a callback of the garbage collector, whose exceptions Python discards.
+    """
+    callbacks = {getattr(callback, "__code__", None) for callback in gc.callbacks}
     return (frame is None or frame.f_globals is not globals()) and not any(
-        caller.f_code.co_name == "<module>" and module.startswith("zabcheck.")
+        caller.f_code in callbacks or (caller.f_code.co_name == "<module>" and module.startswith("zabcheck."))
         for caller, module in _iter_frames(frame)
     )
 
