@@ -6,7 +6,7 @@ import dis
 import gc
 import itertools
 from collections.abc import Iterator
-from functools import partial
+from functools import lru_cache, partial
 from types import CodeType, FunctionType, MethodType
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -100,7 +100,7 @@ def _list_references(name: str, value: Any, module: str | None) -> Iterable[tupl
         return [(f"{value.__name__}.{key}", item) for key, item in vars(value).items()]
     code, namespace = value.__code__, value.__globals__
     cells = zip(code.co_freevars, value.__closure__ or (), strict=True)
-    names = list(_list_names(code))
+    names = _list_names(code)
     variables = [
         (key, namespace[key]) for opname, key in names if opname == "LOAD_GLOBAL" and key in namespace
     ]
@@ -118,9 +118,11 @@ def _list_references(name: str, value: Any, module: str | None) -> Iterable[tupl
     ]
 
 
-def _list_names(code: CodeType) -> Iterator[tuple[str, str]]:
-    """Yield each instruction that uses a global or an attribute, with that name. Nested functions are included."""
-    yield from ((i.opname, i.argval) for i in dis.get_instructions(code) if i.opcode in dis.hasname)
+@lru_cache(4096)  # every declaration scans the functions that it shares with the others
+def _list_names(code: CodeType) -> tuple[tuple[str, str], ...]:
+    """Return each instruction that uses a global or an attribute, with that name. Nested functions are included."""
+    names = [(i.opname, i.argval) for i in dis.get_instructions(code) if i.opcode in dis.hasname]
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _list_names(constant)
+            names += _list_names(constant)
+    return tuple(dict.fromkeys(names))
