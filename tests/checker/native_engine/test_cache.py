@@ -251,7 +251,7 @@ from zabcheck.model_loader import load_model
 LIMIT = 2
 def work(client, me):
     client.create("/" + me)
-    assert len(client.get_children("/")) <= LIMIT
+    assert len({*client.get_children("/")} - {"zookeeper"}) <= LIMIT
 model = load_model(work)
 """
     model, bounds = load_source(source), {"clients": 2, "losses": 0, "expiries": 0}
