@@ -156,6 +156,7 @@ class State:
     peers: dict[int, Peer] = make(dict, {1: Peer(), 2: Peer()})
     named: dict[int, Named] = make(dict, {1: Named("a", 1), 2: Named("a", 2)})
     flags: dict[int, bool] = make(dict, {1: True, 2: False})
+    links: dict[int, dict[int, Entry]] = make(dict, {1: {1: Entry(1)}, 2: {1: Entry(2)}})
     ranked: Ranked = make(Ranked)
     clamped: Clamped = make(Clamped)
     hidden: Hidden = make(Hidden)
@@ -234,6 +235,7 @@ def run_plain(code: str, directory: Path) -> set[str]:
 
 
 REFERENCES = (
+    "s.links[1], s.links[2] = s.links[2], s.links[1]; return s.links[1][1].x, s.links[2][1].x",
     "old = s.r.get(1); s.r[1] = Entry(9); return old.x, s.r[1].x",
     "old = s.r[1]; del s.r[1]; old.x += 1; s.r[1] = Entry(7); return old.x, s.r[1].x",
     "moved = s.r.pop(2); moved.x += 5; s.e[0] = moved; return s.e[0].x, s.r.pop(2, None)",
