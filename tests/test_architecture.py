@@ -36,7 +36,7 @@ LAYERS = {
         "errors replication status_lines drop_log security_settings | clients | configuration peer_configuration"
         " | disk | wire | tracing | quorum | local | *"
     ),
-    "zabcheck.conformance": "* | in_process | recipes | apache",
+    "zabcheck.conformance": "* | in_process | recipes | apache | builds",
     "zabcheck.reports": (
         "files | text | property_aliases json_keys | json | tty | ci_formats | diagram | commands | explorer | *"
     ),

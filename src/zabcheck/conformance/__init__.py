@@ -4,8 +4,10 @@ A *run* is a sequence of model steps (its *path*) with the states before and aft
 step after which the implementation differs from the model. Three independent harnesses share the types in `result`:
 
 - `in_process` drives the reference server's storage and wire code, without sockets or clocks.
-- `apache` drives unmodified Apache ZooKeeper JVMs through the Java debugger.
+- `apache` drives Apache ZooKeeper JVMs through the Java debugger.
 - `recipes` drives kazoo clients against a live ensemble.
+
+`builds` uses the `apache` harness to test a ZooKeeper build for known bugs.
 
 May import ``checker``, ``model``, ``formats``, ``traces``, ``implementation``, kazoo and platformdirs.
 """

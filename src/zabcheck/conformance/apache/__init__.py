@@ -1,4 +1,4 @@
-"""Deterministic replay of model runs on unmodified Apache ZooKeeper servers.
+"""Deterministic replay of model runs on Apache ZooKeeper servers.
 
 No jar is patched. A debugger sets breakpoints at the methods where one model step ends and the next begins, and
 suspends only the thread that hits one. Resuming that thread until its next breakpoint executes one model step. A *hit*

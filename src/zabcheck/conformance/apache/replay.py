@@ -1,4 +1,4 @@
-"""Replays a model run on unmodified Apache ZooKeeper servers, comparing them with the model after every step."""
+"""Replays a model run on Apache ZooKeeper servers, comparing them with the model after every step."""
 
 from __future__ import annotations
 
