@@ -1,19 +1,37 @@
-"""Runs unmodified Apache ZooKeeper servers as a `LocalEnsemble`, with the same layout and fault injection."""
+"""Runs Apache ZooKeeper servers as a `LocalEnsemble`, with the same layout and fault injection."""
 
 from __future__ import annotations
 
+import json
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
-from zipfile import ZipFile, is_zipfile
+from xml.sax.saxutils import escape
 
 from zabcheck.checker import UsageError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
+from zabcheck.implementation.local.jars import MAIN_CLASS_ENTRY, build_classpath, detect_release
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+__all__ = [
+    "DEBIAN_JAR_DIR",
+    "EXTRA_SETTINGS",
+    "LOG4J_PROPERTIES",
+    "MAIN_CLASS_ENTRY",
+    "ApacheEnsemble",
+    "build_classpath",
+    "build_java_command",
+    "describe_missing_class",
+    "detect_release",
+    "ensemble_of",
+    "find_installed_jar_dir",
+    "prepare_server_command",
+]
 
 LOG4J_PROPERTIES = """\
 log4j.rootLogger=INFO, FILE
@@ -22,17 +40,40 @@ log4j.appender.FILE.File=zookeeper.log
 log4j.appender.FILE.layout=org.apache.log4j.PatternLayout
 log4j.appender.FILE.layout.ConversionPattern=%d{ISO8601} - %-5p [%t:%C{1}@%L] - %m%n
 """
+# Apache's releases use Logback since 3.8.0.
+LOGBACK_XML = """\
+<configuration>
+  <appender name="FILE" class="ch.qos.logback.core.FileAppender">
+    <file>zookeeper.log</file>
+    <encoder><pattern>%d{ISO8601} - %-5p [%t:%C{0}@%L] - %m%n</pattern></encoder>
+  </appender>
+  <root level="INFO"><appender-ref ref="FILE"/></root>
+</configuration>
+"""
+# The server's dependencies, by Java package.
+LIBRARIES = {
+    "org.apache.jute.": "zookeeper-jute",
+    "org.apache.zookeeper.data.": "zookeeper-jute",
+    "org.apache.zookeeper.proto.": "zookeeper-jute",
+    "org.apache.zookeeper.txn.": "zookeeper-jute",
+    "org.apache.commons.io.": "commons-io",
+    "org.slf4j.": "slf4j-api",
+    "org.xerial.snappy.": "snappy-java",
+    "com.codahale.metrics.": "metrics-core",
+    "io.netty.": "Netty",
+}
+JAVA_EXCEPTION = re.compile(r"\b(?:[a-z]\w*\.)+[\w$]+(?:Error|Exception)\b.*")
 DEBIAN_JAR_DIR = Path("/usr/share/java")
-MAIN_CLASS_ENTRY = "org/apache/zookeeper/server/quorum/QuorumPeerMain.class"
 EXTRA_SETTINGS = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 
 
 def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Path]) -> list[str]:
-    """Return the command line that runs ``QuorumPeerMain``. ``conf_dir`` must contain ``log4j.properties``."""
+    """Return the command line that runs ``QuorumPeerMain``. ``conf_dir`` holds the logging configuration."""
     java = ["java", "-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
     options = ["-Djava.net.preferIPv4Stack=true", "-Dzookeeper.preAllocSize=64"]
     options += [
         f"-Dlog4j.configuration=file:{conf_dir}/log4j.properties",
+        f"-Dlogback.configurationFile={conf_dir}/logback.xml",
         "-Dzookeeper.jmx.log4j.disable=true",
     ]
     options += ["-Dlog4j1.compatibility=true"]  # lets log4j 2 read a log4j 1 configuration
@@ -48,11 +89,15 @@ def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Pat
 
 
 def prepare_server_command(home: Path, jars: Sequence[str | Path]) -> list[str]:
-    """Write a log4j configuration that logs to ``home/zookeeper.log``; return the command to run ``home/zoo.cfg``."""
+    """Configure logging to ``home/zookeeper.log``; return the command to run ``home/zoo.cfg``."""
     home = home.resolve()
     (home / "conf").mkdir(exist_ok=True)
-    logging = LOG4J_PROPERTIES.replace("zookeeper.log", str(home / "zookeeper.log"))
-    (home / "conf" / "log4j.properties").write_text(logging, encoding="utf-8")
+    log = str(home / "zookeeper.log")
+    for name, template, quoted in (
+        ("log4j.properties", LOG4J_PROPERTIES, json.dumps(log)[1:-1]),  # properties have JSON's escapes
+        ("logback.xml", LOGBACK_XML, escape(log)),
+    ):
+        (home / "conf" / name).write_text(template.replace("zookeeper.log", quoted), encoding="utf-8")
     return build_java_command(str(home / "conf"), str(home / "zoo.cfg"), jars)
 
 
@@ -67,30 +112,14 @@ def find_installed_jar_dir() -> Path:
     return DEBIAN_JAR_DIR
 
 
-def detect_release(jar_dir: Path) -> str:
-    """Return the ZooKeeper version of the server jar in ``jar_dir``; raise `UsageError` if there is none."""
-    if not jar_dir.is_dir():
-        raise UsageError(
-            f"{jar_dir} is not a directory",
-            hint="pass the directory with the jar files of a ZooKeeper release",
-        )
-    for jar in sorted(jar_dir.glob("zookeeper-3*.jar")):
-        if is_zipfile(jar) and MAIN_CLASS_ENTRY in ZipFile(jar).namelist():
-            return jar.stem.removeprefix("zookeeper-")
-    raise UsageError(
-        f"no ZooKeeper server jar (zookeeper-3.*.jar) found in {jar_dir}",
-        hint="pass the lib directory of a binary release",
-    )
-
-
-def build_classpath(jar_dir: Path) -> list[Path]:
-    """Return the class path entries for a server whose jars are in ``jar_dir``.
-
-    Debian's directory also holds unrelated jars, so there only the logging jars and ``zookeeper.jar`` are used; the
-    latter names its own dependencies.
-    """
-    debian = [jar_dir / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
-    return debian if all(jar.exists() for jar in debian) else [jar_dir / "*"]
+def describe_missing_class(output: str) -> str:
+    """Name the first class that a JVM could not find, given its output or log; empty if there is none."""
+    missing = re.search(r"NoClassDefFoundError: ([\w/$]+)$", output, re.MULTILINE)
+    if not missing:
+        return ""
+    name = missing[1].replace("/", ".")
+    library = next((jar for package, jar in LIBRARIES.items() if name.startswith(package)), None)
+    return f"no jar contains the class {name}" + (f", which is part of {library}" if library else "")
 
 
 class ApacheEnsemble(LocalEnsemble):
@@ -103,12 +132,20 @@ class ApacheEnsemble(LocalEnsemble):
                 "Apache ZooKeeper requires java, which is not on the PATH",
                 hint="run `apt-get install default-jre-headless`",
             )
-        self._jars = jars
+        self._classpath = build_classpath(jars)
         super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))
 
     def command(self, sid: int) -> list[str]:
-        """Write the server's log4j configuration and return its Java command line."""
-        return prepare_server_command(self.layout.home(sid), build_classpath(self._jars))
+        """Write the server's logging configuration and return its Java command line."""
+        return prepare_server_command(self.layout.home(sid), self._classpath)
+
+    def _describe_exit(self, sid: int, status: int) -> str:
+        """Return why a server exited. A stack trace ends with a frame, so its last line explains nothing."""
+        output = "\n".join(self._read_output(sid)) if status > 0 else ""
+        causes = JAVA_EXCEPTION.findall(output)
+        return describe_missing_class(output) or (
+            causes[-1] if causes else super()._describe_exit(sid, status)
+        )
 
 
 def ensemble_of(folder: Path, servers: int, jars: str | None) -> LocalEnsemble:

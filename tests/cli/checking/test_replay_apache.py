@@ -1,4 +1,4 @@
-"""``zabcheck replay --on apache`` and ``zabcheck conform`` on unmodified Apache ZooKeeper servers."""
+"""``zabcheck replay --on apache`` and ``zabcheck conform`` on Apache ZooKeeper servers."""
 
 from __future__ import annotations
 

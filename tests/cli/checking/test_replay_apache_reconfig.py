@@ -1,4 +1,4 @@
-"""Reproduces the reconfig findings of docs/found/zookeeper-reconfig.md on unmodified Apache ZooKeeper."""
+"""Reproduces the reconfig findings of docs/found/zookeeper-reconfig.md on Apache ZooKeeper."""
 
 from __future__ import annotations
 
