@@ -60,6 +60,10 @@ ADVICE_TEMPLATES = {
     AdviceKind.PRESERVE_SPLIT_BRAIN: (
         "stop the clients and back up all data directories; each side may have writes that the other lacks"
     ),
+    AdviceKind.CHECK_STANDALONE_SERVER: (
+        "stop the clients and back up all data directories, because each side may have writes that the other "
+        "lacks; then check why the configuration of the standalone server lists no other server"
+    ),
     AdviceKind.RAISE_MAX_BUFFER: (
         "restart {server} with the -Djute.maxbuffer of the other servers, which must exceed {length}; "
         "keep its data"

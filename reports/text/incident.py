@@ -175,7 +175,7 @@ def _describe_leadership(incident: Incident) -> Iterator[str]:
         for sid, time in incident.parted:
             yield f"server {sid} disconnected{_format_time_clause('at', time)} and did not rejoin"
         if incident.absent:
-            yield f"{name_servers(incident.absent, incident)} last served under an earlier leader"
+            yield f"no evidence that {name_servers(incident.absent, incident)} joined this leader"
     elif not incident.is_outage:
         yield "leader unknown"
     elif incident.anonymous in incident.voters and len(incident.voters) > 1:
@@ -289,7 +289,7 @@ def _describe_error_group(group: list[ReportedError], incident: Incident) -> str
 
 
 def _describe_unreachable_peers(group: list[ReportedError], incident: Incident) -> str:
-    """Return ``server 1 cannot connect to servers 2 and 3, nor server 2 to server 3``."""
+    """Return ``server 1 cannot connect to servers 2 and 3; server 2 cannot connect to server 3``."""
     servers = sorted({error.server for error in group})
     if {(error.server, error.to) for error in group} == set(permutations(servers, 2)):
         return f"{format_servers(servers)} cannot connect to each other"
@@ -300,6 +300,5 @@ def _describe_unreachable_peers(group: list[ReportedError], incident: Incident) 
         peers = (
             format_servers(sids) if sids else join_with_and(sorted({str(error.address) for error in errors}))
         )
-        subject = name_server(server, incident)
-        clauses.append(f"nor {subject} to {peers}" if clauses else f"{subject} cannot connect to {peers}")
-    return ", ".join(clauses)
+        clauses.append(f"{name_server(server, incident)} cannot connect to {peers}")
+    return "; ".join(clauses)

@@ -44,7 +44,6 @@ DAMAGED_DATA_PATTERN = (
 )
 # At most 8 digits: a length of 100 MB or more, like a negative one, is more likely a corrupt file.
 RECORD_LENGTH_PATTERN = "Unreasonable length = ([0-9]{1,8})(?![0-9])"
-SPLIT_BRAIN_KINDS = (ProblemKind.TWO_LEADERS, ProblemKind.STANDALONE_BESIDE_ENSEMBLE)
 
 # In order of priority.
 REMEDIES = (
@@ -107,8 +106,11 @@ def _recommend_backup(outcome: Outcome) -> Advice | None:
     for problem in outcome.problems:
         if problem.kind is ProblemKind.ONLY_COPY:
             return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=problem.servers)
+    kinds = {problem.kind for problem in outcome.problems}
+    if ProblemKind.STANDALONE_BESIDE_ENSEMBLE in kinds:
+        return Advice(AdviceKind.CHECK_STANDALONE_SERVER)
     reports = outcome.server_reports
-    if (reports and reports.is_split_brain) or any(p.kind in SPLIT_BRAIN_KINDS for p in outcome.problems):
+    if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
         return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
     if outcome.status is Status.DATA_LOSS:
         return Advice(AdviceKind.COPY_DATA_DIRECTORIES)

@@ -34,6 +34,7 @@ class AdviceKind(Enum):
     CHECK_TLS = auto()
     FIX_JAAS_FILE = auto()
     FIX_DATA_DIRECTORY_SETTINGS = auto()
+    CHECK_STANDALONE_SERVER = auto()
 
 
 # Backups and diagnostic steps. Every other kind changes a server, and has a test on real servers.
@@ -53,6 +54,7 @@ READ_ONLY_ADVICE = frozenset(
         AdviceKind.CHECK_NETWORK,
         AdviceKind.RAISE_INIT_LIMIT,
         AdviceKind.CHECK_TLS,
+        AdviceKind.CHECK_STANDALONE_SERVER,
     }
 )
 

@@ -14,6 +14,7 @@ from tests.traces.outages import ServerLog, save, serving
 from tests.traces.zookeeper_files import log_of, snapshot
 from zabcheck import validate
 from zabcheck.cli.main import main
+from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import SplitBrain, UnaccountedServer, UnknownStateReason
 from zabcheck.traces.results.status import ProblemKind, Status
 
@@ -258,6 +259,7 @@ def test_names_a_standalone_server_beside_the_ensemble(
     )
     assert main(["validate", str(save(logs, tmp_path / "logs"))]) == 1
     assert "split brain: server 1 runs standalone" in " ".join(capsys.readouterr().out.split())
+    assert validate(tmp_path / "logs").incident.advice == Advice(AdviceKind.CHECK_STANDALONE_SERVER)
 
 
 def start_empty_quorum() -> Logs:
