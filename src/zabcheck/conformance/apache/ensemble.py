@@ -16,7 +16,7 @@ from zabcheck.conformance.apache.election_steps import make_election_breakpoints
 from zabcheck.conformance.apache.host_aliases import AliasedLayout
 from zabcheck.conformance.apache.jdwp import DebuggerError
 from zabcheck.conformance.apache.reaper import OrphanReaper
-from zabcheck.conformance.apache.server import DebuggedServer
+from zabcheck.conformance.apache.server import DebuggedServer, start_wall_timer
 from zabcheck.conformance.in_process.client import HISTORY_FILE
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.wire.election_messages import encode_initial_message
@@ -28,7 +28,7 @@ from zabcheck.model.zookeeper.ensemble import make_initial_configuration
 from zabcheck.traces.readers.logs.patterns import DEBUGGER_ROUND_MESSAGE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Callable, Collection, Iterator
     from pathlib import Path
 
     from zabcheck.implementation.local.ensemble import ServerState
@@ -123,7 +123,7 @@ class DebuggedEnsemble:
             settings=SETTINGS + (reconfig_settings if scope.reconfigurations else ()),
             capture=folder / "peer-traffic.pcap",
         )
-        self._processes = DebuggableProcesses(layout, jars, sends_log=sends_log)
+        self.processes = DebuggableProcesses(layout, jars, sends_log=sends_log)
         for sid in scope.sids if scope.reconfigurations else ():
             self.aliased_layout.write_configuration(sid, make_initial_configuration(scope, sid))
         self._reaper = OrphanReaper(folder)
@@ -134,7 +134,11 @@ class DebuggedEnsemble:
     @property
     def aliased_layout(self) -> AliasedLayout:
         """The layout as an `AliasedLayout`. Valid only if the scope has reconfigurations."""
-        return cast("AliasedLayout", self._processes.layout)
+        return cast("AliasedLayout", self.processes.layout)
+
+    def start_timer(self, seconds: float) -> Callable[[], bool]:
+        """Start the timer that limits one wait for a server, and return a function that tells whether it expired."""
+        return start_wall_timer(seconds)
 
     def start(self, *sids: int) -> None:
         """Start servers, attach debuggers, and wait until each server is suspended before its first election."""
@@ -147,24 +151,25 @@ class DebuggedEnsemble:
             else None
         )
         for sid in sids:
-            port = self._processes.debug_ports[sid]
+            port = self.processes.debug_ports[sid]
             try:
                 self.servers[sid] = DebuggedServer(
                     sid,
                     port,
-                    lambda sid=sid: self._processes.is_running(sid),  # type: ignore[misc]
+                    lambda sid=sid: self.processes.is_running(sid),  # type: ignore[misc]
                     extra_breakpoints,
+                    self.start_timer,
                 )
             except DebuggerError as error:
-                reason = self._processes.ended().get(sid, str(error))
+                reason = self.processes.ended().get(sid, str(error))
                 raise ServerError(f"server {sid} did not start: {reason}") from error
         for sid in sids:
             self.servers[sid].await_startup()
 
     def _start_processes(self, *sids: int) -> None:
         """Launch the JVMs, raising `ServerError` if one exits immediately."""
-        self._processes.start(*sids)
-        if ended := self._processes.ended():
+        self.processes.start(*sids)
+        if ended := self.processes.ended():
             raise ServerError(
                 "; ".join(f"server {sid} did not start: {reason}" for sid, reason in ended.items())
             )
@@ -174,12 +179,12 @@ class DebuggedEnsemble:
         if shutil.disk_usage(self.folder).free < MIN_FREE_BYTES:
             raise ServerError(f"no space left in {self.folder.parent}")
         for sid, server in self.servers.items():
-            if server.vm.has_ended and (reason := self._processes.describe_kill_signal(sid)):
+            if server.vm.has_ended and (reason := self.processes.describe_kill_signal(sid)):
                 raise ServerError(f"server {sid}: {reason}")
 
     def kill(self, sid: int) -> None:
         """Kill a server with SIGKILL and close its debugger connection."""
-        self._processes.kill(sid)
+        self.processes.kill(sid)
         self.servers.pop(sid).vm.close()
 
     def set_election_round(self, sid: int, round_: int) -> None:
@@ -190,7 +195,7 @@ class DebuggedEnsemble:
         server = self.servers[sid]
         server.vm.write_field(server.vm.read_field(server.peer, "electionAlg.logicalclock"), "value", round_)
         now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S,%f}"[:-3]
-        with (self._processes.layout.home(sid) / "zookeeper.log").open("a", encoding="utf-8") as log:
+        with (self.processes.layout.home(sid) / "zookeeper.log").open("a", encoding="utf-8") as log:
             print(
                 f"{now} - INFO  [debugger:FastLeaderElection@0] - {DEBUGGER_ROUND_MESSAGE}{round_ + 1}",
                 file=log,
@@ -200,27 +205,27 @@ class DebuggedEnsemble:
         """Cut every link between the servers in ``inside`` and the other running servers."""
         for one in inside:
             for other in self.servers.keys() - set(inside):
-                self._processes.cut(one, other)
+                self.processes.cut(one, other)
 
     def cut_pairwise(self, sids: Collection[int]) -> None:
         """Cut every link among ``sids``."""
         for pair in combinations(sids, 2):
-            self._processes.cut(*pair)
+            self.processes.cut(*pair)
 
     def heal_pairwise(self, sids: Collection[int]) -> None:
         """Restore every link among ``sids``."""
         for pair in combinations(sids, 2):
-            self._processes.heal(*pair)
+            self.processes.heal(*pair)
 
     def cut(self, one: int, other: int) -> None:
         """Partition two servers. Their quorum connection is reset; their votes are delayed until the link heals."""
         self._partitioned.add((one, other))
         self.reset(one, other)
-        self._processes.cut(one, other)
+        self.processes.cut(one, other)
 
     def reset(self, one: int, other: int) -> None:
         """Reset the quorum connection between two servers, leaving their election connection intact."""
-        self._processes.reset(one, other, votes=False)
+        self.processes.reset(one, other, votes=False)
 
     def reconnect_for_votes(self, one: int, other: int) -> None:
         """Repeat the lower server's election handshake, so that the higher server opens a new connection to it.
@@ -229,7 +234,7 @@ class DebuggedEnsemble:
         a queued vote would never leave. On the new connection each server sends its queued vote, or else its last one.
         """
         lower, higher = sorted((one, other))
-        proxies = {route.sid: route.proxy for route in self._processes.layout.routes()}
+        proxies = {route.sid: route.proxy for route in self.processes.layout.routes()}
         source, target = proxies[lower], proxies[higher]
         with socket.create_connection((target.host, target.election_port)) as connection:
             connection.sendall(encode_initial_message(lower, source.host, source.election_port))
@@ -237,9 +242,14 @@ class DebuggedEnsemble:
     def heal(self, *pair: int) -> None:
         """End the partition of ``pair``, if given, and restore all links except those partitioned by `cut`."""
         self._partitioned -= {pair}
-        self._processes.heal()
+        self.processes.heal()
         for one, other in self._partitioned:
-            self._processes.cut(one, other)
+            self.processes.cut(one, other)
+
+    def heal_all(self) -> None:
+        """End all partitions."""
+        self._partitioned.clear()
+        self.heal()
 
     def release_and_verify(self, pending_leaders: Collection[int]) -> list[str]:
         """Detach the debuggers, heal and restart everything, and describe the fate of each write and server.
@@ -248,18 +258,18 @@ class DebuggedEnsemble:
         """
         for server in map(self.servers.__getitem__, pending_leaders):
             server.vm.interrupt(server.main_thread)
-        self._processes.heal()
+        self.processes.heal()
         for server in self.servers.values():
             server.vm.close()
-        self._processes.is_detached = True
+        self.processes.is_detached = True
         # Let the running servers settle first: a restarted one could bring back a change that they lack.
         if self.scope.reconfigurations:
             with suppress(ServerError):
-                self._processes.settle(LEADER_TIMEOUT / 4)
-        self._processes.start()
+                self.processes.settle(LEADER_TIMEOUT / 4)
+        self.processes.start()
         with suppress(ServerError):  # failing to elect a leader is an outcome to report
-            self._processes.settle(LEADER_TIMEOUT / 4 if self.scope.reconfigurations else LEADER_TIMEOUT)
-        states = self._processes.states()
+            self.processes.settle(LEADER_TIMEOUT / 4 if self.scope.reconfigurations else LEADER_TIMEOUT)
+        states = self.processes.states()
         return [
             *self.writer.verify_writes([state.sid for state in states if state.role]),
             *self._describe_final_states(states),
@@ -288,6 +298,8 @@ class DebuggedEnsemble:
         """Kill all servers and close the clients."""
         for sid in list(self.servers):
             self.kill(sid)
-        self._processes.stop()
+        for sid in self.processes.pids:  # a JVM that still waits for its debugger ignores SIGTERM
+            self.processes.kill(sid)
+        self.processes.stop()
         self._reaper.close()
         self.writer.close()

@@ -70,6 +70,7 @@ class JdwpCommand(Enum):
     ARRAY_LENGTH = (13, 1)
     GET_ARRAY_VALUES = (13, 2)
     SET_EVENT_REQUEST = (15, 1)
+    CLEAR_ALL_BREAKPOINTS = (15, 3)
     GET_FRAME_VALUES = (16, 1)
     THIS_OBJECT = (16, 3)
 
@@ -189,6 +190,7 @@ class JdwpClient:
         # Notified when a thread is suspended at a breakpoint or the JVM exits.
         self.changed = threading.Condition()
         self.has_ended = False
+        self._is_released = False
         # The first error raised while handling an event.
         self.failure = ""
         self._has_started = threading.Event()
@@ -249,6 +251,15 @@ class JdwpClient:
         ).read_tagged_value()
         self._request(JdwpCommand.STOP_THREAD, struct.pack(">QQ", hit.thread, error))
         self.resume(hit)
+
+    def release(self) -> None:
+        """Clear all breakpoints and resume all threads, but stay attached."""
+        with self.changed:
+            self._is_released = True
+            hits = [hit for point in set(self._breakpoints.values()) for hit in point.hits]
+        self._request(JdwpCommand.CLEAR_ALL_BREAKPOINTS)
+        for hit in hits:
+            self.resume(hit)
 
     def close(self) -> None:
         """Detach from the JVM, which clears all breakpoints and resumes all threads."""
@@ -526,12 +537,13 @@ class JdwpClient:
         """Record a hit if the thread matches the breakpoint's pattern and condition; otherwise resume the thread."""
         name = self._request(JdwpCommand.THREAD_NAME, struct.pack(">Q", thread)).read_string()
         hit = BreakpointHit(self, thread, name, point)
-        if re.search(point.thread_pattern, name) and point.condition(hit):
+        if not self._is_released and re.search(point.thread_pattern, name) and point.condition(hit):
             with self.changed:
-                point.hits.append(hit)
-                self.changed.notify_all()
-        else:
-            self._resume_thread(thread)
+                if not self._is_released:  # `release` may have run during the condition
+                    point.hits.append(hit)
+                    self.changed.notify_all()
+                    return
+        self._resume_thread(thread)
 
 
 def _connect(host: str, port: int, is_running: Callable[[], bool]) -> socket.socket:

@@ -75,7 +75,7 @@ def replay_on_apache(
         )
     run = prepend_startup(evaluator, path, states)
     path, states = run.path, run.states
-    _write_initial_disks(scope, folder, run.disks)
+    write_initial_disks(scope, folder, run.disks)
     ensemble = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
     steps, clients = 0, list[str]()
     divergence: Divergence | None
@@ -141,7 +141,7 @@ def _list_pending_leaders(state: ModelState) -> Iterator[int]:
             yield sid
 
 
-def _write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -> None:
+def write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -> None:
     """Write the initial data directories with the in-process ensemble.
 
     Its recordings are deleted, because the validator would read them instead of Apache ZooKeeper's logs.
@@ -170,13 +170,13 @@ def _await_agreement(
     """Poll until all servers except the ``lagging`` ones match ``state``. On timeout, return the first mismatch."""
     deadline = time.monotonic() + CONVERGENCE_TIMEOUT
     while True:
-        mismatch = next(_compare_servers(evaluator.load_proxy(state), ensemble, lagging), None)
+        mismatch = next(compare_servers(evaluator.load_proxy(state), ensemble, lagging), None)
         if not mismatch or time.monotonic() > deadline:
             return mismatch
         time.sleep(0.02)
 
 
-def _compare_servers(
+def compare_servers(
     expected: ModelState, ensemble: DebuggedEnsemble, lagging: Container[int]
 ) -> Iterator[Divergence]:
     """Yield the current mismatches. A file that is unreadable because a server is changing it counts as one."""

@@ -27,6 +27,12 @@ LEARNER_PACKETS = HANDSHAKE_PACKETS | {"ACKEPOCH", "ACK"}
 IGNORED_PACKETS = {"PING", "REVALIDATE", "SYNC", ""}
 
 
+def start_wall_timer(seconds: float) -> Callable[[], bool]:
+    """Return a function that tells whether ``seconds`` have passed."""
+    deadline = time.monotonic() + seconds
+    return lambda: time.monotonic() > deadline
+
+
 class StepFailedError(Exception):
     """A real server did not execute a model step, usually because no thread reached the expected breakpoint."""
 
@@ -48,8 +54,10 @@ class DebuggedServer:
         port: int,
         is_running: Callable[[], bool],
         extra_breakpoints: Callable[[DebuggedServer], dict[str, Breakpoint]] | None,
+        start_timer: Callable[[float], Callable[[], bool]] = start_wall_timer,
     ) -> None:
         self.sid, self.will_lead = sid, False
+        self._start_timer = start_timer
         self.vm = vm = JdwpClient("127.0.0.1", port, is_running)
         # Learner sid by ``LearnerHandler`` object id; 0 for a handler that has been replaced.
         self.learner_by_handler: dict[int, int] = {}
@@ -262,7 +270,7 @@ class DebuggedServer:
         Raises:
             StepFailedError: The timeout expired, the JVM exited, or the debugger failed.
         """
-        deadline = time.monotonic() + timeout
+        has_expired = self._start_timer(timeout)
         while not (result := condition()):
             if self.vm.has_ended:
                 raise StepFailedError(Divergence(DivergenceKind.SERVER_EXITED, f"server {self.sid} exited"))
@@ -273,7 +281,7 @@ class DebuggedServer:
                         f"debugger error on server {self.sid}: {self.vm.failure}",
                     )
                 )
-            if time.monotonic() > deadline:
+            if has_expired():
                 raise StepFailedError(on_timeout())
             time.sleep(0.005)
         return result
@@ -288,6 +296,12 @@ class DebuggedServer:
     def fail_at(self, name: str, learner: int | None = None, kind: str | None = None) -> None:
         """Wait for a matching hit of the breakpoint ``name`` and make its method throw an ``IOException``."""
         self.vm.throw_io_exception(self.await_hit(name, learner, kind))
+
+    def release(self) -> None:
+        """Let the server run freely. The debugger stays attached, so that it can still simulate a timeout."""
+        if hit := self.find_hit("election"):
+            self.main_thread = hit.thread
+        self.vm.release()
 
     @property
     def suspended_summary(self) -> str:

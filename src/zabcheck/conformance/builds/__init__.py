@@ -7,6 +7,7 @@ The outcome is decided by a *judge*, from what clients, disks and the servers' l
 `result`      outcomes and evidence, as plain data
 `schedule`    loads the files in ``schedules/`` and replays them on the model
 `runner`      runs one schedule on a build
+`ensemble`    the servers and clients of one schedule
 `executor`    executes steps on servers that may behave differently from the model
 `activity`    detects that the servers have nothing left to do
 `inspection`  recovers the ensemble after a schedule and observes it
