@@ -7,6 +7,7 @@ archive that no longer matches the jars.
 from __future__ import annotations
 
 import shutil
+import subprocess
 import tempfile
 from hashlib import sha256
 from pathlib import Path
@@ -16,11 +17,14 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import ApacheEnsemble, build_classpath
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
+# Seconds for the servers to elect a leader, and for the leader to write the archive.
+DUMP_TIMEOUT = 120.0
+
 
 def list_archive_options(jars: Path) -> list[str]:
     """Return the JVM options that use the cached archive for ``jars``; empty if there is no archive."""
     archive = get_archive_path(jars)
-    return [f"-XX:SharedArchiveFile={archive}"] if archive.exists() else []
+    return [f"-XX:SharedArchiveFile={archive}"] if _is_complete(archive) else []
 
 
 def get_archive_path(jars: Path) -> Path:
@@ -39,7 +43,7 @@ def get_archive_path(jars: Path) -> Path:
 def ensure_archive(jars: Path) -> None:
     """Create the archive if it is missing, by starting two servers and having the leader dump its classes on exit."""
     archive = get_archive_path(jars)
-    if archive.exists():
+    if _is_complete(archive):
         return
     try:
         archive.parent.mkdir(parents=True, exist_ok=True)
@@ -49,13 +53,26 @@ def ensure_archive(jars: Path) -> None:
             try:
                 ensemble.start()
                 ensemble.require_started()
-                ensemble.settle()
+                ensemble.settle(DUMP_TIMEOUT)
+                ensemble.dump_archive()
             finally:
                 ensemble.stop()
                 reaper.close()
             _get_dump_path(Path(name)).replace(archive)
-    except (OSError, ServerError):
+    except (OSError, ServerError, subprocess.TimeoutExpired):
         return  # the archive is only an optimization
+
+
+def _is_complete(archive: Path) -> bool:
+    """Return whether the archive has its magic number, which the JVM writes last.
+
+    An incomplete archive is worse than none, because it also disables the JDK's default archive.
+    """
+    try:
+        with archive.open("rb") as file:
+            return any(file.read(4))
+    except OSError:
+        return False
 
 
 class _ArchivingEnsemble(ApacheEnsemble):
@@ -70,6 +87,12 @@ class _ArchivingEnsemble(ApacheEnsemble):
             else []
         )
         return [java, "-XX:+IgnoreUnrecognizedVMOptions", *dump_options, *rest]
+
+    def dump_archive(self) -> None:
+        """Stop the leader and wait for its archive. On a busy machine, `stop` would kill it first."""
+        leader = self._processes[self.layout.servers]
+        leader.terminate()
+        leader.wait(DUMP_TIMEOUT)
 
 
 def _get_dump_path(folder: Path) -> Path:

@@ -119,7 +119,7 @@ class ScheduleEnsemble(DebuggedEnsemble):
 
     def __init__(self, scope: Scope, folder: Path, jars: Path, poll: Callable[[], None]) -> None:
         super().__init__(scope, folder, jars, sends_log=True)
-        self.clock = IdleClock(lambda: self.processes.pids.values(), poll)
+        self.clock = IdleClock(lambda: list(self.processes.pids.values()), poll)
         self.writer = ScheduleClients(self.processes.layout.port, folder / HISTORY_FILE, self.clock)
         # Idle seconds to wait for a breakpoint.
         self.patience = LONG_WAIT
