@@ -1861,8 +1861,12 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.testing.kazoo.threads": (
         "zabcheck.testing.kazoo.scheduler",
         (
-            "Name=DeterministicUUID OURS=LIBRARY_PACKAGES Over=ReplayFinished Pictured=StateHashable "
-            "Refused=UnexplorableCode Thread=CooperativeThread line=locate_user_line place=locate_user_call "
+            "Condition=zabcheck.testing.kazoo.synchronization:Condition "
+            "Event=zabcheck.testing.kazoo.synchronization:Event Lock=zabcheck.testing.kazoo.synchronization:Lock "
+            "Name=DeterministicUUID OURS=zabcheck.testing.kazoo.source_lines:LIBRARY_PACKAGES Over=ReplayFinished "
+            "Pictured=StateHashable Queue=zabcheck.testing.kazoo.synchronization:Queue "
+            "RLock=zabcheck.testing.kazoo.synchronization:RLock Refused=UnexplorableCode Thread=CooperativeThread "
+            "line=locate_user_line place=zabcheck.testing.kazoo.source_lines:locate_user_call "
             "run_with=use_scheduler running=get_scheduler"
         ),
     ),

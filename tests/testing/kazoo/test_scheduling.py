@@ -232,6 +232,35 @@ def unlocks_after_inner_block(client: Any, me: str) -> None:
             client.delete("/lock")
 
 
+def expect_false(value: bool) -> None:  # noqa: FBT001
+    assert not value
+
+
+def make_spawner(spawn: Any) -> Any:
+    """Return a client that keeps a response only in the arguments of a thread that has not started."""
+
+    def work(client: Any, me: str) -> None:
+        if me == "c2":
+            client.create("/x")
+        else:
+            spawn(client, bool(client.exists("/x")))
+            client.exists("/y")
+
+    return work
+
+
+@pytest.mark.parametrize(
+    "spawn",
+    [
+        lambda client, found: client.handler.spawn(expect_false, found),
+        lambda client, found: client.handler.spawn(expect_false, value=found),
+        lambda _, found: start_thread(lambda: expect_false(found)),
+    ],
+)
+def test_arguments_of_an_unstarted_thread_are_state(spawn: Any) -> None:
+    assert get_outcome(check(make_spawner(spawn), clients=2)) == "NoFailure"
+
+
 @pytest.mark.parametrize(
     ("work", "scope", "violated"),
     [

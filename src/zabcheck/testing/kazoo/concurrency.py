@@ -19,15 +19,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from greenlet import getcurrent
 
 from zabcheck.testing.kazoo.environment import get_environment
-from zabcheck.testing.kazoo.scheduler import (
-    Condition,
-    Event,
-    Lock,
-    RLock,
-    UnexplorableCode,
-    get_scheduler,
-    offer_switch,
-)
+from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler, offer_switch
+from zabcheck.testing.kazoo.synchronization import Condition, Event, Lock, RLock
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -25,7 +25,6 @@ from zabcheck.model.recipes.requests import Event, Node
 from zabcheck.model.recipes.znodes import CloseSession, CreateZnode
 from zabcheck.testing.kazoo.children import list_orders
 from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE
-from zabcheck.testing.kazoo.scheduler import Event as CooperativeEvent
 from zabcheck.testing.kazoo.scheduler import (
     Scheduler,
     StateHashable,
@@ -34,6 +33,7 @@ from zabcheck.testing.kazoo.scheduler import (
     get_scheduler,
 )
 from zabcheck.testing.kazoo.stat import SessionId, Stat, Unknown, build_stat, decode_data, encode_data
+from zabcheck.testing.kazoo.synchronization import Event as CooperativeEvent
 from zabcheck.testing.kazoo.translation import (
     KAZOO_ERRORS,
     Caller,

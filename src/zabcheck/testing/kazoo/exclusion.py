@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck import testing
 from zabcheck.checker import Id, because
 from zabcheck.model.recipes.service import Bounds, clients, pairs
-from zabcheck.testing.kazoo.scheduler import LIBRARY_PACKAGES
+from zabcheck.testing.kazoo.source_lines import LIBRARY_PACKAGES
 from zabcheck.testing.kazoo.transitions import ClientState, KazooState, format_origin
 
 if TYPE_CHECKING:

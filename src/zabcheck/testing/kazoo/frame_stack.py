@@ -12,9 +12,10 @@ import sys
 from bisect import bisect_right
 from functools import cache
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.checker.dsl.live_variables import NO_FALLTHROUGH_OPS
+from zabcheck.checker.dsl.live_variables import NO_FALLTHROUGH_OPS, compute_live_variables
+from zabcheck.checker.dsl.values import IdentityCache
 
 if TYPE_CHECKING:
     from types import CodeType, FrameType
@@ -37,33 +38,74 @@ TAG_BITS = 3
 
 CALL_OPS = ("PRECALL", "CALL", "CALL_KW", "CALL_FUNCTION_EX")
 
+_read_word = ctypes.c_size_t.from_address
+
+
+class Position(NamedTuple):
+    """The facts about a suspended frame that depend only on its code and its instruction."""
+
+    label: str
+    offset: int
+    first_slot: int  # of the value stack, which follows the variables
+    depth: int  # of the value stack before the instruction
+    operands: slice
+    live: tuple[str, ...]  # the variables that may be read before they are assigned
+
+
+# Keyed by id(), because Python computes the hash of a code object anew for each lookup.
+_positions = IdentityCache()
+
+
+def get_position(frame: FrameType) -> Position:
+    """Return the position of a suspended frame."""
+    code = frame.f_code
+    key = id(code), frame.f_lasti
+    entry = _positions.get(key)
+    return entry[0] if entry else _positions.store(key, _compute_position(code, frame.f_lasti), code)
+
+
+def _compute_position(code: CodeType, last_instruction: int) -> Position:
+    offsets, depths = _compute_stack_depths(code)
+    offset = offsets[bisect_right(offsets, last_instruction) - 1]
+    return Position(
+        f"{code.co_qualname} {code.co_firstlineno} {offset}",
+        offset,
+        len({*code.co_varnames, *code.co_cellvars}) + len(code.co_freevars),
+        depths[offset],
+        _find_call_operands(code, offset),
+        tuple(sorted(compute_live_variables(code)[offset])),
+    )
+
 
 def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
     """Return the instruction offset of a suspended frame and the values on its stack, with ``None`` for NULL slots."""
-    code = frame.f_code
-    offsets, depths = _compute_stack_depths(code)
-    offset = offsets[bisect_right(offsets, frame.f_lasti) - 1]
-    frame_address = ctypes.c_size_t.from_address(id(frame) + F_FRAME).value
-    first = len({*code.co_varnames, *code.co_cellvars}) + len(code.co_freevars)
+    position = get_position(frame)
+    return position.offset, read_stack_at(frame, position)
+
+
+def read_stack_at(frame: FrameType, position: Position) -> list[Any]:
+    """Return the values on the stack of a frame that is suspended at ``position``."""
+    frame_address = _read_word(id(frame) + F_FRAME).value
+    slots = frame_address + LOCALSPLUS
     if HAS_STACK_REFERENCES:
-        top = (ctypes.c_size_t.from_address(frame_address + STACKTOP).value - frame_address - LOCALSPLUS) // 8
+        top = (_read_word(frame_address + STACKTOP).value - slots) // 8
     else:
         top = ctypes.c_int.from_address(frame_address + STACKTOP).value
     if top < 0:  # inside a call to a C function, whose arguments are still on the stack
-        top = first + depths[offset]
-    slots = (ctypes.c_size_t * top).from_address(frame_address + LOCALSPLUS)
-    return offset, [_decode_slot(bits) for bits in slots[first:]]
+        top = position.first_slot + position.depth
+    return list(map(_read_slot, range(slots + 8 * position.first_slot, slots + 8 * top, 8)))
 
 
-def _decode_slot(bits: int) -> Any:
+def _read_slot(address: int) -> Any:
+    bits = _read_word(address).value
+    if not bits & TAG_BITS:
+        return ctypes.py_object.from_address(address).value if bits else None
     if bits & TAG_BITS == TAG_BITS:
         return bits >> 2
-    address = bits & ~TAG_BITS
-    return ctypes.cast(address, ctypes.py_object).value if address else None
+    return ctypes.cast(bits & ~TAG_BITS, ctypes.py_object).value if bits & ~TAG_BITS else None
 
 
-@cache
-def find_call_operands(code: CodeType, offset: int) -> slice:
+def _find_call_operands(code: CodeType, offset: int) -> slice:
     """Return the part of the stack that holds the callable and arguments of the call at ``offset``, if it is one.
 
     A Python function's operands are popped before it runs, so they remain only during a call of C code.

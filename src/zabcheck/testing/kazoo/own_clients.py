@@ -15,10 +15,12 @@ from kazoo.handlers import threading as threading_handler
 from kazoo.handlers.threading import SequentialThreadingHandler
 
 from zabcheck.testing.kazoo.connection import ModelSocket, OrderedSet
-from zabcheck.testing.kazoo.scheduler import Event, Queue, UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.synchronization import Event, Queue
 
 _initialize = KazooClient.__init__
 _start_async = KazooClient.start_async
+_spawn = SequentialThreadingHandler.spawn
 _stop = SequentialThreadingHandler.stop
 _create_thread_worker = SequentialThreadingHandler._create_thread_worker
 
@@ -64,7 +66,12 @@ def _get_callable_name(listener: Any) -> str:
 def _create_worker(handler: Any, queue: Queue) -> Any:
     """Start one of the handler's workers as if it were already waiting, which saves a scheduling decision."""
     worker = _create_thread_worker(handler, queue)
-    get_scheduler().threads[-1].wake_condition = queue.has_items
+    scheduler = get_scheduler()
+    thread = scheduler.threads[-1]
+    thread.wake_condition = queue.has_items
+    # An application's spawn() may wrap the worker in frames that hold state.
+    if handler.spawn == scheduler.spawn or getattr(handler.spawn, "__func__", None) is _spawn:
+        thread.idle_condition = queue.has_items
     return worker
 
 

@@ -33,11 +33,13 @@ from zabcheck.testing.kazoo.scheduler import (
     Scheduler,
     StateHashable,
     UnexplorableCode,
+    use_scheduler,
+)
+from zabcheck.testing.kazoo.source_lines import (
     is_called_from,
     locate_own_line,
     locate_user_call,
     select_own_line,
-    use_scheduler,
 )
 from zabcheck.testing.kazoo.state_hash import explain_missing_hash, hash_state
 from zabcheck.testing.kazoo.tasks import (

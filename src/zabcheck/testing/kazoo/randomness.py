@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from zabcheck.testing.kazoo.environment import get_environment
-from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler, locate_user_line
+from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.source_lines import locate_user_line
 from zabcheck.testing.kazoo.symbolic import MAX_OUTCOMES, RANDOM, SymbolicFloat
 
 

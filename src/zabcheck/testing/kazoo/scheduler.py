@@ -1,14 +1,9 @@
-"""Cooperative threads on greenlets: the checker picks the next one whenever a thread blocks or synchronizes.
-
-`Lock`, `RLock`, `Event`, `Condition` and `Queue` replace the standard classes of the same names.
-"""
+"""Cooperative threads on greenlets: the checker picks the next one whenever a thread blocks or synchronizes."""
 
 from __future__ import annotations
 
 import sys
-import traceback
 import uuid
-from collections import deque
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
@@ -18,70 +13,18 @@ from greenlet import getcurrent, greenlet
 
 from zabcheck.checker import ContractError
 from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
+from zabcheck.testing.kazoo.source_lines import (
+    is_called_from,
+    is_user_frame,
+    locate_own_line,
+    locate_user_line,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from types import FrameType
 
 T = TypeVar("T")
-
-
-# Frames in these packages are skipped when an error is attributed to a source line.
-LIBRARY_PACKAGES = {"zabcheck", *sys.stdlib_module_names}
-
-
-def locate_user_call(frame: FrameType | None) -> tuple[str, str]:
-    """Return ``file:line`` of the innermost frame in user code, and the name of the kazoo function that it calls.
-
-    If the stack has no user code, return the innermost frame in kazoo.
-    """
-    where = called = ""
-    while frame is not None:
-        module = frame.f_globals.get("__name__", "").partition(".")[0]
-        if module not in LIBRARY_PACKAGES:
-            where = where or f"{frame.f_code.co_filename}:{frame.f_lineno}"
-            if module != "kazoo":
-                return f"{frame.f_code.co_filename}:{frame.f_lineno}", called
-            called = frame.f_code.co_qualname
-        frame = frame.f_back
-    return where, called
-
-
-def locate_user_line(frame: FrameType | None) -> str:
-    """Return ``file:line`` of the innermost frame in user code."""
-    return locate_user_call(frame)[0]
-
-
-def is_user_frame(frame: FrameType) -> bool:
-    """Return whether a frame runs code other than that of kazoo, zabcheck and the standard library."""
-    package = frame.f_globals.get("__name__", "").partition(".")[0]
-    return package != "kazoo" and package not in LIBRARY_PACKAGES
-
-
-def select_own_line(lines: Iterable[tuple[FrameType, int]]) -> str:
-    """Return ``file:line`` of the first frame in user code, preferring code that is not an installed package."""
-    installed = ""
-    for frame, number in lines:
-        if is_user_frame(frame):
-            where = f"{frame.f_code.co_filename}:{number}"
-            if "site-packages" not in where and "dist-packages" not in where:
-                return where
-            installed = installed or where
-    return installed
-
-
-def locate_own_line(frame: FrameType | None) -> str:
-    """Return `select_own_line` for a stack, from the innermost frame; empty if the stack has no user code."""
-    return select_own_line(traceback.walk_stack(frame)) if frame else ""
-
-
-def is_called_from(frame: FrameType | None, *qualified_names: str) -> bool:
-    """Return whether one of the named library functions is on the stack, with no user code above it."""
-    while frame is not None and not is_user_frame(frame):
-        if frame.f_code.co_qualname in qualified_names:
-            return True
-        frame = frame.f_back
-    return False
 
 
 class ReplayFinished(BaseException):
@@ -130,10 +73,18 @@ class CooperativeThread(StateHashable):
         self.is_sleeping = False
         # The exception that the thread was handling when it blocked. No frame refers to it.
         self.handled_error: BaseException | None = None
+        # For a worker of kazoo's handler, the wake condition while it waits for its next callback.
+        self.idle_condition: Callable[[], object] | None = None
 
     def list_state(self) -> list[Any]:
+        runner = self.greenlet
+        if runner.dead:
+            return [vars(runner)]
+        # An idle worker's frames hold no state, so it is the same as a worker that has not started.
+        if self.wake_condition == self.idle_condition and not runner.gr_context:
+            return [self.name, self.daemon, self.wake_condition, vars(runner)]
         waiting = [self.wake_condition, self.has_timeout, self.timed_out, self.handled_error]
-        return [self.name, self.daemon, *waiting, self.greenlet]
+        return [self.name, self.daemon, *waiting, runner]
 
     def join(self, timeout: float | None = None) -> None:
         if self.greenlet is getcurrent():
@@ -280,13 +231,17 @@ class Scheduler(StateHashable):
             on_expiry()
         return not timed_out
 
-    def preempt(self) -> None:
-        """Let the checker run another thread first, if one is runnable."""
+    def can_preempt(self) -> bool:
+        """Return whether a thread is running while another is runnable."""
         thread = self._current
-        if thread is None or thread.greenlet is not getcurrent() or self.is_shut_down:
-            return
-        if any(other is not thread and other.wake_condition() for other in self.list_live()):
-            self._block(thread, lambda: True, None)
+        if thread is None or self._shutdown_count or thread.greenlet is not getcurrent():
+            return False
+        return any(other is not thread and other.wake_condition() for other in self.list_live())
+
+    def preempt(self) -> None:
+        """Suspend the running thread, so that the checker can run another first."""
+        if self._current:
+            self._block(self._current, lambda: True, None)
 
     def choose(self, options: Sequence[T], subject: str = "") -> T:
         """Return one of ``options``; the checker explores each. Their order must be deterministic.
@@ -406,6 +361,8 @@ def offer_switch() -> None:
     kazoo's own synchronization is not preempted, except in ``rawlink()``: that would multiply the states of every call.
     Neither is that of `concurrent.futures`, which locks in the order of ``id()``.
     """
+    if not (_scheduler_stack and get_scheduler().can_preempt()):
+        return
     frame: FrameType | None = sys._getframe(1)  # noqa: SLF001 - the caller
     while frame is not None and not is_user_frame(frame):
         name = frame.f_code.co_qualname
@@ -413,172 +370,5 @@ def offer_switch() -> None:
         if name == "Condition.wait" or (is_atomic and name != "AsyncResult.rawlink"):
             return
         frame = frame.f_back
-    if frame is not None and _scheduler_stack:
+    if frame is not None:
         get_scheduler().preempt()
-
-
-class Lock:
-    """A cooperative `threading.Lock`."""
-
-    def __init__(self) -> None:
-        self._held = False
-
-    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002 - as Python's
-        if not get_scheduler().wait(
-            lambda: not self._held, (None if timeout == -1 else timeout) if blocking else 0
-        ):
-            return False
-        self._held = True
-        return True
-
-    def release(self) -> None:
-        if not self._held:
-            raise RuntimeError("release unlocked lock")
-        self._held = False
-        offer_switch()
-
-    def locked(self) -> bool:
-        return self._held
-
-    def __enter__(self) -> bool:
-        return self.acquire()
-
-    def __exit__(self, *_: object) -> None:
-        self.release()
-
-
-class RLock(Lock):
-    """A cooperative `threading.RLock`."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._owner: greenlet | None = None
-        self._count = 0
-
-    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002 - as Python's
-        if self._owner is not getcurrent():
-            if not super().acquire(blocking, timeout):
-                return False
-            self._owner = getcurrent()
-        self._count += 1
-        return True
-
-    def release(self) -> None:
-        if self._owner is not getcurrent():
-            raise RuntimeError("cannot release un-acquired lock")
-        self._count -= 1
-        if not self._count:
-            self._owner = None
-            super().release()
-
-
-class _Waiter:
-    """A thread's entry in the wait queue of an event or condition."""
-
-    def __init__(self) -> None:
-        self.is_woken = False
-
-    def poll(self) -> bool:
-        return self.is_woken
-
-    def wait(self, queue: list[_Waiter], timeout: float | None) -> bool:
-        """Block until woken; after a timeout, leave ``queue``."""
-        if not get_scheduler().wait(self.poll, timeout):
-            queue.remove(self)
-        return self.is_woken
-
-
-class Event:
-    """A cooperative `threading.Event`."""
-
-    def __init__(self) -> None:
-        self._set = False
-        self._waiting: list[_Waiter] = []
-
-    def is_set(self) -> bool:
-        return self._set
-
-    isSet = is_set  # noqa: N815 - the deprecated alias, which older kazoo releases call
-
-    def set(self) -> None:
-        self._set = True
-        while self._waiting:
-            self._waiting.pop().is_woken = True
-        offer_switch()
-
-    def clear(self) -> None:
-        self._set = False
-
-    def wait(self, timeout: float | None = None) -> bool:
-        """Block until the event is set, even if it is cleared again before this thread runs."""
-        get_scheduler().raise_if_shut_down()
-        if self._set:
-            return True
-        self._waiting.append(waiter := _Waiter())
-        return waiter.wait(self._waiting, timeout)
-
-
-class Condition:
-    """A cooperative `threading.Condition`."""
-
-    def __init__(self, lock: Any = None) -> None:
-        self._lock = lock or RLock()
-        self.acquire, self.release = self._lock.acquire, self._lock.release
-        self._waiting: list[_Waiter] = []
-
-    def __enter__(self) -> bool:
-        return bool(self.acquire())
-
-    def __exit__(self, *_: object) -> None:
-        self.release()
-
-    def wait(self, timeout: float | None = None) -> bool:
-        """Release the lock, block until notified, and acquire the lock again."""
-        self._waiting.append(waiter := _Waiter())
-        depth = self._lock._count if isinstance(self._lock, RLock) else 1  # noqa: SLF001 - as Python's
-        for _ in range(depth):
-            self.release()
-        try:
-            return waiter.wait(self._waiting, timeout)
-        finally:
-            for _ in range(depth):
-                self.acquire()
-
-    def wait_for(self, predicate: Callable[[], Any], timeout: float | None = None) -> Any:
-        while not (result := predicate()) and self.wait(timeout):
-            pass
-        return result or predicate()
-
-    def notify(self, n: int = 1) -> None:
-        for _ in range(min(n, len(self._waiting))):
-            self._waiting.pop(0).is_woken = True
-
-    def notify_all(self) -> None:
-        self.notify(len(self._waiting))
-
-
-class Queue:
-    """The subset of `queue.Queue` that kazoo's handler uses, on the cooperative scheduler."""
-
-    def __init__(self) -> None:
-        self._items: deque[Any] = deque()
-
-    def has_items(self) -> bool:
-        return bool(self._items)
-
-    def qsize(self) -> int:
-        return len(self._items)
-
-    def empty(self) -> bool:
-        return not self._items
-
-    def put(self, item: Any) -> None:
-        self._items.append(item)
-
-    def get(self) -> Any:
-        """Block until an item is available, then remove and return the oldest."""
-        get_scheduler().wait(self.has_items)
-        return self._items.popleft()
-
-    def task_done(self) -> None:
-        """Do nothing: no caller joins the queue."""

@@ -20,6 +20,7 @@ from fractions import Fraction
 from functools import lru_cache, partial
 from hashlib import blake2b
 from io import BytesIO, StringIO
+from itertools import chain
 from operator import attrgetter, itemgetter
 from pathlib import PurePath
 from types import (
@@ -43,11 +44,11 @@ from kazoo.protocol.connection import ConnectionHandler
 from kazoo.retry import KazooRetry
 
 from zabcheck.checker import Id
-from zabcheck.checker.dsl.live_variables import compute_live_variables
 from zabcheck.testing.kazoo.environment import get_environment
-from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, find_call_operands, read_value_stack
+from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, get_position, read_stack_at
 from zabcheck.testing.kazoo.module_state import CACHED_FUNCTION, LOGGING_TYPES, list_cache_entries, list_slots
 from zabcheck.testing.kazoo.scheduler import StateHashable, get_scheduler
+from zabcheck.testing.kazoo.snapshots import MISSING
 from zabcheck.testing.kazoo.zone import Variable
 
 if TYPE_CHECKING:
@@ -192,42 +193,54 @@ class _GraphSerializer:
         self.lines: list[str] = []
         self.variables: list[Variable] = []
         self._paths = paths
-        self._object_ids: dict[int, int] = {}
+        self._references: dict[int, str] = {}  # id(object) -> the line for each later occurrence
         # Temporary objects must stay alive while their id() is a key.
         self._keep_alive: list[object] = []
 
     def add(self, objects: Iterable[Any]) -> None:
         """Append the serialization of each object to ``lines``."""
+        write, references, paths = self.lines.append, self._references, self._paths
         for obj in objects:
             kind: Any = type(obj)
             if kind in ATOMIC_TYPES:
-                self.lines.append(repr(obj))
-            elif id(obj) in self._object_ids:
-                self.lines.append(f"again {self._object_ids[id(obj)]}")
-            elif issubclass(kind, (type, ModuleType, METHOD_DESCRIPTOR)) and not self._is_new_class(obj):
-                name = getattr(obj, "__qualname__", obj.__name__)
-                self.lines.append(self._paths.get(id(obj)) or f"{getattr(obj, '__module__', '')}.{name}")
-            elif id(obj) in self._paths and kind is not tuple:
-                self.lines.append(self._paths[id(obj)])
+                write(repr(obj))
+            elif (address := id(obj)) in references:
+                write(references[address])
+            elif address in paths and kind is not tuple:
+                write(paths[address])
             else:
-                self._object_ids[id(obj)] = len(self._object_ids)
-                self._keep_alive.append(obj)
                 name, list_children = _get_serialization(kind)
+                if list_children is None or (list_children is _list_class_state and not _is_local_class(obj)):
+                    write(f"{getattr(obj, '__module__', '')}.{getattr(obj, '__qualname__', obj.__name__)}")
+                    continue
+                references[address] = f"again {len(references)}"
+                self._keep_alive.append(obj)
                 children = list_children(obj)
-                self.lines.append(f"{name} of {len(children)}")
+                write(f"{name} of {len(children)}")
                 if kind is Variable:
                     self.variables.append(obj)
                 elif "<locals>" in name:
                     self.add([kind])
-                self.add(children)
+                if children:
+                    self.add(children)
 
-    def _is_new_class(self, obj: Any) -> bool:
-        """Return whether ``obj`` is a class that was defined in this replay, whose attributes are therefore state."""
-        return isinstance(obj, type) and "<locals>" in obj.__qualname__ and id(obj) not in self._paths
+
+def _is_local_class(kind: type) -> bool:
+    """Return whether a class without a path was defined in this replay, so that its attributes are state."""
+    return "<locals>" in kind.__qualname__
+
+
+def _list_class_state(kind: type) -> list[Any]:
+    return [kind.__qualname__, kind.__bases__, *_list_attributes(kind, _IGNORED_CLASS_ATTRIBUTES)]
 
 
 def _list_items(mapping: Any) -> list[Any]:
-    return [part for item in mapping.items() for part in item]
+    return list(chain.from_iterable(mapping.items()))
+
+
+@lru_cache(maxsize=4096)
+def _sort_names(names: tuple[str, ...], ignored: frozenset[str]) -> list[str]:
+    return sorted(set(names) - ignored)
 
 
 def _list_attributes(obj: Any, ignored: frozenset[str] = frozenset()) -> list[Any]:
@@ -236,7 +249,7 @@ def _list_attributes(obj: Any, ignored: frozenset[str] = frozenset()) -> list[An
     if not attributes:
         return []
     summary, compound = [], []
-    for name in sorted(attributes.keys() - ignored):
+    for name in _sort_names(tuple(attributes), ignored):
         value = attributes[name]
         if type(value) in ATOMIC_TYPES:
             summary.append(f"{name}={value!r}")
@@ -274,16 +287,19 @@ def _list_function_state(function: Any) -> list[Any]:
     code = function.__code__
     place = f"{function.__module__} {code.co_firstlineno} {code.co_qualname}"
     # Lambdas on one line differ only in their code.
-    body = (code.co_code, code.co_names, *(x for x in code.co_consts if type(x) in ATOMIC_TYPES))
+    if code.co_name == "<lambda>":
+        place += repr((code.co_code, code.co_names, *(x for x in code.co_consts if type(x) in ATOMIC_TYPES)))
     defaults = function.__defaults__, function.__kwdefaults__
-    return [place, code.co_name == "<lambda>" and repr(body), function.__closure__, *defaults, vars(function)]
+    return [place, *defaults, vars(function) or None, *(function.__closure__ or ())]
 
 
 def _list_greenlet_state(runner: Any) -> list[Any]:
     if runner is get_environment().hub:
         return [get_environment().hub_attributes]
     context = sorted((runner.gr_context or {}).items(), key=lambda item: item[0].name)
-    return [*_list_frame_state(runner.gr_frame), *_list_attributes(runner), *context]
+    # Until a greenlet starts, only its attribute `run` refers to the thread's function and arguments.
+    position = _list_frame_state(runner.gr_frame) if runner or runner.dead else [runner.run]
+    return [*position, *_list_attributes(runner), *context]
 
 
 def _list_members(members: Any) -> list[Any]:
@@ -308,10 +324,7 @@ def _reject_opaque(obj: Any) -> list[Any]:
 _SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
     (StateHashable, lambda obj: obj.list_state()),
     ((Enum, *_VALUE_TYPES), lambda obj: [repr(obj)]),
-    (
-        type,
-        lambda kind: [kind.__qualname__, kind.__bases__, *_list_attributes(kind, _IGNORED_CLASS_ATTRIBUTES)],
-    ),
+    (type, _list_class_state),
     (KazooClient, _list_client_state),
     (KazooRetry, _list_retry_state),
     ((ConnectionHandler, Variable, TracebackType, *LOGGING_TYPES), lambda _: []),
@@ -350,14 +363,23 @@ _SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
 
 
 @lru_cache(maxsize=4096)  # bounded, because a replay may define classes
-def _get_serialization(kind: type) -> tuple[str, Callable[[Any], list[Any]]]:
-    """Return the name of a class and the function that lists an instance's references or raises `OpaqueObject`."""
+def _get_serialization(kind: type) -> tuple[str, Callable[[Any], list[Any]] | None]:
+    """Return the name of a class and the function that lists an instance's references or raises `OpaqueObject`.
+
+    There is no function if an instance is identified by its own name.
+    """
     name = f"{kind.__module__}.{kind.__qualname__}"
+    if issubclass(kind, (ModuleType, METHOD_DESCRIPTOR)):
+        return name, None
+    if kind in (list, tuple, dict):  # the most frequent classes, which have no fields
+        return name, _list_items if kind is dict else list
     for classes, list_children in _SERIALIZATIONS:
         if issubclass(kind, classes):
             return name, list_children
     has_c_fields = kind.__basicsize__ > _DictOnly.__basicsize__ + 8 * len(list_slots(kind))
-    return name, _reject_opaque if has_c_fields else _list_fields
+    if has_c_fields:
+        return name, _reject_opaque
+    return name, _list_fields if list_slots(kind) else _list_attributes
 
 
 class _DictOnly:
@@ -375,11 +397,13 @@ def _list_frame_state(frame: FrameType | None) -> list[Any]:
     """Return the position, value stack and live variables of a suspended frame and of each of its callers."""
     state: list[Any] = []
     while frame is not None:
-        offset, stack = read_value_stack(frame)
-        if state and any(map(_may_hide_state, stack[find_call_operands(frame.f_code, offset)])):
+        position = get_position(frame)
+        stack = read_stack_at(frame, position)
+        if state and stack and any(map(_may_hide_state, stack[position.operands])):
             raise OpaqueObject("it blocks in a callback of C code, such as the key of sorted()")
-        live = compute_live_variables(frame.f_code)[offset]
-        state += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, offset, stack]
-        state += [part for item in frame.f_locals.items() if item[0] in live for part in item]
+        state += position.label, len(stack), *stack
+        if position.live:
+            variables = frame.f_locals
+            state += [variables.get(name, MISSING) for name in position.live]
         frame = frame.f_back
     return state

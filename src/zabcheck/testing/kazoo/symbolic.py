@@ -23,7 +23,8 @@ from greenlet import getcurrent
 from zabcheck.model.recipes.znodes import START_TIME
 from zabcheck.testing.kazoo.conversions import REDIRECTED_NAMES, is_only_formatted
 from zabcheck.testing.kazoo.environment import Visit, get_environment
-from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler, locate_user_line
+from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.source_lines import locate_user_line
 from zabcheck.testing.kazoo.state_hash import hash_running_state
 
 if TYPE_CHECKING:
