@@ -16,6 +16,7 @@ from zabcheck.checker.counterexample.builder import (
     diff_states,
     render_state,
 )
+from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind, ViolationContext
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY
 from zabcheck.checker.dsl.scope import validate_scope
@@ -60,7 +61,7 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
         model.name,
         prop.name,
         prop.sentence,
-        len(stored.steps),
+        max(len(stored.steps), len(path)),
         len(path),
         trace,
         difference or reason,
@@ -108,8 +109,16 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
     difference = "the initial state differs" if root_index is None else ""
     path: list[PathStep] = []
     states = [evaluator.initial[root_index or 0]]
+    prerequisites = PrerequisiteTracker(evaluator)
     for number, step in enumerate(stored.steps, 1):
         match = _match_step(evaluator, states[-1], step)
+        if isinstance(match, str) and (instances := _list_instances(evaluator, step)):
+            if prerequisites.skip_if_taken(instances[0]):
+                continue
+            if early := prerequisites.take_before(states[-1], instances[0]):
+                path.append(early[0])
+                states.append(early[1])
+                match = _match_step(evaluator, states[-1], step)
         if isinstance(match, str):
             return path, states, difference, f"step {number}, {_format_call(step)}, {match}"
         path_step, after = match
@@ -137,16 +146,21 @@ def find_matching_steps(
                 break
 
 
+def _list_instances(evaluator: Evaluator, step: Step) -> list[Instance]:
+    """Return the transition instances that render like a stored step."""
+    return [
+        instance
+        for instance in evaluator.selection.transitions
+        if instance.name == step.transition and evaluator.render_arguments(instance) == step.arguments
+    ]
+
+
 def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathStep, State] | str:
     """Return the current model's step for a stored one, with its successor, or why there is no such step.
 
     Several instances may render identically; prefer the one that has the stored effect.
     """
-    candidates = [
-        instance
-        for instance in evaluator.selection.transitions
-        if instance.name == step.transition and evaluator.render_arguments(instance) == step.arguments
-    ]
+    candidates = _list_instances(evaluator, step)
     enabled = list(
         find_matching_steps(evaluator, state, candidates, lambda found: found.choices == step.choices)
     )

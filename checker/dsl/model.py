@@ -107,6 +107,8 @@ class Model(Generic[C]):
         """The properties that a passing result lists first, each with its claim."""
         self.expects_unfired_transitions = False
         """If true, a result does not warn that most transitions never fired."""
+        self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}
+        """By transition, maps its arguments to a step that must precede it, but that older traces take later."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
         self._log = DeclarationLog()
 

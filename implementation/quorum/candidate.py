@@ -73,7 +73,7 @@ class ElectionDriver:
             election.finalize(me, self._out)
             return
         if self._channel.has_delivered:
-            election.send_notifications(me, self._out)
+            election.resend_vote(me, self._out)
             self._tracer.emit(
                 trace_events.VoteTimeout, milliseconds=int(self._timeouts.notification_interval * 1000)
             )

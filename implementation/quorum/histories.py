@@ -74,7 +74,7 @@ class WindowedHistory(History):
             super().append(txn)  # in-process replay tracks the model's Files value
             return
         self._txns.append(txn)
-        self._zxid = txn.zxid
+        self._zxid = max(self._zxid, txn.zxid)
         self._cached_value = None
         if len(self._txns) > self._evict_threshold:
             self._evict_old_txns()

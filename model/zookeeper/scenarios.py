@@ -291,7 +291,7 @@ ORPHAN_DISCARDED = Script(
         ),
         Act(
             "The leader does not have 1.2, so server 3 truncates its log.",
-            (_do("learner_process_trunc", 3, 2),),
+            (_do("leader_send_newleader", 2, 3), _do("learner_process_trunc", 3, 2)),
         ),
         Act("Server 3 finishes synchronization and serves clients.", (_run_until_idle(2, 3),)),
     ),

@@ -224,7 +224,11 @@ class Scope:
 
 
 model = Model(
-    "zookeeper", "FastLeaderElection and Zab 1.0 as implemented by ZooKeeper releases", Scope, MODEL_GLOSSARY
+    "zookeeper",
+    "FastLeaderElection and Zab 1.0 as implemented by ZooKeeper releases",
+    Scope,
+    MODEL_GLOSSARY,
+    version=2,
 )
 
 

@@ -870,10 +870,7 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     ),
     "zabcheck.implementation.debugged.steps": (
         "zabcheck.conformance.apache.steps",
-        (
-            "FORWARDING=BROADCASTING_TRANSITIONS GATES=SYNC_BREAKPOINTS LOGGED=LOGGING_SYNC_STEPS "
-            "Steps=StepExecutor TRIES=MAX_JOIN_ATTEMPTS"
-        ),
+        ("GATES=SYNC_BREAKPOINTS LOGGED=LOGGING_SYNC_STEPS Steps=StepExecutor TRIES=MAX_JOIN_ATTEMPTS"),
     ),
     "zabcheck.implementation.debugged.writer": (
         "zabcheck.conformance.apache.client",

@@ -20,6 +20,7 @@ REMOVED = {
     "zabcheck.checker.saved": {"KEPT_SEARCHES", "KEPT_TABLES", "kept_search", "make_room"},
     "zabcheck.cli.delivery": {"WRITTEN"},
     "zabcheck.gate.cache": {"SOURCES"},
+    "zabcheck.implementation.debugged.steps": {"FORWARDING"},
     "zabcheck.model.zookeeper.liveness": {"SPARE", "has_time"},
     "zabcheck.reports.incident": {"KEEP", "LONGEST", "REPLACE", "RESOLVE"},
     "zabcheck.reports.verdict": {"KNOWN"},

@@ -91,6 +91,15 @@ def send_notifications(me: Server, out: Outbox) -> None:
             out.notify(sid, make_notification(me))
 
 
+def resend_vote(me: Server, out: Outbox) -> None:
+    """Resend the current vote after a timeout.
+
+    The server receives that vote too, so it starts the finalize wait if its candidate already has a quorum.
+    """
+    send_notifications(me, out)
+    me.finalizing = can_finalize(me, me.recvset)
+
+
 def make_notification(me: Server) -> Notification:
     """Build the notification that a server sends: its proposed vote, or its final vote once it has a leader."""
     vote, round_ = (me.elected.vote, me.elected.round) if me.elected else (get_proposed_vote(me), me.round)
@@ -123,9 +132,25 @@ def on_notification(me: Server, sender: int, notification: Notification, out: Ou
     elif me.role is not Role.LOOKING:
         if notification.role is Role.LOOKING and me.scope.switches.answers_candidates:
             out.notify(sender, make_notification(me))
-    elif notification.vote.leader not in me.voters:
+    else:
+        if notification.role is Role.LOOKING and notification.round < me.round:
+            out.notify(sender, make_notification(me))
+        count_vote(me, sender, notification, out)
+
+
+def count_vote(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
+    """Handle a notification in the main loop of ``lookForLeader``.
+
+    The finalize wait discards all votes but a better one. That one ends the wait, whatever its round and role, and
+    only a LOOKING server's vote of the current round or a later one starts the wait again.
+    """
+    if me.finalizing:
+        if not prefers_vote(me, notification.vote, get_proposed_vote(me)):
+            return
+        me.finalizing = False
+    if notification.vote.leader not in me.voters:
         return
-    elif notification.role is Role.LOOKING:
+    if notification.role is Role.LOOKING:
         on_looking_notification(me, sender, notification, out)
     elif notification.role in (Role.FOLLOWING, Role.LEADING):
         on_decided_notification(me, sender, notification, out)
@@ -141,11 +166,7 @@ def on_looking_notification(me: Server, sender: int, notification: Notification,
     """Count a vote from a LOOKING server, and switch to its round and candidate if they are better."""
     own = get_proposed_vote(me)
     if notification.round < me.round:
-        out.notify(sender, make_notification(me))
         return
-    if me.finalizing and not prefers_vote(me, notification.vote, own):
-        return
-    me.finalizing = False
     if notification.round > me.round:
         me.round = notification.round
         for sid in me.recvset:
@@ -225,10 +246,6 @@ def on_decided_notification(me: Server, sender: int, notification: Notification,
 
     Otherwise the server keeps looking. It later resends its vote, and the sender's reply is counted again.
     """
-    if me.finalizing:
-        if not prefers_vote(me, notification.vote, get_proposed_vote(me)):
-            return
-        me.finalizing = False
     if notification.round == me.round:
         me.recvset[sender] = notification
         if quorum_agrees(me, me.recvset, notification, by_epoch=False) and is_leader_confirmed(
@@ -248,8 +265,6 @@ def on_decided_notification(me: Server, sender: int, notification: Notification,
         )
         me.round = notification.round
         leave_election(me, notification, out)
-        return
-    me.finalizing = can_finalize(me, me.recvset)
 
 
 def quorum_agrees(

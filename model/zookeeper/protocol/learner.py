@@ -112,7 +112,7 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
     me.disk.truncate(packet.zxid, snapshots=me.scope.switches.truncs_snapshots)
     log = me.disk.log
     me.tree.value = Stored(log, packet.zxid)
-    me.committed_log.value = log.txns[-me.scope.window :]
+    me.committed_log.value = log.txns[me.disk.value.base :][-me.scope.window :]
 
 
 def on_snap(me: Server, leader: int, packet: Snap, out: Outbox) -> None:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import choose
@@ -13,6 +14,8 @@ from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.state.messages import Commit, Diff, Proposal, Snap, Trunc
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.model.zookeeper.state.log import History, Stored
@@ -80,14 +83,14 @@ def plan_from_txn_log(
     older = disk.records_for(peer_zxid, min_zxid)
     if not older or older[0].zxid > peer_zxid:
         return None
-    reached = max(peer_zxid, older[-1].zxid)
+    highest = max(txn.zxid for txn in older)
+    reached = max(peer_zxid, highest)
     if (reached < min_zxid and switches.joins_log) or (
         switches.sends_whole_log and not disk.has_logged_all(tree, older)
     ):
         return None
-    begins_in_log = older[-1].zxid >= peer_zxid or peer_zxid.counter == 0
-    newer = tuple(txn for txn in window if txn.zxid > reached)
-    proposals = (*older, *newer) if begins_in_log else newer
+    begins_in_log = highest >= peer_zxid or peer_zxid.counter == 0
+    proposals = (*older, *window) if begins_in_log else tuple(txn for txn in window if txn.zxid > reached)
     return plan_from_proposals(switches, proposals, peer_zxid) if proposals else None
 
 
@@ -96,9 +99,9 @@ def plan_from_proposals(switches: Switches, window: tuple[Txn, ...], peer_zxid: 
 
     Return ``None`` if the TRUNC would cross an epoch boundary (``queueCommittedProposals``).
     """
-    older = [txn for txn in window if txn.zxid < peer_zxid]
-    newer = tuple(txn for txn in window if txn.zxid > peer_zxid)
-    has_peer_zxid = len(older) + len(newer) < len(window)
+    older = list(takewhile(lambda txn: txn.zxid < peer_zxid, window))
+    newer = tuple(_skip_duplicates(window, peer_zxid))
+    has_peer_zxid = len(older) < len(window) and window[len(older)].zxid == peer_zxid
     at_epoch_start = peer_zxid.counter == 0 and switches.respects_epochs
     first: Packet = Diff(window[-1].zxid)
     if not has_peer_zxid and not at_epoch_start and switches.truncs_inside_window:
@@ -107,6 +110,14 @@ def plan_from_proposals(switches: Switches, window: tuple[Txn, ...], peer_zxid: 
         kept = older if switches.truncs_exactly else older[:-1]
         first = Trunc(kept[-1].zxid if kept else ZERO_ZXID)
     return Plan((first, *make_commit_packets(newer)), newer[-1].zxid if newer else peer_zxid)
+
+
+def _skip_duplicates(txns: tuple[Txn, ...], queued: Zxid) -> Iterator[Txn]:
+    """Yield each transaction that is above ``queued`` and above all those before it (``queuedZxid``)."""
+    for txn in txns:
+        if txn.zxid > queued:
+            queued = txn.zxid
+            yield txn
 
 
 def make_commit_packets(txns: tuple[Txn, ...]) -> tuple[Packet, ...]:

@@ -163,7 +163,7 @@ def discard_partial_sync(me: Server) -> None:
 def fast_forward(me: Server) -> None:
     """Apply the logged transactions that are newer than the tree (``ZKDatabase.fastForwardDataBase``)."""
     if me.scope.switches.fast_forwards:
-        for txn in me.disk.log.after(me.tree.zxid):
+        for txn in me.disk.records_after(me.tree.zxid):
             apply_txn(me, txn)
 
 

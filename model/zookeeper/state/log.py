@@ -7,6 +7,7 @@ known bugs make them diverge.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker import Cell, Channel
@@ -42,15 +43,29 @@ class Log:
         return log
 
     def up_to(self, zxid: Zxid) -> Log:
-        """Return this log without its trailing transactions above ``zxid``."""
-        log = self
-        while log.before is not None and log.zxid > zxid:
+        """Return the prefix before the first transaction above ``zxid``.
+
+        The whole log is searched, because duplicate records (ZOOKEEPER-4712) can be out of order.
+        """
+        log = prefix = self
+        while log.before is not None:
+            if log.zxid > zxid:
+                prefix = log.before
             log = log.before
-        return log
+        return prefix
 
     def after(self, zxid: Zxid) -> tuple[Txn, ...]:
-        """Return the trailing transactions above ``zxid``."""
+        """Return the first transaction above ``zxid`` and all that follow it (``FileTxnLog.read``)."""
         return self.txns[self.up_to(zxid).length :]
+
+    def truncate(self, zxid: Zxid) -> Log:
+        """Return the prefix up to ``zxid``, ending at the first record with that zxid (``FileTxnLog.truncate``)."""
+        log = prefix = self.up_to(zxid)
+        while log.before is not None:
+            if log.zxid == zxid:
+                prefix = log
+            log = log.before
+        return prefix
 
     @property
     def zxid(self) -> Zxid:
@@ -110,11 +125,16 @@ def make_log(*txns: Txn) -> Log:
     return EMPTY_LOG.extend(txns)
 
 
+def find_highest_zxid(txns: tuple[Txn, ...], default: Zxid) -> Zxid:
+    """Return ``lastProcessedZxid`` after replaying ``txns``, or ``default`` if there are none."""
+    return max((txn.zxid for txn in txns), default=default)
+
+
 @dataclass(frozen=True)
 class Stored:
     """The content of a disk or tree: transactions, and the last zxid that the server claims to have.
 
-    ``zxid`` is that of the last transaction, or (e, 0) if epoch e started after it. Both a snapshot and the tree
+    ``zxid`` is the highest one applied, or (e, 0) if epoch e started after it. Both a snapshot and the tree
     (``lastProcessedZxid``) can have such a zxid. The first ``base`` transactions exist only in a snapshot.
     """
 
@@ -132,14 +152,14 @@ def _append(stored: Stored, txn: Txn) -> Stored:
     """Return the disk or tree content with ``txn`` appended."""
     if stored.files is not None:
         return stored.files.append(txn).restore()
-    return Stored(stored.log.append(txn), txn.zxid, stored.base)
+    return Stored(stored.log.append(txn), max(stored.zxid, txn.zxid), stored.base)
 
 
 def _truncate(stored: Stored, zxid: Zxid, snapshots: bool) -> Stored:  # noqa: FBT001 - `apply` passes it by position
     """Return the content without transactions above ``zxid``; snapshot files keep them unless ``snapshots``."""
     if stored.files is not None:
         return stored.files.truncate(zxid, snapshots=snapshots).restore()
-    log = stored.log.up_to(zxid)
+    log = stored.log.truncate(zxid)
     return Stored(log, log.zxid, min(stored.base, log.length))
 
 
@@ -149,7 +169,7 @@ def _take_snapshot(stored: Stored, tree: Stored) -> Stored:
         return stored.files.take_snapshot(tree).restore()
     newer = stored.log.after(tree.zxid)
     log = tree.log.extend(newer)
-    return Stored(log, log.zxid if newer else tree.zxid, tree.log.length)
+    return Stored(log, find_highest_zxid(newer, tree.zxid), tree.log.length)
 
 
 def _mark(stored: Stored, zxid: Zxid) -> Stored:
@@ -168,6 +188,10 @@ def _log(stored: Stored) -> Log:
 def _records(stored: Stored) -> tuple[Txn, ...]:
     """Return the txn log's records, or nothing unless ``--storage fine``."""
     return stored.files.records.txns if stored.files else ()
+
+
+def _records_after(stored: Stored, zxid: Zxid) -> tuple[Txn, ...]:
+    return (stored.files.records if stored.files else stored.log).after(zxid)
 
 
 def _has(stored: Stored, zxid: Zxid) -> bool:
@@ -196,9 +220,13 @@ class History(Cell[Stored]):
         """The transactions in the txn log files; empty unless ``--storage fine``."""
         return self.view(_records)
 
+    def records_after(self, zxid: Zxid) -> tuple[Txn, ...]:
+        """Return the txn log's records from the first one above ``zxid``. The snapshot is not read."""
+        return self.view(_records_after, zxid)
+
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:  # noqa: ARG002 - the real server's override uses it
         """Return the txn log records up to ``until``, for syncing a learner whose last zxid is ``peer``."""
-        return tuple(txn for txn in self.records if txn.zxid <= until)
+        return tuple(takewhile(lambda txn: txn.zxid <= until, self.records))
 
     def has_logged_all(self, tree: Stored, records: tuple[Txn, ...]) -> bool:
         """Return whether ``records`` equals the tree's history between their first and last zxid."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import ZERO_ZXID
-from zabcheck.model.zookeeper.state.log import EMPTY_LOG, Log, Stored
+from zabcheck.model.zookeeper.state.log import EMPTY_LOG, Log, Stored, find_highest_zxid
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn, Zxid
@@ -31,7 +31,7 @@ class Files:
 
     def truncate(self, zxid: Zxid, *, snapshots: bool) -> Files:
         """Return a copy without transactions above ``zxid`` in the log and, if ``snapshots``, in the snapshot."""
-        records = self.records.up_to(zxid)
+        records = self.records.truncate(zxid)
         if snapshots and self.snapshot_zxid > zxid:
             return Files(records, self.snapshot.up_to(zxid), zxid)
         return replace(self, records=records)
@@ -46,7 +46,7 @@ class Files:
         """Load the snapshot and replay all later records, committed or not (``FileTxnSnapLog.restore``)."""
         newer = self.records.after(self.snapshot_zxid)
         log = self.snapshot.extend(newer)
-        return Stored(log, log.zxid if newer else self.snapshot_zxid, self.snapshot.length, self)
+        return Stored(log, find_highest_zxid(newer, self.snapshot_zxid), self.snapshot.length, self)
 
     def __str__(self) -> str:
         return f"log {self.records}, snapshot {self.snapshot} at {self.snapshot_zxid}"

@@ -48,7 +48,7 @@ def finalize_election(state: State, server: int) -> None:
 
 @model.transition(over=server)
 def resend_notifications(state: State, server: int) -> None:
-    """A LOOKING server times out and resends its vote, once all reachable voters have received the last one."""
+    """A LOOKING server times out and resends its vote, to itself too, which can start the finalize wait."""
     require(state.scope.election == "fine")
     me = state.servers[server]
     require(me.role is Role.LOOKING)
@@ -57,6 +57,9 @@ def resend_notifications(state: State, server: int) -> None:
     reachable = (
         sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf)
     )
-    require(all(state.mail[sid][server].is_empty for sid in reachable))
+    # Unless it starts the finalize wait, the step is useful only after the last vote has been received.
+    require(
+        all(state.mail[sid][server].is_empty for sid in reachable) or election.can_finalize(me, me.recvset)
+    )
     narrate(lambda: f"server {server} resends its vote")
-    state.act(server, election.send_notifications)
+    state.act(server, election.resend_vote)

@@ -58,6 +58,8 @@ PACKET_HANDLERS: dict[type[Packet], Callable[[Server, int, Any, Outbox], None]] 
     NewLeader: learner_protocol.on_newleader,
     UpToDate: learner_protocol.on_uptodate,
 }
+# These wait in the handler's queue until NEWLEADER is queued too (``startSendingPackets``). SNAP is written directly.
+QUEUED_SYNC_PACKETS = frozenset({Diff, Trunc, Proposal, Commit, Inform})
 
 
 def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
@@ -69,6 +71,8 @@ def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
 def deliver_silently(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
     """Deliver and return the next packet on a link, without narration. Not enabled unless its class is ``kind``."""
     packet = state.links[receiver][sender].take(kind)
+    if kind in QUEUED_SYNC_PACKETS:
+        require(state.servers[sender].handlers[receiver].stage is not Stage.SYNCED)
     state.act(receiver, lambda me, out: handle_packet(me, sender, packet, out))
     return packet
 
@@ -221,6 +225,19 @@ def leader_send_newleader(state: State, leader: int, learner: int) -> None:
     """A leader sends NEWLEADER to a learner, which marks the end of the initial history."""
     narrate(lambda: f"server {leader} sends NEWLEADER to server {learner}")
     state.act(leader, lambda me, out: leader_protocol.send_newleader(me, learner, out))
+
+
+# Traces of version 1 of the model deliver the queued packets before NEWLEADER is sent.
+model.prerequisites = dict.fromkeys(
+    (
+        "learner_process_diff",
+        "learner_process_trunc",
+        "learner_process_proposal",
+        "learner_process_commit",
+        "observer_process_inform",
+    ),
+    lambda learner, leader: ("leader_send_newleader", (leader, learner)),
+)
 
 
 @model.transition(over=learner_and_leader)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Protocol
 
+from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.stepping.stepper import PropertyStatus, StepNotEnabled, Stepper
@@ -94,11 +95,17 @@ class Schedule:
         for step in self._steps:
             stepper.resolve_step(step)  # rejects an unknown step, even after a disabled one
         state = stepper.initial[self._initial]
+        prerequisites = PrerequisiteTracker(stepper.evaluator)
         for number, step in enumerate(("", *self._steps)):
             try:
                 state = stepper.take_step(state, step).state if number else state
             except StepNotEnabled as reason:
-                return None, number - 1, f"{step}: {reason}"
+                instance = stepper.resolve_step(step)[0]
+                if prerequisites.skip_if_taken(instance):
+                    continue
+                if (early := prerequisites.take_before(state, instance)) is None:
+                    return None, number - 1, f"{step}: {reason}"
+                state = stepper.take_step(early[1], step).state
             if (status := stepper.get_status(state, name)).violated:
                 return status, number, ""
         return None, len(self._steps), ""

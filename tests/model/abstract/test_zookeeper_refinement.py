@@ -45,15 +45,15 @@ def test_random_walks_with_an_observer_refine() -> None:
 def test_every_step_of_three_servers_refines() -> None:
     scope = build_fixed_scope(grain="coarse", transactions=2, crashes=0)
     result = check_refinement(build_problem(model, scope), THEORY, ZooKeeperRefinement())
-    assert (result.verdict, result.edges, result.misstep) == ("holds", 14053, None)
+    assert (result.verdict, result.edges, result.misstep) == ("holds", 12169, None)
 
 
 def script_startup(leader: int, *followers: int) -> Iterator[str]:
     """Yield the coarse-grained steps from an election until all servers serve."""
     yield f"elect({leader}, {tuple(sorted((leader, *followers)))})"
     for follower in followers:
-        yield f"learner_process_diff({follower}, {leader})"
         yield f"leader_send_newleader({leader}, {follower})"
+        yield f"learner_process_diff({follower}, {leader})"
         yield f"learner_process_newleader({follower}, {leader})"
         yield f"leader_process_ack({leader}, {follower})"
     for follower in followers:
@@ -75,6 +75,7 @@ COMMITTED_MEANWHILE = (
     "learner_process_proposal(2, 3)",
     "leader_process_ack(3, 2)",
     "leader_process_ack(3, 2)",
+    "leader_send_newleader(3, 1)",
     "learner_process_trunc(1, 3)",
 )
 
@@ -96,8 +97,8 @@ INTERRUPTED = (
     "learner_notice_end(1, 3)",
     "restart(3)",
     "elect(3, (2, 3))",
-    "learner_process_diff(2, 3)",
     "leader_send_newleader(3, 2)",
+    "learner_process_diff(2, 3)",
     "learner_process_proposal(2, 3)",
     "learner_process_commit(2, 3)",
     "learner_process_newleader(2, 3)",

@@ -249,7 +249,7 @@ class Peer:
         me = self.me
         self._waited = 0 if self.is_serving or me.role is Role.LOOKING else self._waited + 1
         if me.role is Role.LOOKING:
-            (election.finalize if me.finalizing else election.send_notifications)(me, self)
+            (election.finalize if me.finalizing else election.resend_vote)(me, self)
         elif self._waited > INIT_LIMIT:
             self._waited = 0
             (leader.resign if me.is_leading else learner.leave_leader)(me, self)

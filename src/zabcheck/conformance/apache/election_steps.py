@@ -17,7 +17,7 @@ from zabcheck.formats.wire.election_messages import ElectionDecoder, VoteMessage
 from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.implementation.wire.notifications import decode_notification
 from zabcheck.model.transaction import ZERO_ZXID
-from zabcheck.model.zookeeper.protocol.election import NULL_VOTE, get_proposed_vote
+from zabcheck.model.zookeeper.protocol.election import NULL_VOTE, can_finalize, get_proposed_vote
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 if TYPE_CHECKING:
@@ -30,6 +30,33 @@ if TYPE_CHECKING:
 RECONNECT_DELAY = 2.0
 
 
+class _VoteFilter:
+    """A breakpoint condition that holds the votes of other servers, and drops repeats of the server's own vote.
+
+    A repeated own vote can start ``finalizeWait``, which must happen only in the step ``resend_notifications``.
+    """
+
+    def __init__(self, sid: int) -> None:
+        self._sid = sid
+        self.last_own_vote: Notification | None = None
+
+    def __call__(self, hit: BreakpointHit) -> bool:
+        _decode_vote(hit)
+        if hit.captured["sender"] != self._sid:
+            return True
+        if hit.captured["vote"] == self.last_own_vote:
+            hit.vm.force_early_return(hit)
+        self.last_own_vote = hit.captured["vote"]
+        return False
+
+
+def _admit_own_vote(server: DebuggedServer) -> None:
+    """Let the server receive its next own vote, even if that vote is a repeat."""
+    point = server.breakpoints.get("vote")
+    if point and isinstance(point.condition, _VoteFilter):
+        point.condition.last_own_vote = None
+
+
 def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
     """Return the breakpoints that hold incoming votes, and candidates whose proposal has a quorum."""
 
@@ -39,7 +66,9 @@ def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
         return server.role is Role.LOOKING and bool(votes > hit.vm.read_field(hit.this, "half"))
 
     return {
-        "vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", _decode_vote),
+        "vote": Breakpoint(
+            "quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker|^WorkerSender", _VoteFilter(server.sid)
+        ),
         "decision": Breakpoint("quorum.flexible.QuorumMaj", "containsQuorum", "^QuorumPeer", is_decision),
     }
 
@@ -66,8 +95,8 @@ def make_reconfig_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
     }
 
 
-def _decode_vote(hit: BreakpointHit) -> bool:
-    """Capture the sender, vote and configuration version of an incoming election message. Always returns True."""
+def _decode_vote(hit: BreakpointHit) -> None:
+    """Capture the sender, vote and configuration version of an incoming election message."""
     message = hit.read_argument("msg")
     body = hit.vm.read_bytes(hit.vm.read_field(message, "buffer.hb"))
     (parsed,) = ElectionDecoder(from_initiator=False).feed(len(body).to_bytes(4, "big") + body)
@@ -78,7 +107,6 @@ def _decode_vote(hit: BreakpointHit) -> bool:
         if isinstance(parsed, VoteMessage)
         else ZERO_ZXID
     )
-    return True
 
 
 class ElectionSteps:
@@ -169,6 +197,8 @@ class ElectionSteps:
         for receiver, other in self._servers.items():
             if receiver != server and not (deaf[receiver] or self._before.are_apart(receiver, server)):
                 self._await_vote(other, server, Notification(me.proposal, me.round, Role.LOOKING))
+        if can_finalize(me, me.recvset):
+            _admit_own_vote(self._servers[server])
 
     def _advance_election(self, me: Server) -> None:
         """Resume a candidate until its role, round and proposal equal those of ``me`` in the model."""
@@ -195,6 +225,7 @@ class ElectionSteps:
     def _start_election(self, server: DebuggedServer) -> None:
         """Resume a server at ``lookForLeader`` and wait until it has incremented its round."""
         before = server.round
+        _admit_own_vote(server)
         server.resume_at("election")
         server.wait_until(
             lambda: server.round > before,

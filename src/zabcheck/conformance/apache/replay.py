@@ -24,7 +24,7 @@ from zabcheck.implementation.local.apache import detect_release
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
@@ -96,9 +96,7 @@ def replay_on_apache(
             try:
                 executor.execute_step(index, evaluator.load_proxy(states[index]))
                 executor.apply_role_changes(evaluator.load_proxy(states[index + 1]))
-                divergence = _await_agreement(
-                    evaluator, ensemble, states[index + 1], executor.lagging_learners
-                )
+                divergence = _await_agreement(evaluator, ensemble, states[index + 1])
             except StepFailedError as error:
                 divergence = error.divergence
             except JvmExitedError as error:
@@ -164,31 +162,26 @@ def syncs_from_disk_log(path: Iterable[PathStep]) -> bool:
     return not any(1 in step.choices for step in path if step.instance.name == "leader_process_ackepoch")
 
 
-def _await_agreement(
-    evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State, lagging: Container[int] = ()
-) -> Divergence | None:
-    """Poll until all servers except the ``lagging`` ones match ``state``. On timeout, return the first mismatch."""
+def _await_agreement(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State) -> Divergence | None:
+    """Poll until all servers match ``state``. On timeout, return the first mismatch."""
     deadline = time.monotonic() + CONVERGENCE_TIMEOUT
     while True:
-        mismatch = next(compare_servers(evaluator.load_proxy(state), ensemble, lagging), None)
+        mismatch = next(compare_servers(evaluator.load_proxy(state), ensemble), None)
         if not mismatch or time.monotonic() > deadline:
             return mismatch
         time.sleep(0.02)
 
 
-def compare_servers(
-    expected: ModelState, ensemble: DebuggedEnsemble, lagging: Container[int]
-) -> Iterator[Divergence]:
+def compare_servers(expected: ModelState, ensemble: DebuggedEnsemble) -> Iterator[Divergence]:
     """Yield the current mismatches. A file that is unreadable because a server is changing it counts as one."""
     for sid in expected.servers:
-        if sid not in lagging:
-            try:
-                yield from compare_server(
-                    expected, sid, get_data_dir(ensemble.folder, sid), ensemble.servers.get(sid)
-                )
-            except (OSError, UsageError) as error:
-                yield Divergence(
-                    DivergenceKind.UNREADABLE_FILES,
-                    f"cannot read the files of server {sid}: {error}",
-                    type(error).__name__,
-                )
+        try:
+            yield from compare_server(
+                expected, sid, get_data_dir(ensemble.folder, sid), ensemble.servers.get(sid)
+            )
+        except (OSError, UsageError) as error:
+            yield Divergence(
+                DivergenceKind.UNREADABLE_FILES,
+                f"cannot read the files of server {sid}: {error}",
+                type(error).__name__,
+            )

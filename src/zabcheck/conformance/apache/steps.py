@@ -12,7 +12,7 @@ from zabcheck.conformance.in_process.ensemble import get_data_dir
 from zabcheck.model.configuration import Change, get_proposed_configuration
 from zabcheck.model.zookeeper.catalog.switches import LogThread, Sync
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
+from zabcheck.model.zookeeper.state.server import Phase, SyncMode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -32,13 +32,6 @@ SYNC_BREAKPOINTS = {
 }
 # Synchronization steps in which the learner's main thread appends to the log, one record at a time.
 LOGGING_SYNC_STEPS = {Sync.LOG_ALL, Sync.LOG_COMMITTED}
-# Leader transitions that may propose or commit, and so queue a packet for every learner.
-BROADCASTING_TRANSITIONS = {
-    "leader_process_request",
-    "leader_process_reconfig",
-    "leader_process_ack",
-    "log_thread_write",
-}
 # A new election connection redelivers a stale vote, which can mislead a joining server, but only once.
 MAX_JOIN_ATTEMPTS = 3
 
@@ -54,21 +47,16 @@ class StepExecutor(ElectionSteps):
         self._ensemble = ensemble
         self._servers = ensemble.servers
         self._instances = instances
-        self._index = 0
         # The latest election round; no server has been in a higher one.
         self._round = 0
         # The servers that were voting, leading, or connected to a leader before the current step.
         self._voting: set[int] = set()
         self._leaders: set[int] = set()
         self._connected: set[int] = set()
-        # (leader, learner) pairs whose NEWLEADER was queued earlier than in the model.
-        self._early_newleader: set[tuple[int, int]] = set()
-        # By (leader, learner), packets that the model has delivered but that wait until NEWLEADER is queued.
-        self._deferred_packets: dict[tuple[int, int], list[str]] = {}
 
     def execute_step(self, index: int, before: State) -> None:
         """Execute step ``index`` from the model state ``before``. Raises `StepFailedError` if the servers do not."""
-        self._index, instance = index, self._instances[index]
+        instance = self._instances[index]
         action: Callable[..., None] | None = getattr(self, instance.name, None)
         if action is None:
             raise StepFailedError(
@@ -86,11 +74,6 @@ class StepExecutor(ElectionSteps):
         )
         action(*instance.arguments)
 
-    @property
-    def lagging_learners(self) -> set[int]:
-        """The learners with deferred packets, whose state cannot be compared with the model yet."""
-        return {learner for _, learner in self._deferred_packets}
-
     def apply_role_changes(self, after: State) -> None:
         """Drive the role changes that the last step implies, given the model state ``after`` it.
 
@@ -100,8 +83,6 @@ class StepExecutor(ElectionSteps):
         for sid, me in after.servers.items():
             if me.role is Role.DOWN:
                 continue
-            if sid in self.lagging_learners and not me.connected:
-                self.leader_send_newleader(*next(pair for pair in self._deferred_packets if pair[1] == sid))
             if me.role is Role.LOOKING and not (
                 sid in self._voting or self._servers[sid].find_hit("election")
             ):
@@ -202,7 +183,6 @@ class StepExecutor(ElectionSteps):
 
     def connect(self, learner: int, leader: int) -> None:
         """Connect one learner and wait for its handler. Connecting one at a time identifies the new handler."""
-        self._early_newleader.discard((leader, learner))
         self._servers[learner].resume_at("connect")
         leader_server = self._servers[leader]
         leader_server.wait_until(
@@ -239,55 +219,20 @@ class StepExecutor(ElectionSteps):
         self._servers[learner].resume_at("restore")
 
     def leader_send_newleader(self, leader: int, learner: int) -> None:
-        """Queue NEWLEADER, unless that was done early, and deliver the packets deferred until then."""
-        pair, server = (leader, learner), self._servers[leader]
-        if pair in self._early_newleader:
-            self._early_newleader.remove(pair)
-            return
-        server.resume_at("newleader", learner)
-        for kind in self._deferred_packets.pop(pair, ()):
-            server.resume_at("send", learner, kind)
+        """Resume the leader's handler so that it queues NEWLEADER and starts its sender thread."""
+        self._servers[leader].resume_at("newleader", learner)
 
     def _deliver_packet(self, leader: int, learner: int, kind: str) -> None:
-        """Resume the leader's sender thread so that it sends the next packet, of type ``kind``, to ``learner``.
-
-        That thread starts only once NEWLEADER is queued behind the initial history. NEWLEADER is queued early if that
-        is safe; otherwise the packet is deferred, and the learner lags behind the model.
-        """
-        pair = leader, learner
-        awaits_newleader = self._before.servers[leader].handlers[learner].stage is Stage.SYNCED
-        if pair in self._deferred_packets or (
-            awaits_newleader and pair not in self._early_newleader and not self._try_queue_newleader(pair)
-        ):
-            self._deferred_packets.setdefault(pair, []).append(kind)
-        else:
-            self._servers[leader].resume_at("send", learner, kind)
-
-    def _drop_deferred_packets(self, sid: int) -> None:
-        """Forget the deferred packets from or to a server whose connections have closed."""
-        self._deferred_packets = {
-            pair: kinds for pair, kinds in self._deferred_packets.items() if sid not in pair
-        }
-
-    def _try_queue_newleader(self, pair: tuple[int, int]) -> bool:
-        """Queue NEWLEADER early and return True, unless the leader broadcasts before the model sends NEWLEADER."""
-        leader, learner = pair
-        for step in self._instances[self._index + 1 :]:
-            if step.name in BROADCASTING_TRANSITIONS and step.arguments[0] == leader:
-                return False
-            if step.name == "leader_send_newleader" and step.arguments == pair:
-                break
-        self._servers[leader].resume_at("newleader", learner)
-        self._early_newleader.add(pair)
-        return True
+        """Resume the leader's sender thread so that it sends the next packet, of type ``kind``, to ``learner``."""
+        self._servers[leader].resume_at("send", learner, kind)
 
     def learner_process_newleader(self, learner: int, leader: int) -> None:
         """Deliver the leader's NEWLEADER packet to the learner."""
-        self._servers[leader].resume_at("send", learner, "NEWLEADER")
+        self._deliver_packet(leader, learner, "NEWLEADER")
 
     def learner_process_uptodate(self, learner: int, leader: int) -> None:
         """Deliver the leader's UPTODATE packet to the learner."""
-        self._servers[leader].resume_at("send", learner, "UPTODATE")
+        self._deliver_packet(leader, learner, "UPTODATE")
 
     def learner_continue_sync(self, learner: int) -> None:
         """Execute the learner's next synchronization step.
@@ -416,8 +361,6 @@ class StepExecutor(ElectionSteps):
         """Kill the server, after the votes that it has in flight have arrived."""
         self._await_votes_in_flight(server)
         self._ensemble.kill(server)
-        self._early_newleader = {pair for pair in self._early_newleader if pair[0] != server}
-        self._drop_deferred_packets(server)
 
     def restart(self, server: int) -> None:
         self._ensemble.start(server)
@@ -489,7 +432,6 @@ class StepExecutor(ElectionSteps):
         )
         if survives and (hit := server.find_hit("log", None, "queued")):
             server.orphaned_threads.add(hit.thread)
-        self._drop_deferred_packets(server.sid)
 
         def try_leave() -> object:
             if leader and not server.find_hit("leave"):

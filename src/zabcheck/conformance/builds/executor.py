@@ -146,7 +146,7 @@ class ScheduleDriver:
 
         def find_mismatch() -> str:
             try:
-                mismatches = compare_servers(evaluator.load_proxy(states[index + 1]), ensemble, ())
+                mismatches = compare_servers(evaluator.load_proxy(states[index + 1]), ensemble)
                 return next((mismatch.message for mismatch in mismatches), "")
             except JvmExitedError:
                 return "a server exited"

@@ -62,6 +62,9 @@ def format_plan(plan: Plan) -> str:
         # the learner is behind and also has an orphan proposal
         ("1.1 1.3", "1.3", "1.2", "TRUNC 1.1, P 1.3, C 1.3 | 1.3"),
         ("1.1 2.1", "2.1", "1.2", "SNAP 2.1 | 2.1"),
+        # duplicate records (ZOOKEEPER-4712) are sent once
+        ("1.1 2.1 2.2 2.1 2.2", "2.2", "1.1", "DIFF 2.2, P 2.1, C 2.1, P 2.2, C 2.2 | 2.2"),
+        ("1.1 2.1 2.2 2.1", "2.2", "1.1", "DIFF 2.1, P 2.1, C 2.1, P 2.2, C 2.2 | 2.2"),
         # the learner is behind the committedLog
         ("1.2 1.3", "1.3", "1.1", "SNAP 1.3 | 1.3"),
         ("1.1", "1.1", "0.0", "SNAP 1.1 | 1.1"),
@@ -163,3 +166,8 @@ def test_releases_send_an_incomplete_txn_log(
     release: str, records: str, peer: str, expected: str | None
 ) -> None:
     assert format_txn_log_plan(RELEASE_SWITCHES[release], "1.1 1.2 1.3", records, "1.3", peer) == expected
+
+
+def test_duplicate_records_of_the_txn_log_are_sent_once() -> None:
+    plan = format_txn_log_plan(RELEASE_SWITCHES["3.8.0"], "1.1 1.2 1.3", "1.1 1.2 1.3 1.2", "1.3", "1.1")
+    assert plan == "DIFF 1.3, P 1.2, C 1.2, P 1.3, C 1.3 | 1.3"

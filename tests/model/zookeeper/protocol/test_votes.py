@@ -79,13 +79,45 @@ def test_earlier_vote_counts_once_its_candidate_leads() -> None:
     assert peer.me.leader == 2
 
 
-def test_leader_without_a_quorum_does_not_interrupt_finalizing() -> None:
+def make_finalizing_peer() -> Peer:
     peer, own, _ = make_looking_peer()
     election.on_notification(peer.me, 1, Notification(own, 1, Role.LOOKING), peer)
     assert peer.me.finalizing
-    better = Vote(2, Zxid(1, 9), 1)
-    election.on_notification(peer.me, 2, Notification(better, 2, Role.LEADING), peer)
-    assert (peer.me.role, peer.me.finalizing) == (Role.LOOKING, True)
+    return peer
+
+
+@pytest.mark.parametrize(
+    ("round_", "role"), [(2, Role.LEADING), (1, Role.LEADING), (2, Role.FOLLOWING), (0, Role.LOOKING)]
+)
+def test_any_better_vote_ends_the_finalize_wait_until_the_own_vote_is_resent(round_: int, role: Role) -> None:
+    peer = make_finalizing_peer()
+    election.on_notification(peer.me, 2, Notification(Vote(2, Zxid(1, 9), 1), round_, role), peer)
+    assert (peer.me.role, peer.me.finalizing) == (Role.LOOKING, False)
+    election.resend_vote(peer.me, peer)
+    assert peer.me.finalizing
+
+
+def test_worse_votes_count_after_the_finalize_wait_has_ended() -> None:
+    peer = make_finalizing_peer()
+    worse = Vote(2, Zxid(1, 0), 1)
+    election.on_notification(peer.me, 2, Notification(Vote(2, Zxid(1, 9), 1), 2, Role.LEADING), peer)
+    election.on_notification(peer.me, 1, Notification(worse, 2, Role.FOLLOWING), peer)
+    assert peer.me.leader == 2
+
+
+def test_the_finalize_wait_discards_a_worse_vote() -> None:
+    peer = make_finalizing_peer()
+    election.on_notification(peer.me, 2, Notification(Vote(2, Zxid(1, 0), 1), 2, Role.LOOKING), peer)
+    assert (peer.me.round, peer.me.finalizing) == (1, True)
+
+
+def test_a_followers_vote_does_not_start_the_finalize_wait() -> None:
+    peer = Peer(Scope(election="fine", servers=5), 1, Network(Random(0)))
+    election.ensure_round_started(peer.me, peer)
+    vote = Vote(5, Zxid(1, 1), 1)
+    election.on_notification(peer.me, 2, Notification(vote, 1, Role.LOOKING), peer)
+    election.on_notification(peer.me, 3, Notification(vote, 1, Role.FOLLOWING), peer)
+    assert (election.has_quorum(peer.me, peer.me.recvset), peer.me.finalizing) == (True, False)
 
 
 def test_vote_is_lost_when_both_sender_and_receiver_crash() -> None:
