@@ -22,7 +22,8 @@ class DivergenceKind(Enum):
     LAST_PROCESSED_ZXID = auto()
     OUTSTANDING_PROPOSALS = auto()
     ALLOWED_TO_COMMIT = auto()
-    QUEUED_PACKETS = auto()
+    QUEUED_PACKETS = auto()  # the last packets of a leader's send queue are missing
+    WRONG_PACKETS = auto()  # the queue has an extra packet, or one with another type or zxid
     VOTE = auto()
 
     # A server did not execute a step in time.

@@ -194,12 +194,6 @@ class DebuggedServer:
             self.vm.invoke(hit.thread, hit.this, "commit")
             self.vm.write_field(server, "maxBatchSize", 1)
 
-    def count_queued_packets(self, learner: int) -> int:
-        """Return the number of packets queued for ``learner``, including one that its sender thread is holding."""
-        handler = next((handler for handler, sid in self.learner_by_handler.items() if sid == learner), 0)
-        waiting: int = self.vm.read_field(handler, "queuedPackets.count.value")
-        return waiting + bool(self.find_hit("send", learner))
-
     def register_handler(self, learner: int) -> bool:
         """Associate a new ``LearnerHandler`` with ``learner``. Returns False if no new handler has appeared yet.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.conformance.apache.packets import list_expected_packets, read_queued_packets
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.in_process.writes import get_znode_path
 from zabcheck.formats.config import dynamic_files
@@ -17,7 +18,7 @@ from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.configuration import Reconfig, get_proposed_configuration
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state.log import Log, make_log
-from zabcheck.model.zookeeper.state.messages import End, LeaderInfo, Role, Snap
+from zabcheck.model.zookeeper.state.messages import End, Role
 from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
@@ -47,6 +48,7 @@ LABELS = {
     DivergenceKind.OUTSTANDING_PROPOSALS: "outstandingProposals",
     DivergenceKind.ALLOWED_TO_COMMIT: "allowedToCommit",
     DivergenceKind.QUEUED_PACKETS: "the number of packets queued for server {learner}",
+    DivergenceKind.WRONG_PACKETS: "the queue of packets for server {learner}",
 }
 
 
@@ -128,10 +130,16 @@ def _observe_memory(
     may_commit = server.vm.read_field(server.peer, "leader.allowedToCommit")
     yield _Comparison(DivergenceKind.ALLOWED_TO_COMMIT, me.may_commit, may_commit)
     for learner, links in state.links.items():
-        expected = count_expected_packets(links[sid].value) if learner != sid else 0
-        # A handler with nothing to send may have exited.
-        if expected and expected > (actual := server.count_queued_packets(learner)):
-            yield _Comparison(DivergenceKind.QUEUED_PACKETS, expected, actual, learner)
+        if learner != sid and links[sid].is_open:
+            yield _observe_packets(links[sid].value, server, learner)
+
+
+def _observe_packets(link: tuple[Packet | End, ...], server: DebuggedServer, learner: int) -> _Comparison:
+    """Pair the packets that a leader has queued for ``learner`` with those on the model's ``link``."""
+    expected, actual = list_expected_packets(link), read_queued_packets(server, learner)
+    if actual == expected[: len(actual)]:
+        return _Comparison(DivergenceKind.QUEUED_PACKETS, count_expected_packets(link), len(actual), learner)
+    return _Comparison(DivergenceKind.WRONG_PACKETS, ", ".join(expected), ", ".join(actual), learner)
 
 
 def format_value(value: object) -> str:
@@ -140,13 +148,8 @@ def format_value(value: object) -> str:
 
 
 def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
-    """Return how many of a model link's packets must be in the leader's send queue; none while a SNAP is pending.
-
-    This is a lower bound. A shorter real queue means that a leader thread has yet to enqueue a packet.
-    """
-    if packets and isinstance(packets[0], Snap):
-        return 0
-    return sum(not isinstance(packet, (LeaderInfo, End)) for packet in packets)
+    """Return how many of a model link's packets must be in the leader's send queue."""
+    return len(list_expected_packets(packets))
 
 
 def format_outstanding(proposals: tuple[Outstanding, ...]) -> str:
