@@ -5,54 +5,62 @@ python docs/found/zookeeper_lost_write.py [--jars /usr/share/java]
 
 from __future__ import annotations
 
-from zookeeper_servers import Ensemble, create_ensemble
+import sys
+from typing import TYPE_CHECKING
 
-# Server 1 must be paused within a short window, which a busy machine can miss.
-MAX_ATTEMPTS = 5
+from zookeeper_runner import Outcome, Verdict, run_script
+from zookeeper_servers import UndecidedError
 
+if TYPE_CHECKING:
+    from zookeeper_servers import Ensemble
 
-def main() -> None:
-    """Run the scenario until the write is lost."""
-    for _ in range(MAX_ATTEMPTS):
-        ensemble = create_ensemble("Reproduce the loss of an acknowledged write.")
-        try:
-            if run_attempt(ensemble):
-                return
-        finally:
-            ensemble.close()
-        print("server 1 logged /t again before it was paused; retrying")
-    raise SystemExit(f"not reproduced in {MAX_ATTEMPTS} attempts; try again on a less busy machine")
+# Seconds to wait for a reply after the leader has processed its last ACK. A fixed leader sends none.
+REPLY_TIMEOUT = 30
 
 
-def run_attempt(ensemble: Ensemble) -> bool:
-    """Commit a write with the stale ACK of server 1, kill the other servers, and return whether the write is lost."""
-    ensemble.build_disk_shim()
-    ensemble.bootstrap()
+def run_scenario(ensemble: Ensemble) -> Verdict:
+    """Let the leader commit a write with the stale ACK of server 1, then restart all servers."""
+    ensemble.bootstrap(disk_faults=True)
     client = ensemble.connect(3)
-    for number in range(20):  # a large database reloads slowly after TRUNC, which widens the window
-        client.create(f"/base-{number}", bytes(900_000))
+    acks = {sid: ensemble.count_acks(3, sid) for sid in (1, 3)}
     ensemble.stall_log(2)
     ensemble.stall_log(3)
-    reply = client.create_async("/t", b"kept?")
-    ensemble.await_logged(1, b"kept?")
-    offset = len(ensemble.read_server_log(1))
+    request = client.create_async("/t", b"kept")
+    ensemble.wait_until(lambda: ensemble.count_acks(3, 1) > acks[1], "the ACK of server 1")
+
+    # Server 1 rejoins with /t as its last transaction. A fixed leader may send DIFF instead of TRUNC.
     ensemble.kill(1)
-    ensemble.start(1)  # rejoins with /t as its last transaction
-    ensemble.await_message(1, "Truncating log to get in sync with the leader", offset)
-    ensemble.pause(1)
+    ensemble.pause_after_truncate(1)
+    ensemble.start(1)
+    ensemble.wait_until(lambda: ensemble.is_paused(1) or ensemble.query_mode(1), "server 1 to synchronize")
+
     ensemble.unstall_log(3)
-    print(f"create /t -> {reply.get(timeout=30)}")
-    ensemble.kill(2, 3)
-    client.stop()
-    client.close()
-    ensemble.unstall_log(2)
-    ensemble.resume(1)
-    ensemble.start(2)
+    ensemble.wait_until(lambda: ensemble.count_acks(3, 3) > acks[3], "the leader's own ACK")
+    reply = ensemble.await_reply(request) if ensemble.poll(request.ready, REPLY_TIMEOUT) else None
+    print(f"create /t -> {reply or 'no reply'}", flush=True)
+
+    ensemble.kill(1, 2, 3)
+    ensemble.disconnect_clients()
+    ensemble.clear_disk_faults()
+    ensemble.start(1, 2)
     ensemble.await_serving(1, 2)
     ensemble.start(3)
     ensemble.await_serving(3)
-    return ensemble.read_from_all("/t") == []
+    return judge(reply, ensemble.find_holders("/t"))
+
+
+def judge(reply: str | None, holders: list[int]) -> Verdict:
+    """Judge the reply to the create, if any, against the servers that have /t after recovery."""
+    if reply not in ("/t", None):
+        raise UndecidedError(f"the create failed with {reply}")
+    if holders not in ([], [1, 2, 3]):
+        raise UndecidedError(f"the servers disagree: only {holders} have /t")
+    if reply is None:
+        return Outcome.NOT_REPRODUCED, "the leader did not commit /t with the stale ACK"
+    if holders:
+        return Outcome.NOT_REPRODUCED, "the create of /t was acknowledged, and every server has the znode"
+    return Outcome.REPRODUCED, "the create of /t was acknowledged, but no server has the znode"
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(run_script("Reproduce the loss of an acknowledged write (stale-ACK variant).", run_scenario))

@@ -1,228 +1,311 @@
 """A local Apache ZooKeeper ensemble with fault injection, shared by the reproduction scripts.
 
-Needs Java and kazoo, and gcc to stall log writes. Does not use zabcheck.
+Needs Linux, Java and kazoo, and gcc for faults in the transaction log. Does not use zabcheck.
 """
 
 from __future__ import annotations
 
-import argparse
 import logging
 import os
-import shutil
+import re
 import signal
 import socket
 import subprocess
-import tempfile
+import sys
 import time
-from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from kazoo.client import KazooClient
-from kazoo.exceptions import NoNodeError
+from zookeeper_setup import HOST, MAIN_CLASS, SetupError, compile_disk_shim
+
+try:
+    from kazoo.client import KazooClient
+    from kazoo.exceptions import KazooException
+except ImportError:
+    print("error: kazoo is not installed; run `pip install kazoo`", file=sys.stderr)
+    sys.exit(2)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
+    from threading import Event
 
-# Seconds to wait for any condition.
-WAIT_TIMEOUT = 90
+# Seconds that an election without a following quorum wastes before the servers vote again.
+INIT_LIMIT = 20
+# Seconds to wait for an expected event; long enough for several wasted elections on a busy machine.
+WAIT_TIMEOUT = 300
+# Seconds before a silent peer or client is dropped. No injected pause may last this long.
+SILENCE_LIMIT = 3600
+SETTINGS = (
+    "tickTime=1000",
+    f"initLimit={INIT_LIMIT}",
+    f"syncLimit={SILENCE_LIMIT}",
+    f"maxSessionTimeout={SILENCE_LIMIT * 1000}",
+    "dataDir=data",
+    "preAllocSize=64",
+    "admin.enableServer=false",
+    "4lw.commands.whitelist=srvr,mntr",
+    "leader.ackLoggingFrequency=1",  # makes mntr count every ACK
+)
+JAVA_OPTIONS = ("-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dlog4j1.compatibility=true")
+# Builds ship log4j or logback. Both log to standard output, which goes to zookeeper.log.
+LOGGING_FILES = {
+    "log4j.properties": """\
+log4j.rootLogger=INFO, OUT
+log4j.appender.OUT=org.apache.log4j.ConsoleAppender
+log4j.appender.OUT.layout=org.apache.log4j.PatternLayout
+log4j.appender.OUT.layout.ConversionPattern=%d{ISO8601} %p [%t] %m%n
+""",
+    "logback.xml": """\
+<configuration>
+  <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
+    <encoder><pattern>%d{ISO8601} %p [%t] %m%n</pattern></encoder>
+  </appender>
+  <root level="INFO"><appender-ref ref="OUT"/></root>
+</configuration>
+""",
+}
 SILENT_LOGGER = logging.getLogger("silent")
 SILENT_LOGGER.disabled = True
-LOG4J_PROPERTIES = """\
-log4j.rootLogger=INFO, FILE
-log4j.appender.FILE=org.apache.log4j.FileAppender
-log4j.appender.FILE.File=zookeeper.log
-log4j.appender.FILE.layout=org.apache.log4j.PatternLayout
-log4j.appender.FILE.layout.ConversionPattern=%d{ISO8601} %p [%t] %m%n
-"""
-# An LD_PRELOAD shim that blocks writes to the transaction log while the file $STALL_FILE exists.
-DISK_SHIM_SOURCE = r"""
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-ssize_t write(int fd, const void *data, size_t size) {
-    ssize_t (*real_write)(int, const void *, size_t) = dlsym(RTLD_NEXT, "write");
-    char link[40], path[512] = "";
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    while (access(getenv("STALL_FILE"), F_OK) == 0 && readlink(link, path, sizeof path - 1) > 0
-           && strstr(path, "/version-2/log."))
-        usleep(5000);
-    return real_write(fd, data, size);
-}
-"""
+
+class UndecidedError(Exception):
+    """The run left the scenario, so it shows neither the bug nor its absence."""
 
 
 class Ensemble:
-    """Servers 1 to 3 and any ``spares``, on loopback, in a temporary directory. Spares enable reconfig."""
+    """Servers 1 to 3 and any ``spares``, on loopback, with their files in ``directory``. Spares enable reconfig.
 
-    def __init__(self, jars: Path, spares: int) -> None:
-        self._spares, size = spares, 3 + spares
-        self.directory = Path(tempfile.mkdtemp(prefix="zookeeper-"))
-        debian_jars = [jars / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
-        self._classpath = debian_jars if all(jar.exists() for jar in debian_jars) else [jars / "*"]
-        listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(3 * size + 1)]
-        ports = [listener.getsockname()[1] for listener in listeners]
-        for listener in listeners:
-            listener.close()
-        self._unused_port = ports.pop()
+    Once ``interrupted`` is set, every wait raises `KeyboardInterrupt`.
+    """
+
+    def __init__(
+        self, directory: Path, classpath: list[Path], ports: range, spares: int, interrupted: Event
+    ) -> None:
+        self._classpath, self._spares, self._interrupted = classpath, spares, interrupted
+        self._shim = directory / "disk.so"
+        self._homes = {sid: directory / f"s{sid}" for sid in range(1, 4 + spares)}
+        self._unused_port = ports[-1]
         self._client_ports, self._quorum_ports, self._election_ports = (
             dict(enumerate(ports[n::3], 1)) for n in range(3)
         )
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
-        (self.directory / "disk.c").write_text(DISK_SHIM_SOURCE, encoding="ascii")
-        for sid in self._client_ports:
-            (self.directory / f"s{sid}/data").mkdir(parents=True)
-            (self.directory / f"s{sid}/data/myid").write_text(f"{sid}\n", encoding="ascii")
-            (self.directory / f"s{sid}/log4j.properties").write_text(LOG4J_PROPERTIES, encoding="ascii")
+        self._clients: list[KazooClient] = []
+        self._is_bootstrapped = False
+        for sid, home in self._homes.items():
+            (home / "data").mkdir(parents=True)
+            for name, text in {"data/myid": f"{sid}\n", **LOGGING_FILES}.items():
+                (home / name).write_text(text, encoding="ascii")
 
-    def bootstrap(self) -> None:
-        """Start servers 1 to 3 in an order that makes server 3 the leader."""
+    def bootstrap(self, *, disk_faults: bool = False) -> None:
+        """Start servers 1 to 3 in an order that makes server 3 the leader, and print their version."""
+        if disk_faults:
+            compile_disk_shim(self._shim)
         self.start(2, 3)
         self.await_serving(2, 3)
+        self._is_bootstrapped = True
+        if "LEADING" not in self.read_server_log(3):
+            raise SetupError(
+                "the servers write no log; add logback or log4j and its SLF4J binding to the jars"
+            )
         self.start(1)
         self.await_serving(1)
+        print(f"ZooKeeper {self._query(3, 'srvr', r'version: ([^-,]*)')}", flush=True)
 
     def format_server_line(self, sid: int, *, is_reachable: bool = True) -> str:
         """Return a ``server.N`` line. An unreachable server gets a quorum port on which nothing listens."""
         quorum_port = self._quorum_ports[sid] if is_reachable else self._unused_port
-        return f"server.{sid}=127.0.0.1:{quorum_port}:{self._election_ports[sid]};127.0.0.1:{self._client_ports[sid]}"
+        return (
+            f"server.{sid}={HOST}:{quorum_port}:{self._election_ports[sid]};{HOST}:{self._client_ports[sid]}"
+        )
 
     def start(self, *sids: int, unreachable: int = 0) -> None:
         """Start servers. They exchange votes with server ``unreachable``, but cannot connect to follow it."""
         for sid in sids:
+            home = self._homes[sid]
             members = [
                 self.format_server_line(n, is_reachable=n != unreachable) for n in sorted({1, 2, 3, sid})
             ]
-            settings = ["tickTime=1000", "initLimit=100", "syncLimit=100", "dataDir=data"]
-            settings += [
-                "admin.enableServer=false",
-                "maxSessionTimeout=600000",
-                "4lw.commands.whitelist=srvr",
-            ]
-            home = self.directory / f"s{sid}"
-            settings += ["reconfigEnabled=true", "skipACL=yes"] if self._spares else []
+            settings = [*SETTINGS, "reconfigEnabled=true", "skipACL=yes"] if self._spares else SETTINGS
             if not (self._spares and (home / "zoo.cfg").exists()):  # with reconfig, the server owns zoo.cfg
                 (home / "zoo.cfg").write_text("\n".join([*settings, *members, ""]), encoding="ascii")
-            command = ["java", "-Xmx200m", "-XX:+UseSerialGC", "-Dlog4j1.compatibility=true", "-cp"]
-            command += [
-                ":".join([".", *map(str, self._classpath)]),
-                "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-            ]
-            shim = self.directory / "disk.so"
-            shim_environment = {"LD_PRELOAD": str(shim), "STALL_FILE": str(self._get_stall_file(sid))}
-            with (home / "out").open("ab") as out:
+            classpath = ":".join([".", *map(str, self._classpath)])
+            command = ["java", *JAVA_OPTIONS, "-cp", classpath, MAIN_CLASS, "zoo.cfg"]
+            preload = {"LD_PRELOAD": str(self._shim)} if self._shim.exists() else {}
+            with (home / "zookeeper.log").open("ab") as log:
                 self._processes[sid] = subprocess.Popen(
-                    [*command, "zoo.cfg"],
-                    cwd=home,
-                    stdout=out,
-                    stderr=out,
-                    env=os.environ | (shim_environment if shim.exists() else {}),
+                    command, cwd=home, stdout=log, stderr=log, env=os.environ | preload
                 )
 
-    def build_disk_shim(self) -> None:
-        """Compile the shim that `stall_log` needs. Only servers started afterwards load it."""
-        command = ["gcc", "-shared", "-fPIC", "-o", "disk.so", "disk.c", "-ldl"]
-        subprocess.run(command, cwd=self.directory, check=True)
+    def close(self) -> None:
+        """Kill all servers and stop all clients."""
+        self.kill(*self._processes)
+        self.disconnect_clients()
+
+    # -- faults --
 
     def stall_log(self, sid: int) -> None:
         """Block a server's writes to its transaction log, simulating a slow disk."""
-        self._get_stall_file(sid).touch()
+        (self._homes[sid] / "stall").touch()
 
     def unstall_log(self, sid: int) -> None:
         """Let the writes blocked by `stall_log` complete."""
-        self._get_stall_file(sid).unlink()
+        (self._homes[sid] / "stall").unlink()
 
-    def _get_stall_file(self, sid: int) -> Path:
-        return self.directory / f"stall-{sid}"
+    def pause_after_truncate(self, sid: int) -> None:
+        """Make a server pause as soon as it has truncated its transaction log."""
+        (self._homes[sid] / "pause-after-truncate").touch()
 
-    def pause(self, sid: int) -> None:
-        """Suspend a server with SIGSTOP, simulating a long garbage collection."""
-        self._processes[sid].send_signal(signal.SIGSTOP)
+    def clear_disk_faults(self) -> None:
+        """Undo every `stall_log` and `pause_after_truncate`."""
+        for home in self._homes.values():
+            for fault in ("stall", "pause-after-truncate"):
+                (home / fault).unlink(missing_ok=True)
 
-    def resume(self, sid: int) -> None:
-        """Resume a paused server."""
-        self._processes[sid].send_signal(signal.SIGCONT)
+    def pause(self, *sids: int) -> None:
+        """Suspend servers with SIGSTOP, simulating a long garbage collection."""
+        for sid in sids:
+            self._processes[sid].send_signal(signal.SIGSTOP)
+        self.wait_until(lambda: all(map(self.is_paused, sids)), "the servers to pause")
+
+    def is_paused(self, sid: int) -> bool:
+        """Return whether all threads of a server are suspended."""
+        flags = os.WSTOPPED | os.WEXITED | os.WNOHANG | os.WNOWAIT
+        status = os.waitid(os.P_PID, self._processes[sid].pid, flags)
+        return status is not None and status.si_code == os.CLD_STOPPED
+
+    def resume(self, *sids: int) -> None:
+        """Resume paused servers."""
+        for sid in sids:
+            self._processes[sid].send_signal(signal.SIGCONT)
 
     def kill(self, *sids: int) -> None:
         """Kill servers with SIGKILL."""
         for sid in sids:
             self._processes[sid].kill()
+        for sid in sids:
             self._processes.pop(sid).wait()
 
-    def close(self) -> None:
-        """Kill all servers and delete their files."""
-        self.kill(*tuple(self._processes))
-        shutil.rmtree(self.directory)
+    # -- observations --
 
     def read_server_log(self, sid: int) -> str:
-        """Return the contents of a server's ``zookeeper.log``."""
-        path = self.directory / f"s{sid}/zookeeper.log"
-        return path.read_text(errors="replace") if path.exists() else ""
+        """Return the output of all runs of a server."""
+        return (self._homes[sid] / "zookeeper.log").read_text(errors="replace")
+
+    def query_mode(self, sid: int) -> str:
+        """Return ``leader`` or ``follower`` as reported by ``srvr``; empty if the server is not serving."""
+        return self._query(sid, "srvr", r"Mode: (\w+)")
+
+    def count_acks(self, leader: int, sid: int) -> int:
+        """Return how many ACKs of outstanding proposals ``leader`` has processed from server ``sid``."""
+        metrics = self.wait_until(
+            lambda: self._query(leader, "mntr", r"(?s)(.*zk_server_state\tleader.*)"),
+            f"the metrics of leader {leader}",
+        )
+        count = re.search(rf"zk_cnt_{sid}_ack_latency\t(\d+)", metrics)
+        return int(count[1]) if count else 0
+
+    def _query(self, sid: int, command: str, pattern: str) -> str:
+        """Send a four-letter word, and return the first group of ``pattern`` in the reply; empty if there is none."""
+        try:
+            with socket.create_connection((HOST, self._client_ports[sid]), timeout=10) as connection:
+                connection.sendall(command.encode())
+                with connection.makefile(errors="replace") as reply:
+                    match = re.search(pattern, reply.read())
+        except OSError:
+            return ""
+        return match[1] if match else ""
+
+    # -- waiting --
+
+    def poll(self, condition: Callable[[], Any], seconds: float) -> Any:
+        """Return the first truthy result of ``condition``, or its last result after ``seconds``."""
+        deadline = time.monotonic() + seconds
+        while True:
+            if self._interrupted.is_set():
+                raise KeyboardInterrupt
+            self._check_servers()
+            if (result := condition()) or time.monotonic() > deadline:
+                return result
+            time.sleep(0.1)
+
+    def wait_until(self, condition: Callable[[], Any], description: str) -> Any:
+        """Return the first truthy result of ``condition``. Raises `UndecidedError` after `WAIT_TIMEOUT`."""
+        if result := self.poll(condition, WAIT_TIMEOUT):
+            return result
+        raise UndecidedError(f"waited {WAIT_TIMEOUT} s for {description}")
+
+    def _check_servers(self) -> None:
+        """Raise an error if a server has exited by itself or cannot bind a port."""
+        for sid, process in self._processes.items():
+            code, log = process.poll(), self.read_server_log(sid)
+            if "BindException" in log:
+                raise SetupError(f"another process took a port of server {sid}; select others with --port")
+            if code is None:
+                continue
+            errors = re.findall(r"^.*(?:Error|Exception)\b.*", log, re.MULTILINE) or log.splitlines() or [""]
+            message = f"server {sid} exited with code {code} ({errors[-1].strip() or 'no output'})"
+            if self._is_bootstrapped:
+                raise UndecidedError(message)
+            raise SetupError(f"{message}; check Java, and that --jars has all of ZooKeeper's dependencies")
 
     def await_logged(self, sid: int, data: bytes) -> None:
         """Wait until a server's transaction log contains ``data``."""
-        logs = self.directory / f"s{sid}/data/version-2"
-        wait_until(
+        logs = self._homes[sid] / "data/version-2"
+        self.wait_until(
             lambda: any(data in file.read_bytes() for file in logs.glob("log.*")),
             f"{data!r} in the transaction log of server {sid}",
         )
 
-    def await_message(self, sid: int, text: str, offset: int = 0) -> None:
-        """Wait until a server's ``zookeeper.log`` contains ``text`` after the first ``offset`` characters."""
-        wait_until(lambda: text in self.read_server_log(sid)[offset:], f"{text!r} in the log of server {sid}")
+    def await_message(self, sid: int, pattern: str, offset: int) -> int:
+        """Wait until a server's output matches ``pattern`` after ``offset``, and return the offset after the match."""
+        match: re.Match[str] = self.wait_until(
+            lambda: re.compile(pattern).search(self.read_server_log(sid), offset),
+            f"{pattern!r} in the log of server {sid}",
+        )
+        return match.end()
 
     def await_serving(self, *sids: int) -> None:
         """Wait until the servers serve clients."""
-        for sid in sids:
-            wait_until(lambda sid=sid: self.query_mode(sid), f"server {sid} to serve")  # type: ignore[misc]
+        names = " and ".join(f"server {sid}" for sid in sids)
+        self.wait_until(lambda: all(map(self.query_mode, sids)), f"{names} to serve")
 
-    def query_mode(self, sid: int) -> str:
-        """Return ``leader`` or ``follower`` as reported by ``srvr``; empty if the server is not serving."""
-        try:
-            with socket.create_connection(("127.0.0.1", self._client_ports[sid]), timeout=1) as connection:
-                connection.sendall(b"srvr")
-                return connection.makefile(errors="replace").read().partition("Mode: ")[2].partition("\n")[0]
-        except OSError:
-            return ""
+    # -- clients --
 
     def connect(self, sid: int) -> KazooClient:
         """Return a client of one server. Its session is long, because an expiry would add a transaction."""
-        client = KazooClient(f"127.0.0.1:{self._client_ports[sid]}", timeout=600, logger=SILENT_LOGGER)
-        client.start(30)
+        client = KazooClient(f"{HOST}:{self._client_ports[sid]}", timeout=SILENCE_LIMIT, logger=SILENT_LOGGER)
+        self._clients.append(client)
+        client.start_async()
+        self.wait_until(lambda: client.connected, f"a session on server {sid}")
         return client
 
-    def read_from_all(self, path: str) -> list[int]:
-        """Read ``path`` from each server after a ``sync``, print the results, and return the servers that have it."""
-        holders = []
-        for sid in self._client_ports:
-            client = self.connect(sid)
-            client.sync(path)
-            try:
-                result = client.get(path)[0].decode()
-                holders.append(sid)
-            except NoNodeError:
-                result = "NoNode"
-            print(f"server {sid}: get {path} -> {result}")
+    def disconnect_clients(self) -> None:
+        """Stop all clients. Kill their servers first, or this waits until each session is closed."""
+        while self._clients:
+            client = self._clients.pop()
             client.stop()
             client.close()
+
+    def await_reply(self, request: Any) -> Any:
+        """Return the result of an asynchronous kazoo request, or the name of its error, such as ``NoNode``."""
+        self.wait_until(request.ready, "the reply to a client")
+        try:
+            return request.get()
+        except KazooException as error:
+            return type(error).__name__.removesuffix("Error")
+
+    def find_holders(self, path: str) -> list[int]:
+        """Read ``path`` from each server after a ``sync``, print the results, and return the servers that have it."""
+        holders = []
+        for sid in self._homes:
+            client = self.connect(sid)
+            if (result := self.await_reply(client.sync_async(path))) != path:
+                raise UndecidedError(f"sync on server {sid} failed with {result}")
+            result = self.await_reply(client.get_async(path))
+            if isinstance(result, tuple):
+                holders.append(sid)
+                result = result[0].decode()
+            elif result != "NoNode":
+                raise UndecidedError(f"get on server {sid} failed with {result}")
+            print(f"server {sid}: get {path} -> {result}", flush=True)
         return holders
-
-
-def wait_until(condition: Callable[[], object], description: str) -> None:
-    """Poll ``condition`` until it is true. Raises `TimeoutError` after `WAIT_TIMEOUT`."""
-    deadline = time.monotonic() + WAIT_TIMEOUT
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"timed out after {WAIT_TIMEOUT} s waiting for {description}")
-        time.sleep(0.01)
-
-
-def create_ensemble(description: str, spares: int = 0) -> Ensemble:
-    """Parse the script's command line and return an ensemble that has not been started."""
-    parser = argparse.ArgumentParser(description=description)
-    help_text = "directory of Apache ZooKeeper's jars (default: /usr/share/java)"
-    parser.add_argument("--jars", type=Path, default=Path("/usr/share/java"), help=help_text)
-    return Ensemble(parser.parse_args().jars, spares)

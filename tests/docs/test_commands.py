@@ -30,7 +30,7 @@ NOT_RUN = {  # with the reason
     "python3 -m venv *": "installs packages",
     ". .venv/bin/activate": "a shell builtin",
     "zabcheck gate zabcheck.toml": "needs the repository's gate file; .ci/checks runs it",
-    "python docs/found/*": "needs real servers; tests/real covers the scenarios",
+    "python docs/found/*": "needs real servers; see test_zookeeper_findings.py and tests/real",
     "python lock_service.py *": "see test_validating_your_service.py",
     "zabcheck validate * --model lock_model.py *": "see test_validating_your_service.py",
     "mpirun *": "needs Open MPI; see tests/checker/native_engine/test_mpi.py",

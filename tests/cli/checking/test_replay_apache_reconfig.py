@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -19,6 +16,7 @@ from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
 pytestmark = [pytest.mark.servers, pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")]
 
@@ -76,11 +74,3 @@ def test_servers_activate_a_change_early(zabcheck: Callable[..., Any], tmp_path:
         "servers"
     ]
     assert servers["agree"] is True, servers["difference"]
-
-
-def test_the_script_leaves_two_leaders() -> None:
-    script = Path(__file__).parents[3] / "docs/found/zookeeper_two_leaders.py"
-    output = subprocess.run(
-        [sys.executable, script], capture_output=True, text=True, check=True, timeout=600
-    ).stdout
-    assert output.count("is leader: create /lock -> /lock") == 2

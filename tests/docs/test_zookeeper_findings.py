@@ -1,0 +1,166 @@
+"""The standalone ZooKeeper reproduction scripts in docs/found: verdicts, setup errors and cleanup."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from tests.real.ensemble import folders
+from tests.waiting import wait_until
+from zabcheck.implementation.local.layout import free_ports
+
+FOUND = Path(__file__).parents[2] / "docs/found"
+NOT_REPRODUCED, REPRODUCED, SETUP_ERROR, UNDECIDED = range(4)
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the scripts need Linux")
+
+
+@pytest.fixture
+def load(monkeypatch):
+    """Return a function that imports ``zookeeper_NAME.py``."""
+    monkeypatch.syspath_prepend(FOUND)
+    return lambda name: importlib.import_module(f"zookeeper_{name}")
+
+
+class Host:
+    """A PATH with only a mock ``java``, a directory with a mock server jar, and an empty temporary directory."""
+
+    def __init__(self, root: Path) -> None:
+        self.bin, self.jars, self.temporary, self.pids = (root / n for n in ("bin", "jars", "tmp", "pids"))
+        for directory in (self.bin, self.jars, self.temporary, self.pids):
+            directory.mkdir()
+        self.port = free_ports(13)[0]
+        self.arguments = ["--jars", str(self.jars), "--port", str(self.port)]
+        self.add_jar("zookeeper-1.jar")
+        self.install_java("exec /bin/sleep 600")
+
+    def add_jar(self, name: str) -> None:
+        with zipfile.ZipFile(self.jars / name, "w") as jar:
+            jar.writestr("org/apache/zookeeper/server/quorum/QuorumPeerMain.class", "")
+
+    def install_java(self, command: str) -> None:
+        (self.bin / "java").write_text(f"#!/bin/sh\n: > '{self.pids}'/$$\n{command}\n")
+        (self.bin / "java").chmod(0o755)
+
+    def list_running(self) -> list[str]:
+        return [pid.name for pid in self.pids.iterdir() if Path("/proc", pid.name).exists()]
+
+
+@pytest.fixture
+def host(tmp_path, monkeypatch) -> Host:
+    host = Host(tmp_path)
+    monkeypatch.setenv("PATH", str(host.bin))
+    monkeypatch.setattr(tempfile, "tempdir", str(host.temporary))
+    return host
+
+
+@pytest.mark.parametrize(
+    ("script", "break_host", "expected"),
+    [
+        ("returned_write", lambda host: (host.bin / "java").unlink(), "java is not on PATH"),
+        ("lost_write", lambda _: None, "gcc is not on PATH"),
+        ("returned_write", lambda host: (host.jars / "zookeeper-1.jar").unlink(), "no ZooKeeper server jar"),
+        ("returned_write", lambda host: host.arguments.extend(["--jars", "absent"]), "no ZooKeeper server"),
+        ("returned_write", lambda host: host.add_jar("zookeeper-2.jar"), "several ZooKeeper server jars"),
+        ("returned_write", lambda host: (host.jars / "cut.jar").write_text("PK"), "cut.jar"),
+        ("returned_write", lambda host: host.arguments.extend(["--port", "65530"]), "--port must be"),
+        (
+            "returned_write",
+            lambda host: host.install_java("echo java.lang.NoClassDefFoundError: Record; exit 1"),
+            "NoClassDefFoundError: Record",
+        ),
+        (
+            "returned_write",
+            lambda host: host.install_java("echo java.net.BindException; exec /bin/sleep 600"),
+            "another process took a port",
+        ),
+    ],
+)
+def test_a_setup_error_is_one_line_and_leaves_nothing(load, host, capsys, script, break_host, expected):
+    break_host(host)
+    code = load("runner").run_script("", load(script).run_scenario, arguments=host.arguments)
+    output = capsys.readouterr()
+    [message] = output.err.splitlines()
+    assert (code, output.out) == (SETUP_ERROR, "")
+    assert expected in message
+    assert not host.list_running()
+    assert not any(host.temporary.iterdir())
+
+
+def test_a_port_in_use_is_named(load, host, capsys):
+    with socket.create_server(("127.0.0.1", host.port + 4)):
+        code = load("runner").run_script("", load("returned_write").run_scenario, arguments=host.arguments)
+    assert code == SETUP_ERROR
+    assert f"port {host.port + 4} is in use" in capsys.readouterr().err
+
+
+def test_a_timeout_is_undecided_and_keeps_the_logs(load, host, monkeypatch, capsys):
+    monkeypatch.setattr(load("servers"), "WAIT_TIMEOUT", 0)
+    code = load("runner").run_script("", load("returned_write").run_scenario, arguments=host.arguments)
+    [kept] = host.temporary.iterdir()
+    assert code == UNDECIDED
+    assert str(kept) in capsys.readouterr().out
+    assert not host.list_running()
+
+
+def test_an_unexpected_exception_does_not_exit_as_reproduced(load, host):
+    assert load("runner").run_script("", lambda _: 1 / 0, arguments=host.arguments) == UNDECIDED
+
+
+def test_sigterm_stops_the_servers(host):
+    command = [sys.executable, FOUND / "zookeeper_returned_write.py", *host.arguments]
+    with subprocess.Popen(command, env=os.environ | {"TMPDIR": str(host.temporary)}) as script:
+        try:
+            wait_until(lambda: len(host.list_running()) == 2, "two servers run")
+        finally:
+            script.terminate()
+    assert script.returncode == UNDECIDED
+    assert not host.list_running()
+    assert not any(host.temporary.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("script", "observed", "expected"),
+    [
+        ("lost_write", {"reply": "/t", "holders": []}, REPRODUCED),
+        ("lost_write", {"reply": "/t", "holders": [1, 2, 3]}, NOT_REPRODUCED),
+        ("lost_write", {"reply": None, "holders": []}, NOT_REPRODUCED),
+        ("lost_write", {"reply": "/t", "holders": [3]}, UNDECIDED),
+        ("lost_write", {"reply": "ConnectionLoss", "holders": []}, UNDECIDED),
+        ("returned_write", {"holders": [3]}, REPRODUCED),
+        ("returned_write", {"holders": []}, NOT_REPRODUCED),
+        ("returned_write", {"holders": [1, 2, 3]}, UNDECIDED),
+        ("two_leaders", {"replies": ["/lock", "/lock"], "has_second_leader": True}, REPRODUCED),
+        ("two_leaders", {"replies": ["/lock", "NodeExists"], "has_second_leader": False}, NOT_REPRODUCED),
+        ("two_leaders", {"replies": ["/lock", "NodeExists"], "has_second_leader": True}, UNDECIDED),
+        ("two_leaders", {"replies": ["ConnectionLoss", "/lock"], "has_second_leader": False}, UNDECIDED),
+    ],
+)
+def test_observations_decide_the_exit_code(load, host, script, observed, expected):
+    code = load("runner").run_script("", lambda _: load(script).judge(**observed), arguments=host.arguments)
+    assert code == expected
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+@pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")
+@pytest.mark.parametrize(
+    ("script", "evidence", "count"),
+    [
+        ("lost_write", "get /t -> NoNode", 3),
+        ("two_leaders", "is leader: create /lock -> /lock", 2),
+        ("returned_write", "server 3: get /t -> never committed", 1),
+    ],
+)
+def test_a_script_reproduces_its_bug(script, evidence, count):
+    command = [sys.executable, FOUND / f"zookeeper_{script}.py", "--port", str(free_ports(13)[0])]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stdout.count(evidence)) == (REPRODUCED, count), result
