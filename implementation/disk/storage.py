@@ -168,10 +168,19 @@ class Storage:
     def truncate(self, last_zxid: int, *, snapshots: bool) -> None:
         """Truncate the log after ``last_zxid``. With ``snapshots``, also delete the snapshots taken after it."""
         self._log.truncate(last_zxid)
-        for snapshot_zxid, path in snapshot_files.list_snapshots(self.snap_dir) if snapshots else ():
+        if snapshots:
+            self.delete_snapshots_after(last_zxid)
+
+    def delete_snapshots_after(self, last_zxid: int, *, keep_newest: bool = False) -> None:
+        """Delete the snapshots with higher zxids. The newest goes last, so a crash never exposes another of them."""
+        for snapshot_zxid, path in reversed(snapshot_files.list_snapshots(self.snap_dir)[int(keep_newest) :]):
             if snapshot_zxid > last_zxid:
                 path.unlink()
-        fsync_directory(self.snap_dir)
+                fsync_directory(self.snap_dir)
+
+    def read_snapshot_zxid(self) -> int:
+        """Return the zxid in the name of the newest snapshot, or 0 if there is none."""
+        return max((zxid for zxid, _ in snapshot_files.list_snapshots(self.snap_dir)), default=0)
 
     def write_snapshot(self, snapshot_zxid: int, chunks: Iterator[bytes]) -> None:
         """Write a snapshot, then purge old files if autopurge is enabled. May run on a background thread."""

@@ -10,10 +10,11 @@ from __future__ import annotations
 
 from collections import deque
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.jute import JuteReader
-from zabcheck.formats.zxids import pack_zxid
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.disk.disk_thread import DiskThread
 from zabcheck.implementation.wire.quorum_messages import ReceivedSnapshot
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
@@ -180,6 +181,11 @@ class FileBackedHistory(WindowedHistory):
             future.result()
         self.thread.wait()
 
+    def get_snapshot_zxid(self) -> Zxid:
+        """Return the zxid of the newest snapshot file, once the submitted writes are complete."""
+        self.wait()
+        return unpack_zxid(self.storage.read_snapshot_zxid())
+
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:
         """Return the log records that determine how to sync a learner at zxid ``peer``; see `find_sync_records`."""
         return self.storage.read_sync_records(pack_zxid(peer), pack_zxid(until))
@@ -215,6 +221,15 @@ class FileBackedHistory(WindowedHistory):
         self.thread.write_snapshot(tree.zxid)
         self.storage.base_zxid = pack_zxid(tree.zxid)
         super().take_snapshot(tree)
+
+    def replace_snapshot(self, tree: Stored) -> None:
+        """Write a snapshot of the database, then durably delete the snapshots with higher zxids."""
+        delete_later = partial(self.storage.delete_snapshots_after, pack_zxid(tree.zxid))
+        # Autopurge keeps the highest zxids, so several later snapshots would make it delete the new one.
+        self.thread.submit(delete_later, keep_newest=True).result()
+        self.take_snapshot(tree)
+        self.thread.submit(delete_later).result()
+        super().replace_snapshot(tree)
 
 
 class AppliedHistory(WindowedHistory):

@@ -148,9 +148,10 @@ def _to_packet(message: QuorumMessage, *, sid: int, observer: bool, config: str)
         case messages.LeaderInfo(epoch):
             return QuorumPacket("LEADERINFO", epoch << 32, _INT.pack(PROTOCOL_VERSION))
         case messages.AckEpoch(current, last):
-            return QuorumPacket(
-                "ACKEPOCH", pack_zxid(last), _INT.pack(EPOCH_ALREADY_ACCEPTED if current is None else current)
-            )
+            # Apache's leaders read only the epoch, and ignore the snapshot zxid after it.
+            snapshot = b"" if message.snapshot is None else _LONG.pack(pack_zxid(message.snapshot))
+            epoch = EPOCH_ALREADY_ACCEPTED if current is None else current
+            return QuorumPacket("ACKEPOCH", pack_zxid(last), _INT.pack(epoch) + snapshot)
         case messages.Snap(tree):
             return QuorumPacket("SNAP", pack_zxid(tree.zxid))
         case messages.NewLeader(epoch):
@@ -158,8 +159,9 @@ def _to_packet(message: QuorumMessage, *, sid: int, observer: bool, config: str)
                 config_string.encode_configuration(message.configuration) if message.configuration else config
             )
             return QuorumPacket("NEWLEADER", epoch << 32, text.encode())
-        case messages.UpToDate():
-            return QuorumPacket("UPTODATE", NO_ZXID)
+        case messages.UpToDate(configuration=active):  # Apache's learners ignore the data
+            data = config_string.encode_configuration(active).encode() if active else None
+            return QuorumPacket("UPTODATE", NO_ZXID, data)
         case Ping(packet_zxid, sessions):
             data = None if sessions is None else b"".join(_SESSION.pack(*entry) for entry in sessions)
             return QuorumPacket("PING", pack_zxid(packet_zxid), data)
@@ -201,8 +203,11 @@ def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
             return LearnerInfo(sid, packet.type == "OBSERVERINFO", messages.FollowerInfo(packet.zxid >> 32))
         case "ACKEPOCH":
             (epoch,) = _INT.unpack_from(data)
+            has_snapshot = len(data) >= _INT.size + _LONG.size
             return messages.AckEpoch(
-                None if epoch == EPOCH_ALREADY_ACCEPTED else epoch, unpack_zxid(packet.zxid)
+                None if epoch == EPOCH_ALREADY_ACCEPTED else epoch,
+                unpack_zxid(packet.zxid),
+                snapshot=unpack_zxid(_LONG.unpack_from(data, _INT.size)[0]) if has_snapshot else None,
             )
         case "PING":
             usable_size = len(data) - len(data) % _SESSION.size
@@ -258,10 +263,10 @@ def decode_from_leader(packet: QuorumPacket, data: bytes) -> QuorumMessage:
 def add_reconfig_fields(message: QuorumMessage, packet: QuorumPacket) -> QuorumMessage:
     """Return ``message`` with the fields of ``packet`` that are decoded only if reconfiguration is enabled.
 
-    These are the configuration in NEWLEADER, and the configuration version and peer type in `LearnerInfo`.
+    These are the configuration in NEWLEADER and UPTODATE, and the configuration version and peer type in `LearnerInfo`.
     """
     data = packet.data or b""
-    if isinstance(message, messages.NewLeader) and data:
+    if isinstance(message, (messages.NewLeader, messages.UpToDate)) and data:
         return replace(
             message, configuration=config_string.decode_configuration(data.decode(errors="replace"))
         )

@@ -9,7 +9,7 @@ from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
 from zabcheck.model.formatting import format_log
 from zabcheck.model.quorums import Majority
-from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.model.zookeeper.protocol.election import ensure_round_started, without_futile
@@ -261,9 +261,10 @@ def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
     peers = [other for other in scope.sids if other != sid]
     epoch, log = disk or make_cold_disks(scope)[sid]
     configuration = make_initial_configuration(scope, sid)
+    reports_snapshots = scope.tells_files_apart and scope.switches.truncs_snapshots
     return Server(
         scope=scope,
-        handlers={peer: Handler() for peer in peers},
+        handlers={peer: Handler(snapshot=ZERO_ZXID if reports_snapshots else None) for peer in peers},
         recvset=dict.fromkeys(voter(scope)),
         outofelection=dict.fromkeys(voter(scope)),
         sid=sid,

@@ -78,8 +78,7 @@ class Bug(Defect):
     harm: Harm
     trigger: str  # the events that lead to the bug, for operators
     sign: str = ""  # known symptoms in logs and recordings
-    # The releases on which real servers showed the bug. Set where `affects` alone would mislead: for a bug without a
-    # JIRA issue, and for one that also occurs outside `affects`.
+    # The releases on which real servers showed the bug. Required for a bug without a JIRA issue.
     reproduced_on: tuple[str, ...] = ()
 
     @property
@@ -119,6 +118,4 @@ class Bug(Defect):
         fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
         if self.is_open:
             return f"fixed in {fixed} but not in later release lines" if fixed else "no fix released"
-        if unfixed := [name for name in self.reproduced_on if not is_in_ranges(name, self.affects)]:
-            return f"listed as fixed in {fixed}, but reproduced on {join_with_and(unfixed)}"
         return f"fixed in {fixed}"

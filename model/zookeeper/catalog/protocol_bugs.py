@@ -282,12 +282,13 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2354",
-        affects="3.5.0-3.5.9, 3.6.0-3.6.2, 3.7.0",
+        affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
-        sentence="A server that crashed between writing the snapshot and writing currentEpoch refuses to start. "
-        "This is ZOOKEEPER-1653 in the release lines that lack the fix from 3.4.6.",
+        sentence="A server that crashed between writing the synchronized transactions and writing currentEpoch "
+        "refuses to start. This is ZOOKEEPER-1653, whose fix is only in 3.4. The fix for ZOOKEEPER-4269 covers only "
+        "a crash during the currentEpoch write.",
         switches={"epoch_marker": False},
         needs={"window": 1},
         caught_by=("EpochFiles",),

@@ -102,4 +102,19 @@ RECONFIG_BUGS = (
         source="FastLeaderElection.getVoteTracker",
         reproduced_on=("3.9.5",),
     ),
+    Bug(
+        name="reconfig-leader-removed",
+        affects="since 3.5.0",
+        harm=Harm.NO_LEADER,
+        trigger="The leader of two voters removes itself and crashes at the commit. It cannot restart, and the other "
+        "server still needs its vote.",
+        sign='"My id … not in the peer list" on the old leader, while the other server stays LOOKING.',
+        sentence="A server that is not in its committed configuration refuses to start, even if no other server "
+        "knows that the configuration is committed.",
+        switches={"restarts_when_removed": False},
+        needs=ONE_RECONFIG | {"change": "remove", "servers": 2},
+        caught_by=("ChangeEnds",),
+        source="QuorumPeer.start",
+        reproduced_on=("3.9.5",),
+    ),
 )

@@ -17,6 +17,7 @@ class Sync(Enum):
     State fingerprints hash the values, so rewording one invalidates checkpoints. Output shows only the names.
     """
 
+    TRUNCATE_LOG = "remove the log records above the tree of a SNAP"
     SNAPSHOT = "write a snapshot of the tree, if the sync was not a DIFF"
     EPOCH = "write the current epoch"
     QUEUE_ALL = "hand all proposals received to the log thread"
@@ -172,8 +173,8 @@ class Switches:
 
     # With --storage fine, a new leader takes a snapshot before it has any follower (ZOOKEEPER-1558).
     saves_before_leading: bool = True
-    # With --storage fine, TRUNC also removes the truncated transactions from snapshots (ZOOKEEPER-1549, open).
-    # This is an idealization: a real server cannot remove a transaction from a snapshot.
+    # With --storage fine, ACKEPOCH carries the zxid of the newest snapshot, and the leader sends SNAP instead of a
+    # TRUNC below it. The learner then replaces its later log records and snapshots (ZOOKEEPER-1549, open).
     truncs_snapshots: bool = True
     # The tree stays in memory across elections (ZOOKEEPER-2678).
     retains_database: bool = True
@@ -181,7 +182,7 @@ class Switches:
     fast_forwards: bool = True
     # By default, a follower's log thread does not outlive its server (ZOOKEEPER-4712).
     log_thread: LogThread = LogThread.STOPPED_FIRST
-    # A server can start after crashing between writing the snapshot and currentEpoch (ZOOKEEPER-1653).
+    # A server can start after crashing between writing the synced history and currentEpoch (ZOOKEEPER-1653, 2354).
     epoch_marker: bool = True
 
     # Reconfiguration
@@ -209,8 +210,10 @@ class Switches:
     drops_old_quorum: bool = True
     # Joining a leader needs only a quorum of the committed configuration. Releases also require the pending one.
     joins_by_committed: bool = True
-    # UPTODATE does not activate an uncommitted reconfig. No release checks this.
+    # UPTODATE carries the committed configuration. Releases activate the one from NEWLEADER, which may be pending.
     activates_committed_only: bool = True
+    # A server that a reconfig removed can restart as a non-voter. Releases exit with "My id not in the peer list".
+    restarts_when_removed: bool = True
 
 
 def format_switch_value(value: Any) -> str:

@@ -14,7 +14,11 @@ from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.assertions import ack_consistent, state_consistent
 from zabcheck.model.zookeeper.protocol import reconfiguration
 from zabcheck.model.zookeeper.protocol.commit import counts_toward_quorum, process_ack
-from zabcheck.model.zookeeper.protocol.synchronization import make_commit_packets, plan_sync
+from zabcheck.model.zookeeper.protocol.synchronization import (
+    avoid_trunc_of_snapshot,
+    make_commit_packets,
+    plan_sync,
+)
 from zabcheck.model.zookeeper.protocol.threads import become_learner, become_looking, shut_down
 from zabcheck.model.zookeeper.state.events import EpochEstablished, EpochLed, TxnProposed
 from zabcheck.model.zookeeper.state.messages import (
@@ -26,7 +30,6 @@ from zabcheck.model.zookeeper.state.messages import (
     Notification,
     Proposal,
     Role,
-    UpToDate,
     Vote,
 )
 from zabcheck.model.zookeeper.state.proposals import Outstanding
@@ -86,7 +89,7 @@ def drop_learner(me: Server, learner: int, out: Outbox) -> None:
     require(handler.stage is not Stage.ABSENT)
     out.close(learner)
     handler.stage = Stage.ABSENT
-    handler.reported = ZERO_ZXID
+    handler.clear_report()
     if me.membership:
         me.membership.observing -= {learner}
 
@@ -143,6 +146,8 @@ def on_ackepoch(me: Server, learner: int, packet: AckEpoch, out: Outbox) -> None
     """Handle ACKEPOCH: record the learner's last zxid, and start synchronization once there is a quorum."""
     require(me.handlers[learner].stage is Stage.EPOCH)
     me.handlers[learner].reported = packet.zxid
+    if packet.snapshot is not None:
+        me.handlers[learner].snapshot = packet.snapshot
     me.handlers[learner].stage = Stage.ACKED
     record_epoch_ack(me, learner, packet.epoch, packet.zxid, out)
 
@@ -186,7 +191,7 @@ def sync_learner(me: Server, learner: int, out: Outbox) -> None:
     handler.stage = Stage.SYNCED
     if not me.scope.switches.queues_newleader:
         send_newleader(me, learner, out)
-    sync_plan = plan_sync(me, handler.reported)
+    sync_plan = avoid_trunc_of_snapshot(me, plan_sync(me, handler.reported), handler.snapshot)
     for packet in sync_plan.packets:
         out.send(learner, packet)
     if me.scope.switches.spares_committed:
@@ -203,7 +208,7 @@ def sync_learner(me: Server, learner: int, out: Outbox) -> None:
             for proposal in me.outstanding.value:
                 if proposal.txn.zxid > sync_plan.last_seen:
                     out.send(learner, Proposal(proposal.txn))
-    handler.reported = ZERO_ZXID
+    handler.clear_report()
 
 
 def send_newleader(me: Server, learner: int, out: Outbox) -> None:
@@ -239,7 +244,7 @@ def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
     if me.phase is Phase.BROADCAST and me.scope.switches.announces_establishment:
         for waiting in me.list_learners(Stage.WAITING):
             me.handlers[waiting].stage = Stage.ACTIVE
-            out.send(waiting, UpToDate())
+            out.send(waiting, reconfiguration.make_uptodate(me))
 
 
 def establish_epoch(me: Server, out: Outbox) -> None:

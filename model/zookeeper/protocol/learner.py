@@ -82,8 +82,19 @@ def on_leaderinfo(me: Server, leader: int, packet: LeaderInfo, out: Outbox) -> N
     reported_epoch = me.current_epoch if packet.epoch > me.promised_epoch else None
     if switches.persists_accepted_epoch and packet.epoch != me.promised_epoch:
         me.set_accepted_epoch(packet.epoch)
-    out.send(leader, AckEpoch(reported_epoch, me.tree.zxid))
+    out.send(leader, AckEpoch(reported_epoch, me.tree.zxid, snapshot=get_reported_snapshot(me)))
     me.phase = Phase.SYNCHRONIZATION
+
+
+def get_reported_snapshot(me: Server) -> Zxid | None:
+    """Return the snapshot zxid for ACKEPOCH, or ``None`` if there is none to report (`Switches.truncs_snapshots`).
+
+    A snapshot at the start of an epoch has only committed transactions, so it is never discarded.
+    """
+    if not me.scope.switches.truncs_snapshots:
+        return None
+    zxid = me.disk.get_snapshot_zxid()
+    return zxid if zxid.counter else None
 
 
 def on_epoch_write_failure(me: Server, packet: LeaderInfo, out: Outbox) -> None:
@@ -109,7 +120,8 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
         lambda: f"server {me.sid} receives TRUNC {packet.zxid}, which is not in its log",
     )
     me.sync_mode = SyncMode.TRUNC
-    me.disk.truncate(packet.zxid, snapshots=me.scope.switches.truncs_snapshots)
+    # A leader that reads the reported zxid sends no TRUNC below it, but the reference server also follows Apache's.
+    me.disk.truncate(packet.zxid, snapshots=get_reported_snapshot(me) is not None)
     log = me.disk.log
     me.tree.value = Stored(log, packet.zxid)
     me.committed_log.value = log.txns[me.disk.value.base :][-me.scope.window :]
@@ -262,26 +274,26 @@ def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> Non
     me.steps = tuple(
         step for step in me.scope.switches.newleader if me.is_participant or step not in FOLLOWER_ONLY_STEPS
     )
+    if _may_replace_trunc(me) and me.disk.zxid > me.tree.zxid:
+        me.steps = (Sync.TRUNCATE_LOG, *me.steps)
     skip_noop_steps(me)
 
 
+def _may_replace_trunc(me: Server) -> bool:
+    """Return whether the leader may have sent SNAP in place of TRUNC, so the disk can be ahead of the new tree."""
+    return me.sync_mode is SyncMode.SNAP and get_reported_snapshot(me) is not None
+
+
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
-    """Handle UPTODATE: activate the configuration from NEWLEADER, and schedule the steps that start serving."""
+    """Handle UPTODATE: activate its configuration or that of NEWLEADER, and schedule the steps that start serving."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership and (announced := me.membership.announced):
         me.membership.announced = None
-        must_wait = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
-        if not must_wait and activate_configuration(me, announced, None):
+        if activate_configuration(me, packet.configuration or announced, None):
             leave_leader(me, out)
             return
     me.steps = UPTODATE_STEPS
     skip_noop_steps(me)
-
-
-def is_uncommitted(me: Server, zxid: Zxid) -> bool:
-    """Return whether ``zxid`` is a proposal of the new epoch for which the syncing learner has seen no COMMIT."""
-    is_proposal = zxid > Zxid(me.promised_epoch, 0)
-    return is_proposal and zxid > me.tree.zxid and zxid not in me.packets_committed.value
 
 
 def continue_sync(me: Server, out: Outbox) -> None:
@@ -314,9 +326,16 @@ def is_noop_step(me: Server, step: Sync) -> bool:
             return False
 
 
+def _truncate_log(me: Server, out: Outbox) -> None:
+    """Remove the log records above the tree of a SNAP, which a restart would otherwise replay on top of it."""
+    me.disk.truncate(me.tree.zxid, snapshots=False)
+
+
 def _take_snapshot(me: Server, out: Outbox) -> None:
     """Write the tree to a snapshot, unless this sync is persisted in the txn log."""
-    if not writes_log(me):
+    if _may_replace_trunc(me):
+        me.disk.replace_snapshot(me.tree.value)
+    elif not writes_log(me):
         me.disk.take_snapshot(me.tree.value)
 
 
@@ -397,6 +416,7 @@ def _commit_rest(me: Server, out: Outbox) -> None:
 
 
 SYNC_STEP_HANDLERS = {
+    Sync.TRUNCATE_LOG: _truncate_log,
     Sync.SNAPSHOT: _take_snapshot,
     Sync.EPOCH: _write_current_epoch,
     Sync.QUEUE_ALL: _queue_all,

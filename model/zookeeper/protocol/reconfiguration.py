@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.state.events import ConfigurationActivated
+from zabcheck.model.zookeeper.state.messages import UpToDate
 from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
 if TYPE_CHECKING:
@@ -68,6 +69,12 @@ def version_initial_configuration(me: Server) -> None:
         and me.scope.switches.numbers_first_list
     ):
         set_last_seen(me, replace(membership.committed, version=Zxid(me.epoch, 0)))
+
+
+def make_uptodate(me: Server) -> UpToDate:
+    """Build a leader's UPTODATE. With `Switches.activates_committed_only`, it carries the committed configuration."""
+    is_included = me.scope.reconfig_enabled and me.scope.switches.activates_committed_only
+    return UpToDate(configuration=me.configuration if is_included else None)
 
 
 def adopt_configuration(me: Server, new: Configuration | None) -> bool:

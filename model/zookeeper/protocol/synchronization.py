@@ -50,6 +50,14 @@ def plan_sync(me: Server, peer_zxid: Zxid) -> Plan:
     return plan_from_memory(switches, tree, window, peer_zxid)
 
 
+def avoid_trunc_of_snapshot(me: Server, plan: Plan, snapshot_zxid: Zxid | None) -> Plan:
+    """Return a SNAP in place of ``plan`` if it would truncate the learner below its newest snapshot."""
+    first = plan.packets[0]
+    if snapshot_zxid is not None and isinstance(first, Trunc) and first.zxid < snapshot_zxid:
+        return Plan((Snap(me.tree.value),), me.tree.zxid)
+    return plan
+
+
 def plan_from_memory(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer_zxid: Zxid) -> Plan:
     """Choose DIFF, TRUNC or SNAP from the leader's tree and committedLog, without reading the txn log.
 

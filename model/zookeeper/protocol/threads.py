@@ -113,7 +113,7 @@ def clear_role_state(me: Server) -> None:
     me.outstanding.clear()
     for handler in me.handlers.values():
         handler.stage = Stage.ABSENT
-        handler.reported = ZERO_ZXID
+        handler.clear_report()
     if membership := me.membership:
         membership.announced = membership.successor = None
         membership.observing, membership.may_commit = frozenset(), True
@@ -197,7 +197,8 @@ def start(me: Server) -> None:
     """Start the process: check the epochs and restore the tree (``QuorumPeer.loadDataBase``)."""
     require(me.role is Role.DOWN)
     require(can_start(me))
-    require(me.sid in me.configuration.sids)  # "My id not in the peer list"
+    restarts_when_removed = me.scope.switches.restarts_when_removed and me.scope.reconfig_enabled
+    require(me.sid in me.configuration.sids or restarts_when_removed)  # "My id not in the peer list"
     load_database(me)
     me.role = Role.LOOKING
     me.current_epoch = max(me.current_epoch, me.disk.zxid.epoch)

@@ -172,6 +172,17 @@ def _take_snapshot(stored: Stored, tree: Stored) -> Stored:
     return Stored(log, find_highest_zxid(newer, tree.zxid), tree.log.length)
 
 
+def _replace_snapshot(stored: Stored, tree: Stored) -> Stored:
+    """Return the disk content after saving a snapshot of ``tree`` and deleting all later snapshots."""
+    if stored.files is not None:
+        return stored.files.replace_snapshot(tree).restore()
+    return _take_snapshot(stored, tree)
+
+
+def _snapshot_zxid(stored: Stored) -> Zxid:
+    return stored.files.snapshot_zxid if stored.files else ZERO_ZXID
+
+
 def _mark(stored: Stored, zxid: Zxid) -> Stored:
     """Return ``stored`` with its last zxid set to ``zxid``."""
     return Stored(stored.log, zxid, stored.base)
@@ -224,6 +235,10 @@ class History(Cell[Stored]):
         """Return the txn log's records from the first one above ``zxid``. The snapshot is not read."""
         return self.view(_records_after, zxid)
 
+    def get_snapshot_zxid(self) -> Zxid:
+        """Return the zxid of the newest snapshot; `ZERO_ZXID` unless ``--storage fine``."""
+        return self.view(_snapshot_zxid)
+
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:  # noqa: ARG002 - the real server's override uses it
         """Return the txn log records up to ``until``, for syncing a learner whose last zxid is ``peer``."""
         return tuple(takewhile(lambda txn: txn.zxid <= until, self.records))
@@ -240,12 +255,16 @@ class History(Cell[Stored]):
         self.apply(_append, txn)
 
     def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:
-        """Remove all transactions above ``zxid`` from the log and, if ``snapshots``, from snapshots too."""
+        """Remove all transactions above ``zxid`` from the log and, if ``snapshots``, delete later snapshots."""
         self.apply(_truncate, zxid, snapshots)
 
     def take_snapshot(self, tree: Stored) -> None:
         """Save a snapshot of ``tree``. Only newer log records are replayed on top of it."""
         self.apply(_take_snapshot, tree)
+
+    def replace_snapshot(self, tree: Stored) -> None:
+        """Save a snapshot of ``tree``, then delete the later snapshots. Deleting the newest one last is atomic."""
+        self.apply(_replace_snapshot, tree)
 
     def set_zxid(self, zxid: Zxid) -> None:
         """Set the last zxid without adding a transaction (``setlastProcessedZxid``)."""

@@ -78,6 +78,7 @@ class AckEpoch:
 
     epoch: int | None
     zxid: Zxid
+    snapshot: Zxid | None = optional()  # of the newest snapshot; see `Switches.truncs_snapshots`
 
 
 @dataclass(frozen=True)
@@ -142,6 +143,9 @@ class Ack:
 @dataclass(frozen=True)
 class UpToDate:
     """Leader to learner: the epoch is established, serve clients (UPTODATE)."""
+
+    # The leader's committed configuration; see `Switches.activates_committed_only`.
+    configuration: Configuration | None = optional()
 
 
 @dataclass(frozen=True)

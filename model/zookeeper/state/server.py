@@ -70,6 +70,13 @@ class Handler:
 
     stage: Stage = Stage.ABSENT
     reported: Zxid = ZERO_ZXID  # the learner's last zxid, from ACKEPOCH
+    snapshot: Zxid | None = optional()  # the zxid of the learner's newest snapshot, if ACKEPOCH has it
+
+    def clear_report(self) -> None:
+        """Forget the zxids from ACKEPOCH."""
+        self.reported = ZERO_ZXID
+        if self.snapshot is not None:
+            self.snapshot = ZERO_ZXID
 
 
 @durable("committed", "last_seen")

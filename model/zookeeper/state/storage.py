@@ -30,16 +30,21 @@ class Files:
         return replace(self, records=self.records.append(txn))
 
     def truncate(self, zxid: Zxid, *, snapshots: bool) -> Files:
-        """Return a copy without transactions above ``zxid`` in the log and, if ``snapshots``, in the snapshot."""
+        """Return a copy without log records above ``zxid`` and, if ``snapshots``, without a later snapshot.
+
+        A snapshot can only be deleted as a whole, so transactions that are not in the log are lost with it.
+        """
         records = self.records.truncate(zxid)
         if snapshots and self.snapshot_zxid > zxid:
-            return Files(records, self.snapshot.up_to(zxid), zxid)
+            return Files(records)
         return replace(self, records=records)
 
     def take_snapshot(self, tree: Stored) -> Files:
         """Return a copy with a snapshot of ``tree``, unless the existing snapshot has a higher zxid."""
-        if tree.zxid < self.snapshot_zxid:
-            return self
+        return self if tree.zxid < self.snapshot_zxid else self.replace_snapshot(tree)
+
+    def replace_snapshot(self, tree: Stored) -> Files:
+        """Return a copy whose newest snapshot is that of ``tree``."""
         return replace(self, snapshot=tree.log, snapshot_zxid=tree.zxid)
 
     def restore(self) -> Stored:

@@ -138,6 +138,8 @@ def describe_sync_step(me: Server) -> str:
     if is_noop_step(me, step):
         return f"server {me.sid} skips a synchronization step that has no effect"
     match step:
+        case Sync.TRUNCATE_LOG:
+            action = f"truncates its log to {me.tree.zxid}"
         case Sync.SNAPSHOT:
             action = f"writes a snapshot up to {me.tree.zxid} to disk"
         case Sync.EPOCH:

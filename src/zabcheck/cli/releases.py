@@ -23,16 +23,19 @@ CATALOG_LIMIT = "The catalog contains only the bugs that zabcheck models, not ev
 
 def run_bugs(arguments: Sequence[str]) -> int:
     """Run ``zabcheck bugs``: list the known bugs by severity, or describe one."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
-    from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
-    from zabcheck.reports.commands.releases import print_bug, print_bug_list
-
     parser = CommandParser("bugs", f"List known ZooKeeper bugs by severity, or describe one. {CATALOG_LIMIT}")
     add_option(parser, "BUG", "a bug name, such as ZOOKEEPER-4643 or 4643 (default: list all)", nargs="?")
     add_json_option(parser)
     args = parser.parse(arguments)
-    writer = ReportWriter(args)
-    if args.bug is None:
+    return show_bugs(args.bug, ReportWriter(args))
+
+
+def show_bugs(name: str | None, writer: ReportWriter) -> int:
+    """List the known bugs by severity, or describe the one called ``name``."""
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED_BUGS
+    from zabcheck.reports.commands.releases import print_bug, print_bug_list
+
+    if name is None:
         records = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
         writer.write_and_show(
             records,
@@ -40,9 +43,23 @@ def run_bugs(arguments: Sequence[str]) -> int:
             names=list_names(records),
         )
         return ExitStatus.HOLDS
-    bug = find_bug(args.bug) or find_bug(f"ZOOKEEPER-{args.bug}")
+    bug = resolve_bug(name)
+    record = describe_bug(bug)
+    line = f"{bug.name}: {bug.harm.label}; {record['remedy']}"
+    writer.write_and_show(
+        [record], lambda console: print_bug(console, *_label_harms([record])), names=(line,)
+    )
+    return ExitStatus.HOLDS
+
+
+def resolve_bug(text: str) -> Bug:
+    """Return the modeled bug with this name or JIRA number; raise `UsageError` if there is none."""
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
+    from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
+
+    bug = find_bug(text) or find_bug(f"ZOOKEEPER-{text}")
     if bug is None:
-        name = f"ZOOKEEPER-{args.bug.removeprefix('ZOOKEEPER-')}"
+        name = f"ZOOKEEPER-{text.removeprefix('ZOOKEEPER-')}"
         if name in UNMODELED_BUGS:
             raise UsageError(f"{name} is not modeled ({UNMODELED_BUGS[name]})", hint=f"see {JIRA_URL}{name}")
         if any(name == mutant.name for mutant in MUTANTS):
@@ -51,16 +68,11 @@ def run_bugs(arguments: Sequence[str]) -> int:
                 hint=f"run `zabcheck check zookeeper --variant {name}`",
             )
         raise UsageError(
-            f"bug '{args.bug}' is not in the catalog of modeled bugs",
-            hint=format_suggestion(args.bug, [candidate.name for candidate in BUGS])
+            f"bug '{text}' is not in the catalog of modeled bugs",
+            hint=format_suggestion(text, [candidate.name for candidate in BUGS])
             or "run `zabcheck bugs` to list the catalog",
         )
-    record = describe_bug(bug)
-    line = f"{bug.name}: {bug.harm.label}; {record['remedy']}"
-    writer.write_and_show(
-        [record], lambda console: print_bug(console, *_label_harms([record])), names=(line,)
-    )
-    return ExitStatus.HOLDS
+    return bug
 
 
 def run_releases(arguments: Sequence[str]) -> int:

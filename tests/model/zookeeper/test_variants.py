@@ -132,6 +132,7 @@ CAUGHT = [
     Caught("reconfig-not-activated", "ConfigurationCurrent", {}, 23, 25156),
     Caught("reconfig-stalls-writes", "Progress", {}, 13, 2154),
     Caught("reconfig-strands-server", "Join", {}, 10, 54800),
+    Caught("reconfig-leader-removed", "ChangeEnds", {}, 11, 335),
     Caught("ZOOKEEPER-1783", "ConfigurationCurrent", {}, 12, 1926),
     Caught("ZOOKEEPER-2865", "Join", {}, 13, 6371769),
     Caught("new-quorum-alone", "QuorumsIntersect", {}, 7, 114),

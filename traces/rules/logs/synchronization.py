@@ -257,6 +257,9 @@ def enumerate_sync_choices(switches: Switches, inputs: SyncInputs) -> Iterator[S
         return
     for committed_log in enumerate_committed_logs(min_committed, max_committed, peer):
         first = plan_from_memory(switches, tree, committed_log, peer).packets[0]
+        if isinstance(first, Trunc) and switches.truncs_snapshots:
+            # The learner's snapshot, which the leader does not log, can turn a TRUNC into a SNAP.
+            yield SyncChoice("snap", int(inputs.last_processed), UNSET)
         match first:
             case Diff(sent):
                 yield SyncChoice("diff", pack_zxid(sent), pack_zxid(sent))

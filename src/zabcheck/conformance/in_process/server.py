@@ -44,6 +44,7 @@ def read_stored_state(folder: Path, *, separate_files: bool) -> Stored:
 class FineStorageHistory(FileBackedHistory):
     """On-disk history for scopes that model snapshots and logs separately. Log queries use the model's state."""
 
+    get_snapshot_zxid = History.get_snapshot_zxid
     records_for = History.records_for
     has_logged_all = History.has_logged_all
 

@@ -28,6 +28,8 @@ def test_an_older_snapshot_does_not_count() -> None:
 def test_truncation_affects_the_snapshot_only_on_request() -> None:
     saved = ALL.take_snapshot(Stored(make_log(A, B, C), C.zxid))
     assert saved.truncate(A.zxid, snapshots=True).restore().log == make_log(A)
+    only_in_snapshot = Files().take_snapshot(Stored(make_log(A, B), B.zxid))
+    assert only_in_snapshot.truncate(A.zxid, snapshots=True).restore().log == EMPTY_LOG
     kept = saved.truncate(A.zxid, snapshots=False)
     assert (kept.records, kept.restore().log) == (make_log(A), make_log(A, B, C))
 
