@@ -131,10 +131,10 @@ def _observe_memory(
     yield _Comparison(DivergenceKind.ALLOWED_TO_COMMIT, me.may_commit, may_commit)
     for learner, links in state.links.items():
         if learner != sid and links[sid].is_open:
-            yield _observe_packets(links[sid].value, server, learner)
+            yield observe_packets(links[sid].value, server, learner)
 
 
-def _observe_packets(link: tuple[Packet | End, ...], server: DebuggedServer, learner: int) -> _Comparison:
+def observe_packets(link: tuple[Packet | End, ...], server: DebuggedServer, learner: int) -> _Comparison:
     """Pair the packets that a leader has queued for ``learner`` with those on the model's ``link``."""
     expected, actual = list_expected_packets(link), read_queued_packets(server, learner)
     if actual == expected[: len(actual)]:
