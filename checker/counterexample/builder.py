@@ -15,7 +15,7 @@ from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
 from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_narration
-from zabcheck.checker.dsl.values import is_same_value, render
+from zabcheck.checker.dsl.values import is_same_value, render, render_repr
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.result import FieldChange, Step, Trace
@@ -172,7 +172,7 @@ def diff_states(evaluator: Evaluator, before: State, after: State) -> tuple[Fiel
 def _render_distinctly(old: object, new: object) -> tuple[str, str]:
     """Render two different values, falling back to ``repr`` if they would look the same."""
     old_text, new_text = render(old), render(new)
-    return (old_text, new_text) if old_text != new_text else (repr(old), repr(new))
+    return (old_text, new_text) if old_text != new_text else (render_repr(old), render_repr(new))
 
 
 def _explain_verdict(

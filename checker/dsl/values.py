@@ -331,7 +331,19 @@ def make_unique_renderer(values: Iterable[Any]) -> Callable[[Any], str]:
     ambiguous = {
         name for value in values if not is_same_value(first.setdefault(name := render(value), value), value)
     }
-    return lambda value: repr(value) if (name := render(value)) in ambiguous else name
+    return lambda value: render_repr(value) if (name := render(value)) in ambiguous else name
+
+
+def render_repr(value: object) -> str:
+    """Return ``repr(value)`` with the members of sets in canonical order, so that it is the same in every process."""
+    kind: Any = type(value)
+    if isinstance(value, frozenset) and value and kind.__repr__ is frozenset.__repr__:
+        return f"{kind.__name__}({{{', '.join(map(render_repr, sorted(value, key=encode_canonical)))}}})"
+    text = repr(value)
+    get_parts = _make_parts_getter(kind)
+    for part in get_parts(value) if get_parts else ():
+        text = text.replace(repr(part), render_repr(part))
+    return text
 
 
 def render(value: object) -> str:

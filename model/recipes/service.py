@@ -382,12 +382,17 @@ def begin_session(s: State, client: Client) -> None:
 
 def reap(s: State, c: Id) -> None:
     """The leader expires an abandoned session."""
+    commit(s, end_abandoned_session(s, c))
+
+
+def end_abandoned_session(s: State, c: Id) -> Change:
+    """Expire the session that a client has abandoned, and return the transaction."""
     client = s.clients[c]
     require(client.old is not None)
     change = s.leader.end(client.old)
     narrate(lambda: f"the leader expires the abandoned session of {c}{change.loss}")
-    commit(s, change)
     client.old = None
+    return change
 
 
 def arrive(s: State, c: Id) -> None:
@@ -424,6 +429,11 @@ def lose(s: State, c: Id) -> None:
 
 def expire(s: State, c: Id) -> None:
     """The leader expires a session before the client notices."""
+    commit(s, end_current_session(s, c))
+
+
+def end_current_session(s: State, c: Id) -> Change:
+    """Expire the session of a running client, as one fault, and return the transaction."""
     require(s.expiries)
     client = s.clients[c]
     require(client.open and not client.ended)
@@ -431,19 +441,25 @@ def expire(s: State, c: Id) -> None:
     client.open = False
     change = s.leader.end(client.session)
     narrate(lambda: f"the leader expires the session of {c}{change.loss} ({c} does not know yet)")
-    commit(s, change)
+    return change
 
 
 def reset(s: State, c: Id) -> None:
     """A client abandons its session on a local timeout and opens a new one, while the old session stays alive."""
-    require(s.resets)
+    abandon_session(s, c)
     client = s.clients[c]
-    require(client.open and client.old is None)
-    require(not client.ended and not isinstance(client.task.request, Use))
-    s.resets -= 1
-    client.old = client.session
+    require(not isinstance(client.task.request, Use))
     narrate(lambda: f"{c} abandons its live session {client.old} and opens a new session")
     begin_session(s, client)
+
+
+def abandon_session(s: State, c: Id) -> None:
+    """Leave the open session of a running client to expire later, as one fault."""
+    require(s.resets)
+    client = s.clients[c]
+    require(client.open and client.old is None and not client.ended)
+    s.resets -= 1
+    client.old, client.open = client.session, False
 
 
 def said(s: State, c: Id, belief: Belief) -> int | None:

@@ -24,6 +24,7 @@ from zabcheck.checker.dsl.values import (
     is_same_value,
     permute,
     render,
+    render_repr,
 )
 
 RENAMINGS = [dict(zip(IDS, image, strict=True)) for image in permutations(IDS)]
@@ -255,6 +256,18 @@ def test_explains_why_a_value_is_invalid(golden: Any, case: str) -> None:
 )
 def test_renders_values_for_display(value: Any, text: str) -> None:
     assert render(value) == text
+
+
+def test_repr_lists_the_members_of_nested_sets_in_canonical_order() -> None:
+    @dataclass(frozen=True)
+    class Box:
+        content: Any
+
+    # 0 and 8 collide in a small hash table, so the order of repr() is that of insertion.
+    first, second = (Box(("x", frozenset({frozenset(order)}), frozenset())) for order in ([0, 8], [8, 0]))
+    assert repr(first) != repr(second)
+    expected = f"{Box.__qualname__}(content=('x', frozenset({{frozenset({{0, 8}})}}), frozenset()))"
+    assert render_repr(first) == render_repr(second) == expected
 
 
 def test_renders_a_flag_without_a_name() -> None:

@@ -49,7 +49,8 @@ if TYPE_CHECKING:
 def list_assumptions() -> tuple[str, ...]:
     """Return the assumptions about the Python environment under which a check passes."""
     assumptions = (
-        "clients are separate processes on one host; clocks never go back, and sets iterate in one order",
+        "clients are separate processes on one host, and process ids matter only for equality",
+        "clocks never go back, and sets iterate in one order",
         "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
     )
     if state_hash.CAN_READ_FRAMES:  # type: ignore[attr-defined] # the flag that hashing consults

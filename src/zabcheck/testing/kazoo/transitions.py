@@ -23,7 +23,16 @@ from zabcheck.model.recipes.narration import (
     format_event,
 )
 from zabcheck.model.recipes.requests import READS, WRITES, Event
-from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients
+from zabcheck.model.recipes.service import (
+    Bounds,
+    Client,
+    Session,
+    State,
+    abandon_session,
+    clients,
+    end_abandoned_session,
+    end_current_session,
+)
 from zabcheck.model.recipes.znodes import get_setting, record_setting
 from zabcheck.testing.kazoo.tasks import (
     CHOICE,
@@ -356,32 +365,17 @@ def arrive(s: KazooState, c: Id) -> None:
 
 def expire(s: KazooState, c: Id) -> None:
     """The leader expires a session before the client notices."""
-    require(s.expiries)
-    client = s.clients[c]
-    require(client.open and not client.ended)
-    s.expiries -= 1
-    client.open = False
-    change = s.leader.end(client.session)
-    narrate(lambda: f"the leader expires the session of {c}{change.loss} ({c} does not know yet)")
-    commit(s, change)
+    commit(s, end_current_session(s, c))
 
 
 def reset(s: KazooState, c: Id) -> None:
     """A client abandons its session on a local timeout and opens a new one, while the old session stays alive."""
-    require(s.resets)
+    abandon_session(s, c)
     client = _get_connected(s, c)
-    require(client.open and client.old is None and not client.ended)
-    s.resets -= 1
-    client.old, client.open = client.session, False
     narrate(lambda: f"{c} abandons its live session {client.old}")
     _disconnect(s, client, may_arrive=True)
 
 
 def reap(s: KazooState, c: Id) -> None:
     """The leader expires an abandoned session."""
-    client = s.clients[c]
-    require(client.old is not None)
-    change = s.leader.end(client.old)
-    narrate(lambda: f"the leader expires the abandoned session of {c}{change.loss}")
-    commit(s, change)
-    client.old = None
+    commit(s, end_abandoned_session(s, c))
