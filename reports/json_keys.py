@@ -129,6 +129,21 @@ CONFORMANCE_RESULT: Keys = (
     *("differences", "unsteady", "failed", "is_interrupted"),
 )
 
+# conformance/builds/
+
+SCHEDULE_RESULT: Keys = (
+    *("variant", "outcome", JsonKey("evidence", ("kind", "servers", "path", "text"))),
+    *(
+        "steps_followed",
+        "total_steps",
+        JsonKey("departure", ("number", "step", "message")),
+        "error",
+        "seconds",
+    ),
+)
+BUG_RESULT: Keys = ("name", "outcome", JsonKey("variants", SCHEDULE_RESULT))
+BUILD_RESULT: Keys = ("release", "jars", "untested", "is_interrupted")
+
 # traces/results/
 
 FINDING: Keys = (

@@ -66,6 +66,7 @@ RESTRICTED = {
     },
     "reports": {
         *("checker.result", "checker.proof.result", "conformance.result", "traces.event", "traces.results.*"),
+        *("conformance.builds.result", "conformance.builds.build_result"),
         *("checker.errors", "checker.suggestions", "checker.dsl.scope", "formats.config.ensemble"),
         *("model.formatting", "model.quorums", "format_versions", "atomic_write"),
     },

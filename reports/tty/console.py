@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 VERDICT_STYLES = {
-    **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), "green"),
+    **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed", "not reproduced"), "green"),
     **dict.fromkeys(("violated", "unreached", "violates", "refuted", "failed", "mistaken"), "bold red"),
-    **dict.fromkeys(("data loss", "diverged", "outage"), "bold red"),
+    **dict.fromkeys(("data loss", "diverged", "outage", "reproduced"), "bold red"),
     **dict.fromkeys(("incomplete", "not checked", "inconclusive", "unknown", "undecided"), "yellow"),
     "not decidable": "dim",
 }

@@ -474,7 +474,10 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
     "zabcheck.cli.refine": ("zabcheck.cli.checking.refine", "parser=build_parser"),
     "zabcheck.cli.releases": (
         "zabcheck.cli.releases",
-        "bugs=run_bugs document=describe_bug releases=run_releases worst_first=sort_by_severity",
+        (
+            "bugs=zabcheck.cli.checking.bugs:run document=describe_bug releases=run_releases "
+            "worst_first=sort_by_severity"
+        ),
     ),
     "zabcheck.cli.replay": ("zabcheck.cli.checking.replay", "parser=build_parser"),
     "zabcheck.cli.reports": (

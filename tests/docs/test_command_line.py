@@ -85,8 +85,9 @@ def test_every_pinned_key_is_documented() -> None:
     [
         ("`conform`", (*json_keys.CONFORMANCE_RESULT, *json_keys.DIVERGENCE)),
         ("`validate`", (*json_keys.INCIDENT, *json_keys.FINDING, *json_keys.ANOMALY)),
+        ("`bugs --jars`", (*json_keys.BUILD_RESULT, *json_keys.BUG_RESULT)),
     ],
-    ids=["conform", "validate"],
+    ids=["conform", "validate", "bugs"],
 )
 def test_keys_of_rare_results_are_documented(section: str, keys: json_keys.Keys) -> None:
     assert set(iter_keys(keys)) <= list_documented(section)

@@ -38,6 +38,7 @@ NOT_RUN = {  # with the reason
     "zabcheck explore *": "runs until interrupted; see tests/cli/checking/test_explore.py",
     "zabcheck completion *": "writes to the home directory; see tests/cli/test_completion.py",
     "zabcheck replay * --on apache": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
+    "zabcheck bugs --jars *": "needs Apache ZooKeeper; see tests/cli/checking/test_bugs.py",
     "zabcheck conform *": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
     "zabcheck prove": "takes a minute; tests/cli/checking/test_prove.py proves subsets",
     "zabcheck prove --mutant *": "takes a minute; see tests/cli/checking/test_prove.py",

@@ -37,7 +37,7 @@ COMMAND_GROUPS = {
         "trace": "print a recording as a timeline or export its events",
         "quorum": "check quorum intersection for a zoo.cfg or a membership change",
         "releases": "show the cataloged bugs of a ZooKeeper release and their fixes",
-        "bugs": "list the cataloged ZooKeeper bugs or describe one",
+        "bugs": "list the cataloged ZooKeeper bugs, or test a build for them",
     },
     "continuous integration": {
         "gate": "run the checks and validations in zabcheck.toml",
@@ -75,13 +75,14 @@ ENTRY_POINTS = {
             "quorum",
             "prove",
             "refine",
+            "bugs",
         )
     },
     **{name: (f"zabcheck.cli.validation.{name}", "run") for name in ("validate", "trace")},
     **{name: (f"zabcheck.cli.ensemble.{name}", "run") for name in ("server", "run")},
     "gate": ("zabcheck.gate.command", "run"),
     **{name: ("zabcheck.cli.listings", f"run_{name}") for name in ("models", "properties", "variants")},
-    **{name: ("zabcheck.cli.releases", f"run_{name}") for name in ("bugs", "releases")},
+    "releases": ("zabcheck.cli.releases", "run_releases"),
 }
 
 # Commands that use files not named on the command line, and the module whose ``check_paths`` protects those.

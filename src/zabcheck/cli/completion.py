@@ -63,7 +63,6 @@ LISTING_ARGUMENTS = {
     "models": "MODEL",
     "properties": "MODEL",
     "variants": "MODEL",
-    "bugs": "BUG",
     "releases": "RELEASE",
 }
 

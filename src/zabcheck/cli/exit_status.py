@@ -27,6 +27,8 @@ STATUS_BY_VERDICT = {
     **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), ExitStatus.HOLDS),
     **dict.fromkeys(("violated", "violates", "refuted", "failed"), ExitStatus.VIOLATED),
     **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), ExitStatus.UNDECIDED),
+    "not reproduced": ExitStatus.HOLDS,
+    "reproduced": ExitStatus.VIOLATED,
     "mistaken": ExitStatus.BAD_INPUT,
     # The overall statuses of a recording, besides "inconclusive".
     "healthy": ExitStatus.HOLDS,

@@ -21,17 +21,8 @@ if TYPE_CHECKING:
 CATALOG_LIMIT = "The catalog contains only the bugs that zabcheck models, not every ZooKeeper bug."
 
 
-def run_bugs(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck bugs``: list the known bugs by severity, or describe one."""
-    parser = CommandParser("bugs", f"List known ZooKeeper bugs by severity, or describe one. {CATALOG_LIMIT}")
-    add_option(parser, "BUG", "a bug name, such as ZOOKEEPER-4643 or 4643 (default: list all)", nargs="?")
-    add_json_option(parser)
-    args = parser.parse(arguments)
-    return show_bugs(args.bug, ReportWriter(args))
-
-
 def show_bugs(name: str | None, writer: ReportWriter) -> int:
-    """List the known bugs by severity, or describe the one called ``name``."""
+    """Describe the bug ``name``, or else list the known bugs by severity."""
     from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED_BUGS
     from zabcheck.reports.commands.releases import print_bug, print_bug_list
 
@@ -53,13 +44,13 @@ def show_bugs(name: str | None, writer: ReportWriter) -> int:
 
 
 def resolve_bug(text: str) -> Bug:
-    """Return the modeled bug with this name or JIRA number; raise `UsageError` if there is none."""
+    """Return the bug with the given name, issue number or alias; raise `UsageError` if it is not modeled."""
     from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
     from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
 
-    bug = find_bug(text) or find_bug(f"ZOOKEEPER-{text}")
+    name = f"ZOOKEEPER-{text.upper().removeprefix('ZOOKEEPER-')}"
+    bug = find_bug(text) or find_bug(name)
     if bug is None:
-        name = f"ZOOKEEPER-{text.removeprefix('ZOOKEEPER-')}"
         if name in UNMODELED_BUGS:
             raise UsageError(f"{name} is not modeled ({UNMODELED_BUGS[name]})", hint=f"see {JIRA_URL}{name}")
         if any(name == mutant.name for mutant in MUTANTS):

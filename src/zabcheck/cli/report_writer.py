@@ -63,11 +63,16 @@ def add_verbose_option(group: argparse._ActionsContainer) -> None:
     add_option(group, "--verbose", "print the full result instead of a summary")
 
 
-def add_ci_options(group: argparse._ActionsContainer) -> None:
-    """Add ``--junit``, ``--sarif``, ``--markdown``, ``--github`` and ``--evidence``."""
+def add_ci_report_options(group: argparse._ActionsContainer) -> None:
+    """Add ``--junit``, ``--sarif``, ``--markdown`` and ``--github``."""
     for name, help_text in CI_FORMATS.items():
         add_option(group, f"--{name} FILE", help_text)
     add_option(group, "--github", "print GitHub Actions annotations on standard error")
+
+
+def add_ci_options(group: argparse._ActionsContainer) -> None:
+    """Add the options of `add_ci_report_options`, and ``--evidence``."""
+    add_ci_report_options(group)
     help_text = "on failure, write the HTML report, diagram and trace to this directory; each run replaces it"
     add_option(group, "--evidence DIR", help_text)
 

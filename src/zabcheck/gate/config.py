@@ -18,7 +18,7 @@ from zabcheck.input_limits import GATE_FILE_SIZE, GATE_NESTING
 if TYPE_CHECKING:
     from pathlib import Path
 
-COMMANDS = ("check", "validate")
+COMMANDS = ("check", "validate", "bugs")
 EVIDENCE_KEY = "evidence"  # the top-level key that names the evidence directory
 TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
@@ -71,7 +71,7 @@ expect = "violated by LeaderLogCompleteness"
 
 @dataclass(frozen=True)
 class GateTable:
-    """One ``[[check]]`` or ``[[validate]]`` table of a gate file."""
+    """One ``[[check]]``, ``[[validate]]`` or ``[[bugs]]`` table of a gate file."""
 
     path: Path  # of the gate file
     command: str
@@ -83,6 +83,13 @@ class GateTable:
         """Return an error that points at the line of ``key``, or at the table's header."""
         line = self.key_lines.get(key, self.line) if key else self.line
         return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{message}", hint=hint)
+
+    def list_values(self, key: str) -> list[Any]:
+        """Return the matrix values of ``key``: the elements of a list, or else the single value."""
+        value = self.values[key]
+        if value == []:
+            raise self.make_error(key, "an empty list defines no checks", "give at least one value")
+        return value if isinstance(value, list) else [value]
 
 
 @dataclass(frozen=True)
@@ -147,7 +154,7 @@ def read_gate_file(path: Path) -> GateFile:
             raise UsageError(
                 f"{path}:{_find_line(name, text)}: unknown {kind} '{name}'",
                 hint=format_suggestion(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
-                or "options belong inside a [[check]] or [[validate]] table",
+                or "options belong inside a [[check]], [[validate]] or [[bugs]] table",
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
             raise UsageError(
@@ -160,7 +167,7 @@ def read_gate_file(path: Path) -> GateFile:
         ]
     if not gate_tables:
         raise UsageError(
-            f"{path}:1: the gate file has no [[check]] or [[validate]] table",
+            f"{path}:1: the gate file has no [[check]], [[validate]] or [[bugs]] table",
             hint="`zabcheck gate --init example.toml` writes an example",
         )
     return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence)

@@ -20,12 +20,15 @@ EXPECTATION_PATTERNS = {
         "reaches GOAL": r"reaches (\S+)",
     },
     "validate": {"healthy": "healthy", "conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
+    "bugs": {"not reproduced": "not reproduced", "reproduced": "reproduced"},
 }
 
 _DESCRIPTIONS = {
     "holds": "all checked properties hold",
     "healthy": "the ensemble is healthy",
     "conforms": "the recording conforms, with no data loss or divergence",
+    "not reproduced": "the bug is not reproduced",
+    "reproduced": "the bug is reproduced",
 }
 # The overall statuses of a recording that fail an expectation, whatever the verdict.
 _FAILING_STATUSES = {
@@ -64,6 +67,8 @@ class Expectation:
 
     def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Compare with the command's JSON report, and return the status with a short description of the result."""
+        if self.form in EXPECTATION_PATTERNS["bugs"]:
+            return self._evaluate_bug(result)
         if self.form in _FAILING_STATUSES:
             return self._evaluate_overall_status(result)
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
@@ -99,6 +104,14 @@ class Expectation:
             return "undecided", result["headline"]
         return "passed", description
 
+    def _evaluate_bug(self, result: dict[str, Any]) -> tuple[Status, str]:
+        """Evaluate ``reproduced`` or ``not reproduced``. An undecided bug meets neither."""
+        (bug,) = result["bugs"]
+        outcome = bug["outcome"].replace("-", " ")
+        if outcome == "undecided":
+            return "undecided", bug["reason"]
+        return ("passed", outcome) if outcome == self.form else ("failed", f"{outcome}: {bug['reason']}")
+
     @property
     def _expects_violation(self) -> bool:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
@@ -109,7 +122,7 @@ def _format_subject(names: list[str]) -> str:
 
 
 def parse_expectation(command: str, text: object) -> Expectation:
-    """Parse the ``expect`` value of a ``check`` or ``validate`` table."""
+    """Parse the ``expect`` value of a ``command`` table."""
     for form, pattern in EXPECTATION_PATTERNS[command].items():
         if isinstance(text, str) and (match := re.fullmatch(pattern, text)):
             return Expectation(form, *match.groups())

@@ -8,13 +8,15 @@ import math
 import re
 from contextlib import chdir, suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.checking import check
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
+from zabcheck.gate.build_table import list_build_commands
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, Expectation, parse_expectation
 from zabcheck.gate.options import (
     JSON_TYPES,
@@ -60,6 +62,8 @@ class GateCheck:
 
     def format_limit_options(self, allocation: ResourceAllocation) -> tuple[str, ...]:
         """Return the options that limit the command to its allocated workers and memory."""
+        if self.command[0] == "bugs":
+            return ()
         workers = ("--workers", str(allocation.workers)) if self.command[0] == "check" else ()
         return workers if self.memory else (*workers, "--max-memory", str(allocation.memory))
 
@@ -78,15 +82,7 @@ def _require_bounded_matrix(tables: Iterable[GateTable]) -> None:
     """Count the checks without building them, and raise `UsageError` at the table that passes the limit."""
     total = 0
     for table in tables:
-        subject_key, count = SUBJECT_KEYS[table.command], 0
-        with suppress(KeyError, UsageError):  # reported, in file order, when the table is expanded
-            options = (key for key in table.values if key not in (subject_key, "expect"))
-            combinations = math.prod(len(_list_values(table, key)) for key in options)
-            for _ in _expand_subjects(table, subject_key):
-                count += combinations
-                if count > GATE_CHECKS.maximum:
-                    break
-        total += count
+        total += _count_checks(table)
         if total > GATE_CHECKS.maximum:
             raise table.make_error(
                 None,
@@ -95,16 +91,41 @@ def _require_bounded_matrix(tables: Iterable[GateTable]) -> None:
             )
 
 
+def _count_checks(table: GateTable) -> int:
+    """Return the number of checks in a table, or any number above the limit."""
+    count = 0
+    with suppress(KeyError, UsageError):  # reported, in file order, when the table is expanded
+        if table.command == "bugs":
+            return len(list_build_commands(table))
+        subject_key = SUBJECT_KEYS[table.command]
+        options = (key for key in table.values if key not in (subject_key, "expect"))
+        combinations = math.prod(len(table.list_values(key)) for key in options)
+        for _ in _expand_subjects(table, subject_key):
+            count += combinations
+            if count > GATE_CHECKS.maximum:
+                break
+    return count
+
+
+def _read_expectation(table: GateTable) -> Expectation:
+    try:
+        return parse_expectation(table.command, table.values["expect"])
+    except UsageError as error:
+        raise table.make_error("expect", error.message, error.hint) from None
+
+
 def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
     """Yield a validated check for each combination of the table's subjects and option values."""
+    if table.command == "bugs":
+        for build_command in list_build_commands(table):
+            # Takes all workers and so runs alone: concurrent ensembles could choose the same free ports.
+            yield GateCheck(build_command, _read_expectation(table), table.line, MAX_WORKERS)
+        return
     subject_key = SUBJECT_KEYS[table.command]
     for key in (subject_key, "expect"):
         if key not in table.values:
             raise _make_missing_key_error(table, key)
-    try:
-        expected = parse_expectation(table.command, table.values["expect"])
-    except UsageError as error:
-        raise table.make_error("expect", error.message, error.hint) from None
+    expected = _read_expectation(table)
     keys = [key for key in table.values if key not in (subject_key, "expect")]
     for subject in _expand_subjects(table, subject_key):
         options = _load_options(table, subject)
@@ -141,17 +162,9 @@ def _make_missing_key_error(table: GateTable, key: str) -> UsageError:
     )
 
 
-def _list_values(table: GateTable, key: str) -> list[Any]:
-    """Return the matrix values of ``key``: the elements of a list, or else the single value."""
-    value = table.values[key]
-    if value == []:
-        raise table.make_error(key, "an empty list defines no checks", "give at least one value")
-    return value if isinstance(value, list) else [value]
-
-
 def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
     """Yield the table's models, or the recordings that its glob patterns match."""
-    for value in _list_values(table, key):
+    for value in table.list_values(key):
         if not isinstance(value, str):
             raise table.make_error(key, f"expected a string or a list of strings, got {value!r}")
         if key == "model":
@@ -192,7 +205,7 @@ def _expand_option(
         )
     option = options.get(key)
     types = (build_value_schema(option)["type"],) if option else tuple(JSON_TYPES)
-    for choice in _list_values(table, key):
+    for choice in table.list_values(key):
         is_repeated = isinstance(choice, list) and (option is None or is_repeatable(option))
         arguments: list[str] = []
         for value in choice if is_repeated else [choice]:

@@ -86,7 +86,10 @@ class GateRunner:
         if key and (cached := cache.load_result(key, self._directory)):
             return replace(_evaluate_result(check, cached), cached=True, evidence=cached.get("evidence", {}))
         started = time.monotonic()
-        with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as temporary:
+        with (
+            tempfile.TemporaryFile() as report,
+            tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as temporary,
+        ):
             evidence, inputs = Path(temporary, "evidence"), Path(temporary, "inputs.json")
             status, error = self._run_subprocess(
                 check, allocation, report.fileno(), evidence, inputs if key else None
@@ -139,8 +142,12 @@ class GateRunner:
             "--quiet",
             "--json",
             f"/dev/fd/{report_fd}",
-            "--evidence",
-            str(evidence),
+            # A killed check cannot delete its servers' data, so that goes to the gate's temporary directory.
+            *(
+                ("--data", f"{evidence}-data")
+                if check.command[0] == "bugs"
+                else ("--evidence", str(evidence))
+            ),
         ]
         with self._lock:
             if self._stopped:

@@ -28,6 +28,7 @@ Schema = dict[str, Any]
 TABLE_DESCRIPTIONS = {
     "check": "a model check; keys are options of `zabcheck check`, and a list defines one check per value",
     "validate": "a validation of each matching recording; keys are options of `zabcheck validate`",
+    "bugs": "a test of ZooKeeper builds with `zabcheck bugs --jars`; each build and bug is one check",
 }
 MODEL_PATH_PATTERN = r"\.py$|/"  # distinguishes a path from the name of a shipped model
 
@@ -40,7 +41,7 @@ def build_gate_schema() -> Schema:
             "type": "array",
             "items": {"$ref": f"#/definitions/{command}"},
         }
-        for command in SUBJECT_KEYS
+        for command in TABLE_DESCRIPTIONS
     }
     tables["evidence"] = {
         "description": "the directory for the reports, diagrams and traces of failed checks, relative to this file",
@@ -63,7 +64,8 @@ def build_gate_schema() -> Schema:
         "properties": tables,
         "additionalProperties": False,
         "anyOf": [
-            {"required": [command], "properties": {command: {"minItems": 1}}} for command in SUBJECT_KEYS
+            {"required": [command], "properties": {command: {"minItems": 1}}}
+            for command in TABLE_DESCRIPTIONS
         ],
         "definitions": {
             "check": _build_check_schema(),
@@ -74,6 +76,7 @@ def build_gate_schema() -> Schema:
                 "then": {"propertyNames": {"not": {"enum": _list_reserved_keys()}}},
                 "else": {"propertyNames": {"enum": ["recordings", "expect", *collect_options("validate")]}},
             },
+            "bugs": _build_bugs_schema(),
             **{
                 name: definition
                 for model in models().values()
@@ -96,6 +99,26 @@ def _build_table_schema(command: str, subject: Schema) -> Schema:
             "expect": {"description": ", ".join(EXPECTATION_PATTERNS[command]), "anyOf": forms},
             **{key: _build_option_schema(option) for key, option in collect_options(command).items()},
         },
+    }
+
+
+def _build_bugs_schema() -> Schema:
+    """Return the schema of a ``[[bugs]]`` table."""
+    return {
+        "type": "object",
+        "required": ["jars", "expect"],
+        "properties": {
+            "jars": {
+                "description": "the directory with the build's jars, relative to this file",
+                **_allow_matrix({"type": "string", "minLength": 1}),
+            },
+            "bug": {
+                "description": "a bug name or issue number (default: every bug with a schedule)",
+                **_allow_matrix({"type": ["string", "integer"]}),
+            },
+            "expect": {"type": "string", "enum": list(EXPECTATION_PATTERNS["bugs"])},
+        },
+        "additionalProperties": False,
     }
 
 

@@ -1,4 +1,4 @@
-"""Commands that operate on models: check, simulate, replay, conform, graph, explore, quorum, prove and refine.
+"""Commands that use models: check, simulate, replay, conform, bugs, graph, explore, quorum, prove and refine.
 
 Each command has a module of its name. `search_runner`, `sweep` and `stored_query` hold supporting code.
 
