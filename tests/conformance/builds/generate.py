@@ -137,12 +137,15 @@ def sync_from_log_with_gap(run):
     run.take("crash(2)")
 
 
-@schedule("ZOOKEEPER-3023", "read-after-uptodate", "stale-read", "StateConsistent", release="3.8.0")
+@schedule(
+    "ZOOKEEPER-3023", "read-after-uptodate", "stale-read", "StateConsistent", release="3.8.0", timeouts=1
+)
 def read_from_new_follower(run):
     """A client reads from a follower that has just started to serve after a DIFF."""
     establish(run, 3, 2)
     commit_write(run, 3)
-    run.take("join(1, 3)")
+    end_epoch(run, 3, 2)
+    run.take("elect(3, (1, 3))")
     run.until("learner_process_uptodate(1, 3)", hold=["log_thread_write(1)"])
     run.sync_through(1, Sync.ACK_UPTODATE)
     run.start_trigger()
@@ -205,14 +208,14 @@ def acknowledge_proposal_first(run):
     run.take("log_thread_write(1)", "leader_process_ack(3, 1)")
 
 
-@schedule("ZOOKEEPER-4712", "late-log-write", "disk-mismatch", "MemDisk", release="3.8.0")
+@schedule("ZOOKEEPER-4712", "late-log-write", "disk-mismatch", "ProcessConsistency", release="3.8.0")
 def log_after_shutdown(run):
     """A follower loses its leader with a proposal still queued for its log thread, and joins the next epoch."""
     establish(run, 3, 1, 2)
     run.take("leader_process_request(3)", "learner_process_proposal(1, 3)", "crash(3)")
     run.take("learner_notice_end(2, 3)", "restart(3)", "elect(3, (2, 3))")
-    run.drain(hold=["log_thread_write(1)", "learner_notice_end(1"])
     run.start_trigger()
+    # Once the epoch is established, the leader would send SNAP, which hides the late record.
     run.take("learner_notice_end(1, 3)", "join(1, 3)")
     run.drain(hold=["orphaned_log_thread_write"])
     run.take("orphaned_log_thread_write(1)")

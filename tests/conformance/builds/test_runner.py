@@ -1,0 +1,91 @@
+"""Schedules on Debian's Apache ZooKeeper."""
+
+import dataclasses
+import os
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from tests.cli.processes import list_apache_servers
+from zabcheck.checker import UsageError
+from zabcheck.conformance.apache import ensemble
+from zabcheck.conformance.builds.result import Evidence, EvidenceKind, Outcome
+from zabcheck.conformance.builds.runner import run_schedule
+from zabcheck.conformance.builds.schedule import load_schedules
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.implementation.local.layout import HOST, free_ports
+
+pytestmark = [
+    pytest.mark.servers,
+    pytest.mark.skipif(
+        not any(DEBIAN_JAR_DIR.glob("zookeeper-3*.jar")), reason="Apache ZooKeeper is not installed"
+    ),
+]
+SCHEDULES = {schedule.variant: schedule for schedule in load_schedules()}
+LOST_WRITE = SCHEDULES["stale-ack"]
+
+
+@pytest.fixture
+def folder(tmp_path):
+    yield tmp_path
+    assert list_apache_servers(tmp_path) == []
+
+
+def test_lost_write_is_reproduced(folder):
+    progress = []
+    result = run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder, lambda *step: progress.append(step))
+    assert result.outcome is Outcome.REPRODUCED, result
+    assert result.evidence == (
+        Evidence(EvidenceKind.WRITE_ACKNOWLEDGED, (), "/write-1"),
+        Evidence(EvidenceKind.ZNODE_MISSING, (1, 2, 3), "/write-1"),
+    )
+    assert (result.steps_followed, result.departure) == (result.total_steps, None)
+    assert sorted(set(progress)) == [(done, result.total_steps) for done in range(result.total_steps + 1)]
+
+
+def run_without_crash(folder):
+    """Without its last fault, the schedule loses nothing."""
+    schedule = dataclasses.replace(LOST_WRITE, trigger=LOST_WRITE.trigger[:-1])
+    result = run_schedule(schedule, DEBIAN_JAR_DIR, folder)
+    assert result.outcome is Outcome.NOT_REPRODUCED, result
+    assert Evidence(EvidenceKind.ZNODE_PRESENT, (1, 2, 3), "/write-1") in result.evidence
+
+
+def kill_a_server(folder):
+    def kill_once(done, _total):
+        if done == len(LOST_WRITE.setup) and not killed:
+            listing = subprocess.check_output(["pgrep", "-P", str(os.getpid()), "-f", f"{folder}/s1/zoo.cfg"])
+            killed.append(int(listing))
+            os.kill(killed[0], signal.SIGKILL)
+
+    killed = []
+    result = run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder, kill_once)
+    assert (result.outcome, result.evidence) == (Outcome.UNDECIDED, ())
+    assert "SIGKILL" in result.error
+
+
+def cancel(folder):
+    def interrupt(done, _total):
+        if done == 3:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder, interrupt)
+
+
+def occupy_a_port(folder):
+    ports = free_ports(3)
+    with pytest.MonkeyPatch.context() as patch, socket.create_server((HOST, ports[1])):
+        # The first call chooses the client ports, and the second the debuggers' ports.
+        patch.setattr(
+            ensemble, "free_ports", lambda n, besides=(): free_ports(n, besides) if besides else ports
+        )
+        with pytest.raises(UsageError, match=f"{ports[1]} is in use"):
+            run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder)
+
+
+@pytest.mark.parametrize("disturb", [occupy_a_port, kill_a_server, cancel, run_without_crash])
+def test_disturbed_run_is_not_reported_as_a_bug_and_leaves_no_process(disturb, folder):
+    disturb(folder)
