@@ -2,7 +2,8 @@
 
 Run it after a change of the model, then run the changed schedules on real builds. A schedule ends with its last fault,
 since the judge recovers the ensemble. Schedules of open bugs avoid steps that follow a non-empty DIFF, in which
-releases differ, and no schedule relies on another bug.
+releases differ, and no schedule relies on another bug. `Script.start_trigger` comes as late as possible: before the
+first step that a correct build may be unable to take.
 """
 
 import json
@@ -78,7 +79,6 @@ def truncate_unapplied_write(run):
     acknowledge_on_one_follower(run)
     run.take("log_thread_write(3)")
     rejoin_and_truncate(run)
-    run.start_trigger()
     run.take("commit_thread_apply(3)", "crash(3)")
 
 
@@ -87,8 +87,9 @@ def commit_with_stale_ack(run):
     """A follower acknowledges a write and reconnects before the leader logs it. The leader then crashes."""
     acknowledge_on_one_follower(run)
     rejoin_and_truncate(run)
+    run.take("log_thread_write(3)")
     run.start_trigger()
-    run.take("log_thread_write(3)", "commit_thread_apply(3)", "crash(3)")
+    run.take("commit_thread_apply(3)", "crash(3)")
 
 
 @schedule("ZOOKEEPER-1549", "leader-snapshot", "divergence", "P2", release="3.9.5", timeouts=1)
@@ -148,7 +149,6 @@ def read_from_new_follower(run):
     run.take("elect(3, (1, 3))")
     run.until("learner_process_uptodate(1, 3)", hold=["log_thread_write(1)"])
     run.sync_through(1, Sync.ACK_UPTODATE)
-    run.start_trigger()
     run.take("leader_process_ack(3, 1)", "read(1)")
 
 
@@ -161,7 +161,6 @@ def commit_before_uptodate(run):
     run.sync_through(1, Sync.ACK_NEWLEADER)
     run.take("learner_process_proposal(2, 3)", "log_thread_write(2)", "log_thread_write(3)")
     run.take("leader_process_ack(3, 2)")
-    run.start_trigger()
     run.take("learner_process_commit(1, 3)")
 
 
@@ -174,7 +173,6 @@ def crash_after_writing_epoch(run):
     run.take("elect(3, (1, 3))")
     run.until("learner_process_newleader(1, 3)")
     run.sync_through(1, Sync.EPOCH)
-    run.start_trigger()
     run.take("crash(1)", "crash(3)", "restart(1)")
 
 
@@ -192,7 +190,6 @@ def crash_after_acknowledging_newleader(run):
     strand_write(run, 3, 1)
     run.take("elect(3, (1, 3))")
     run.until("learner_process_newleader(1, 3)")
-    run.start_trigger()
     run.sync_through(1, Sync.ACK_NEWLEADER)
     run.take("leader_process_ack(3, 1)", "read(3)", "crash(1)", "crash(3)", "restart(1)")
 
@@ -214,10 +211,10 @@ def log_after_shutdown(run):
     establish(run, 3, 1, 2)
     run.take("leader_process_request(3)", "learner_process_proposal(1, 3)", "crash(3)")
     run.take("learner_notice_end(2, 3)", "restart(3)", "elect(3, (2, 3))")
-    run.start_trigger()
     # Once the epoch is established, the leader would send SNAP, which hides the late record.
     run.take("learner_notice_end(1, 3)", "join(1, 3)")
     run.drain(hold=["orphaned_log_thread_write"])
+    run.start_trigger()
     run.take("orphaned_log_thread_write(1)")
 
 
@@ -248,9 +245,45 @@ def interrupt_trunc(run):
     run.drain(hold=["commit_thread_apply(2)"])
     run.take("join(3, 2)")
     run.until("learner_process_commit(3, 2)", hold=["commit_thread_apply(2)"])
-    run.start_trigger()
     disconnect(run, 3, 2)
     run.take("commit_thread_apply(2)")
+
+
+@schedule(
+    "ZOOKEEPER-2307",
+    "failed-epoch-write",
+    "accepted-epoch-behind",
+    "EpochFiles",
+    release="3.6.2",
+    write_failures=1,
+    discovery="fine",
+)
+def fail_to_write_accepted_epoch(run):
+    """A follower fails to write acceptedEpoch, rejoins the same leader and later restarts."""
+    establish(run, 3, 2)
+    run.take("join(1, 3)", "connect(1, 3)", "leader_process_followerinfo(3, 1)", "epoch_write_fail(1, 3)")
+    run.take("leader_notice_end(3, 1)", "join(1, 3)")
+    run.drain()
+    run.take("crash(1)")
+
+
+@schedule(
+    "ZOOKEEPER-3642",
+    "interrupted-snap",
+    "disk-mismatch",
+    "MemDisk",
+    release="3.6.2",
+    timeouts=2,
+    transactions=2,
+)
+def interrupt_snap(run):
+    """A follower receives a snapshot, loses its connection before NEWLEADER, and rejoins."""
+    strand_write(run, 3, 2)
+    establish(run, 2, 1)
+    commit_write(run, 2)
+    run.take("join(3, 2)")
+    run.until("learner_process_snap(3, 2)")
+    disconnect(run, 3, 2)
 
 
 def format_schedule(schedule):

@@ -75,7 +75,7 @@ def decide(judge, observed):
         (
             "lost-write",
             Observed(holders=(), acknowledged=LACKS, reads=[Read(3, None, LACKS)]),
-            NOT_REPRODUCED,
+            UNDECIDED,
         ),
         ("lost-write", Observed(holders=(), acknowledged=LACKS), NOT_REPRODUCED),
         ("lost-write", Observed(), NOT_REPRODUCED),

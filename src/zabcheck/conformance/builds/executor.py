@@ -37,6 +37,8 @@ HARNESS_FAILURES = {DivergenceKind.DEBUGGER_ERROR, DivergenceKind.UNSUPPORTED_TR
 class LenientExecutor(StepExecutor):
     """A `StepExecutor` that accepts any way of synchronizing a learner and of stopping its log thread."""
 
+    _ensemble: ScheduleEnsemble
+
     def learner_process_diff(self, learner: int, leader: int) -> None:
         """Deliver DIFF, TRUNC or SNAP, whichever the leader chose."""
         sender, receiver = self._servers[leader], self._servers[learner]
@@ -77,6 +79,9 @@ class LenientExecutor(StepExecutor):
 
     def _leave_role(self, server: DebuggedServer, leader: int = 0) -> None:
         """Let a log thread that the model orphans finish, if the server waits for it (ZOOKEEPER-4712 is fixed)."""
+        patience = self._ensemble.patience
+        if server.find_hit("log", None, "queued"):
+            self._ensemble.patience = SHORT_WAIT
         try:
             super()._leave_role(server, leader)
         except StepFailedError:
@@ -84,7 +89,11 @@ class LenientExecutor(StepExecutor):
                 raise
             server.orphaned_threads.discard(hit.thread)
             server.vm.resume(hit)
-            self._leave_role(server, leader)
+        else:
+            return
+        finally:
+            self._ensemble.patience = patience
+        self._leave_role(server, leader)
 
 
 class ScheduleDriver:
@@ -126,15 +135,20 @@ class ScheduleDriver:
         instance = self._run.path[index].instance
         is_setup = self.steps_attempted < len(self._schedule.setup)
         ensemble.patience = LONG_WAIT if is_setup or instance.name in TIMED_TRANSITIONS else SHORT_WAIT
-        if evaluator.model.transitions[instance.name].fault:
+        if is_fault := evaluator.model.transitions[instance.name].fault:
             ensemble.clock.sleep(QUIET_PERIOD)  # a fault must not cut short work that the model does not have
         failure = _attempt(
             ensemble, lambda: executor.execute_step(index, evaluator.load_proxy(states[index]))
         )
         self._record_departure(failure)
+        ensemble.remove_exited_servers()
         if failure and is_setup:
             raise ServerError(
                 f"the precondition was not reached: step {self.steps_attempted + 1}, {instance}: {failure}"
+            )
+        if failure and is_fault and instance.arguments[0] in ensemble.servers:
+            raise ServerError(
+                f"a fault was not injected: step {self.steps_attempted + 1}, {instance}: {failure}"
             )
         self.steps_followed += not failure
         self._record_departure(

@@ -24,6 +24,8 @@ def judge_lost_write(inspection: Inspection) -> Judgement:
     clients = inspection.clients
     promised = clients.acknowledged.union(*(read.znodes or () for read in clients.reads))
     is_lost = any(path not in found for path in promised & {*clients.written} for found in znodes.values())
+    if not is_lost and any(read.znodes is None for read in clients.reads):
+        raise ServerError("a server did not answer the read that the schedule depends on")
     return _conclude(inspection, _describe_writes(inspection, znodes), is_reproduced=is_lost)
 
 
@@ -139,6 +141,9 @@ JUDGES: dict[str, Callable[[Inspection], Judgement]] = {
         judge_logged_error,
         name="NullPointerException in Learner.syncWithLeader",
         pattern=r"java\.lang\.NullPointerException.*\s+at \S+\.Learner\.syncWithLeader\([^)]*\)",
+    ),
+    "accepted-epoch-behind": partial(
+        judge_failed_restart, pattern=r"The accepted epoch, \w+ is less than the current epoch, \w+"
     ),
     "epoch-behind-zxid": partial(
         judge_failed_restart, pattern=r"The current epoch, \w+, is older than the last zxid, \w+"
