@@ -38,7 +38,7 @@ from zabcheck.checker.dsl.registration import (
     require_repeatable,
 )
 from zabcheck.checker.dsl.scope import list_options
-from zabcheck.checker.errors import ContractError, locate_function
+from zabcheck.checker.errors import ContractError, UsageError, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
@@ -91,6 +91,8 @@ class Model(Generic[C]):
         self.transitions: dict[str, Transition] = {}
         self.properties: dict[str, Property] = {}
         self.variants: dict[str, Variant] = {}
+        self.unavailable_variants: dict[str, tuple[str, str]] = {}
+        """The error message and hint for each name that users may take for a variant, such as an unmodeled bug."""
         self._initial: Callable[[C], Any] | None = None
         self._identities: list[Callable[[C], tuple[Id, ...]]] = []
         self._describe_subject: Callable[[C], str] | None = None
@@ -479,10 +481,17 @@ class Model(Generic[C]):
                 )
             yield state
 
+    def require_variant(self, name: str) -> None:
+        """Raise `UsageError` unless the model has a variant called ``name``."""
+        if name in self.unavailable_variants and name not in self.variants:
+            message, hint = self.unavailable_variants[name]
+            raise UsageError(message, hint=hint)
+        require_known(name, self.variants, "variant", f"model '{self.name}'")
+
     def varied(self, scope: C, variants: Iterable[str]) -> C:
         """Return ``scope`` with the named variants applied in order."""
         for name in variants:
-            require_known(name, self.variants, "variant", f"model '{self.name}'")
+            self.require_variant(name)
             scope = self.variants[name].apply(scope)
             if not is_dataclass(scope):
                 raise ContractError(

@@ -103,7 +103,7 @@ def build_query(
     )
     variants = tuple(dict.fromkeys((variant,) if isinstance(variant, str) else variant or ()))
     for name in variants:
-        require_known(name, model.variants, "variant", f"model '{model.name}'")
+        model.require_variant(name)
     aliases = [alias for alias, name in model.glossary.former.items() if name in model.properties]
     for name in options.properties:
         require_known(name, [*model.properties, *aliases], "property", f"model '{model.name}'")

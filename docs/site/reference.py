@@ -17,7 +17,7 @@ from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.cli.commands import COMMANDS
 from zabcheck.cli.main import main
 from zabcheck.model import RECIPES
-from zabcheck.model.zookeeper.catalog.bugs import BUGS
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
 from zabcheck.model.zookeeper.catalog.defects import Harm
 
 if TYPE_CHECKING:
@@ -147,7 +147,7 @@ def generate_variants() -> Iterator[str]:
 def generate_bugs() -> Iterator[str]:
     yield "# Known ZooKeeper bugs"
     yield (
-        "The catalog contains [only the bugs that zabcheck models](../models/zookeeper.md#limits-of-the-catalog). "
+        "The catalog contains [selected bugs](../models/zookeeper.md#limits-of-the-catalog). "
         "Those without a JIRA number are [zabcheck's own findings](../found/README.md). `zabcheck bugs NAME` describes "
         "one, and `zabcheck check zookeeper --bug NAME` prints a counterexample."
     )
@@ -166,6 +166,14 @@ def generate_bugs() -> Iterator[str]:
                 if bug.harm is harm
             ),
         )
+    yield "## Not modeled"
+    yield format_table(
+        ("Bug", "Cause", "Releases", "Reason"),
+        (
+            (f"[{bug.name}]({bug.url})", *map(escape_cell, (bug.sentence, bug.history, bug.reason)))
+            for bug in UNMODELED
+        ),
+    )
 
 
 GENERATORS = {

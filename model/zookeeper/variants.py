@@ -5,7 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Bug, HarmlessMutant
+from zabcheck.model.formatting import join_with_and
+from zabcheck.model.zookeeper.catalog.bugs import (
+    BUGS,
+    MUTANTS,
+    UNMODELED,
+    UNMODELED_BUGS,
+    Bug,
+    HarmlessMutant,
+    find_bugs,
+)
+from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
 from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import model
@@ -50,6 +60,23 @@ for _bug in (*BUGS, *MUTANTS):
 for _setting, (_switch, _value) in SWITCH_SETTINGS.items():
     _sentence = f"The switch {_setting.replace('=', ' is set to ')}, overriding the release."
     _register(_setting, _sentence, {_switch: _value})
+
+
+def _explain_unavailable(issue: str) -> tuple[str, str]:
+    """Return the error message and hint for a JIRA issue that is in the catalog but is no variant."""
+    names = [bug.name for bug in find_bugs(issue)] or [issue]
+    if reason := UNMODELED_BUGS.get(names[0]):
+        hint = f"see `zabcheck bugs {names[0]}`" if find_bugs(issue) else f"see {JIRA_URL}{issue}"
+        return f"{issue} is not modeled: {reason}", hint
+    return (
+        f"{issue} is modeled as {join_with_and(names)}",
+        f"use {' or '.join(f'--bug {name}' for name in names)}",
+    )
+
+
+for _issue in (*UNMODELED_BUGS, *(alias for bug in (*BUGS, *UNMODELED) for alias in bug.aliases)):
+    for _name in (_issue, _issue.removeprefix("ZOOKEEPER-")):
+        model.unavailable_variants[_name] = _explain_unavailable(_issue)
 
 
 @model.variant("log-writes-fail=yes", "Alias of stops-when-log-fails=no, with at least one write failure.")

@@ -41,6 +41,20 @@ class QuorumChange:
         """The servers that belong to every joint quorum."""
         return sorted(sid for loss in self.joint.losses if len(loss) == 1 for sid in loss)
 
+    @property
+    def unsafe_leaders(self) -> list[int]:
+        """The voters that a reconfig removes although every old quorum needs them (``reconfig-leader-removed``)."""
+        quorums = self.old.quorums
+        removed = quorums.voters - self.new.endpoints.keys() if self.method == "reconfig" else ()
+        return sorted(sid for sid in removed if not quorums.contains_quorum(quorums.voters - {sid}))
+
+    @property
+    def known_bugs(self) -> list[str]:
+        """The names of the ZooKeeper bugs to which these two quorum systems expose the change."""
+        is_forgettable = self.method == "reconfig" and self.joint.disjoint
+        exposed = {"reconfig-forgotten": is_forgettable, "reconfig-leader-removed": self.unsafe_leaders}
+        return [name for name, is_exposed in exposed.items() if is_exposed]
+
 
 def summarize_quorum_change(change: QuorumChange) -> Summary:
     """Summarize the quorums of the change. A defect of either configuration alone takes precedence."""
@@ -60,7 +74,12 @@ def summarize_quorum_change(change: QuorumChange) -> Summary:
                 Field("Action", "remove the observers first, then add them as voters"),
             ),
         )
-    if not joint.disjoint:
+    if not joint.disjoint and change.unsafe_leaders:
+        verdict = "holds"
+        headline = (
+            f"{subject} has a joint quorum, but one crash can leave no leader if the removed server leads"
+        )
+    elif not joint.disjoint:
         verdict, headline = "holds", f"old and new quorums intersect in a {subject}"
     elif change.method == "reconfig":
         verdict = "holds"
@@ -71,7 +90,11 @@ def summarize_quorum_change(change: QuorumChange) -> Summary:
     return Summary(
         verdict,
         headline,
-        details=(*_describe_disjoint_quorums(change), *_describe_availability(change)),
+        details=(
+            *_describe_disjoint_quorums(change),
+            *_describe_unsafe_leaders(change),
+            *_describe_availability(change),
+        ),
         caveats=(*warnings, _NOT_COVERED) if verdict == "holds" else warnings,
     )
 
@@ -87,6 +110,20 @@ def _describe_disjoint_quorums(change: QuorumChange) -> Iterator[Field]:
             "Known bug", "a restarted server can forget the change; see `zabcheck bugs reconfig-forgotten`"
         )
     yield Field("Action", "add or remove one voter at a time")
+
+
+def _describe_unsafe_leaders(change: QuorumChange) -> Iterator[Field]:
+    """Yield the risk of removing a leader without which the old configuration has no quorum, and how to avoid it."""
+    if not change.unsafe_leaders:
+        return
+    server = " or ".join(f"server {sid}" for sid in change.unsafe_leaders)
+    yield Field(
+        "Warning",
+        f"if {server} leads and crashes as the change commits, it cannot restart, and no leader can be elected "
+        "without its vote",
+    )
+    yield Field("Known bug", "see `zabcheck bugs reconfig-leader-removed`")
+    yield Field("Action", f"make sure that {server} does not lead, or first make it an observer")
 
 
 def _describe_availability(change: QuorumChange) -> Iterator[Field]:
@@ -123,6 +160,8 @@ def serialize_quorum_change(change: QuorumChange) -> dict[str, Any]:
         "disjoint": joint.disjoint and [sorted(quorum) for quorum in joint.disjoint],
         "smallest": joint.smallest and sorted(joint.smallest),
         "needed": change.required_servers,
+        "known_bugs": change.known_bugs,
+        "unsafe_leaders": change.unsafe_leaders,
         "losses": [sorted(loss) for loss in joint.losses],
         "losses_complete": joint.losses_complete,
         "old": serialize_quorums(change.old, change.before),

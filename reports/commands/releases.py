@@ -16,7 +16,7 @@ from zabcheck.reports.tty.console import print_heading, print_wrapped
 from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from rich.console import Console
 
@@ -24,14 +24,16 @@ if TYPE_CHECKING:
 
 DATA_HARM_PHRASE = "lose or corrupt data"
 CATALOG_NOTE = Field(
-    "Note", "the catalog contains only the bugs that zabcheck models, not every ZooKeeper bug"
+    "Note",
+    "the catalog covers selected bugs in election, replication, recovery and reconfiguration, not every ZooKeeper "
+    "bug; it omits security, client and performance issues",
 )
 # Fields and commands share one column.
 LABEL_WIDTH = len("Reproduce")
 
 
-def print_release(console: Console, release: JsonObject) -> None:
-    """Print the summary of a ZooKeeper release, then each of its known bugs."""
+def print_release(console: Console, release: JsonObject, unmodeled: Sequence[JsonObject] = ()) -> None:
+    """Print the summary of a ZooKeeper release, each of its modeled bugs, and a list of the ``unmodeled`` ones."""
     bugs = release["known_bugs"]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
     print_fields(
@@ -40,6 +42,10 @@ def print_release(console: Console, release: JsonObject) -> None:
     for bug in bugs:
         console.print()
         _print_bug_overview(console, bug)
+    if unmodeled:
+        _print_bug_group(
+            console, "Not modeled", {bug["name"]: f"{bug['harm']}; {bug['remedy']}" for bug in unmodeled}
+        )
     if bugs:
         console.print()
         commands = (("Details", f"zabcheck bugs {bugs[0]['name']}"), ("Reproduce", bugs[0]["command"]))
@@ -50,11 +56,17 @@ def summarize_release(release: JsonObject) -> str:
     """Return a sentence that counts a release's known bugs."""
     name, bugs = release["name"], release["known_bugs"]
     if not bugs:
-        return f"'{name}' is not a ZooKeeper release. It is the model with all cataloged bugs fixed."
+        return f"'{name}' is not a ZooKeeper release. It is the model with all modeled bugs fixed."
     data_bug_count = sum(bug["harms_data"] for bug in bugs)
+    others = len(release.get("unmodeled_bugs", ()))
     return (
-        f"ZooKeeper {name} has {format_count(len(bugs), 'cataloged bug')}, "
+        f"ZooKeeper {name} has {format_count(len(bugs), 'modeled bug')}, "
         f"of which {data_bug_count} can {DATA_HARM_PHRASE}."
+        + (
+            f" The catalog lists {others} more that {'is' if others == 1 else 'are'} not modeled."
+            if others
+            else ""
+        )
     )
 
 
@@ -62,19 +74,27 @@ def _describe_upgrade(release: JsonObject) -> Field:
     """Return the line that names the first release with all available fixes."""
     bugs, upgrade = release["known_bugs"], release["upgrade_to"]
     if not upgrade:
-        return Field("Upgrade", "no later release fixes any of them")
+        return Field("Upgrade", "no later release fixes any of the modeled bugs")
     open_count = sum(bug["is_open"] for bug in bugs)
     fixed_count = len(bugs) - open_count
-    return Field("Upgrade", f"{upgrade} fixes {fixed_count} of them; the other {open_count} are still open")
+    return Field(
+        "Upgrade", f"{upgrade} fixes {fixed_count} of the modeled bugs; the other {open_count} are still open"
+    )
 
 
-def print_bug_list(console: Console, bugs: Iterable[JsonObject], unmodeled: Mapping[str, str]) -> None:
-    """Print ``bugs``, which must be sorted by harm, then the ``unmodeled`` bugs with the reason for each."""
+def print_bug_list(console: Console, bugs: Sequence[JsonObject], unmodeled: Mapping[str, str]) -> None:
+    """Print ``bugs``, which must be sorted by harm, then the ``unmodeled`` issues that are not among them."""
     print_wrapped(console, Text("Known ZooKeeper bugs, most severe first", style="bold"), indent=0)
     print_fields(console, (CATALOG_NOTE,))
     for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
-        _print_bug_group(console, harm.capitalize(), {bug["name"]: bug["history"] for bug in group})
-    _print_bug_group(console, "Reconfiguration bugs that are not modeled", unmodeled)
+        histories = {
+            bug["name"]: bug["history"] + ("; not modeled" if bug["not_modeled"] else "") for bug in group
+        }
+        _print_bug_group(console, harm.capitalize(), histories)
+    listed = {bug["name"] for bug in bugs}
+    _print_bug_group(
+        console, "Other issues", {name: why for name, why in unmodeled.items() if name not in listed}
+    )
     console.print()
     print_next_commands(console, (("Details", "zabcheck bugs NAME"),))
 
@@ -83,6 +103,14 @@ def _print_bug_group(console: Console, title: str, descriptions: Mapping[str, st
     print_heading(console, title)
     for name, description in descriptions.items():
         print_wrapped(console, Text(name, style="cyan").append(f"  {description}", style="dim"), hanging=2)
+
+
+def print_bug_details(console: Console, bugs: Sequence[JsonObject]) -> None:
+    """Print each bug in full, with a blank line between two."""
+    for index, bug in enumerate(bugs):
+        if index:
+            console.print()
+        print_bug(console, bug)
 
 
 def print_bug(console: Console, bug: JsonObject) -> None:
@@ -95,8 +123,12 @@ def print_bug(console: Console, bug: JsonObject) -> None:
             Field("Affects", f"{bug['affected']} (inferred from the source code)"),
             Field("Evidence", f"found by zabcheck and {bug['history']}"),
         )
-    print_fields(console, (Field("Cause", bug["sentence"]), *status), LABEL_WIDTH)
-    print_next_commands(console, (("Reproduce", bug["command"]),))
+    aliases = (Field("Also", ", ".join(bug["aliases"])),) if bug["aliases"] else ()
+    print_fields(console, (Field("Cause", bug["sentence"]), *status, *aliases), LABEL_WIDTH)
+    if bug["not_modeled"]:
+        print_fields(console, (Field("Note", f"not modeled: {bug['not_modeled']}"),), LABEL_WIDTH)
+    else:
+        print_next_commands(console, (("Reproduce", bug["command"]),))
 
 
 def _print_bug_overview(console: Console, bug: JsonObject) -> None:
@@ -113,7 +145,7 @@ def print_release_table(
 ) -> None:
     """Print each release's bug counts and upgrade target. Consecutive releases with equal rows are merged."""
     best = next(release["name"] for release in releases if release["upgrade_to"] is None)
-    headline = f"ZooKeeper {best} and later have every released fix for the cataloged bugs."
+    headline = f"ZooKeeper {best} and later have every released fix for the modeled bugs."
     print_wrapped(console, Text(headline, style="bold"), indent=0)
     print_wrapped(
         console, Text(f"{'Release':<20}{'Bugs':<8}{'Data bugs':<13}Upgrade to", style="dim"), indent=0
@@ -134,7 +166,7 @@ def print_release_table(
         span = " to ".join(dict.fromkeys((names[0], names[-1])))
         print_wrapped(console, Text(f"{span:<20}{bug_count:<8}{data_bug_count:<13}{upgrade}"), indent=0)
     note = (
-        "Counts include only the bugs that zabcheck models. "
+        "Counts cover modeled consensus bugs, not every ZooKeeper bug. "
         f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model."
     )
     print_fields(console, (Field("Note", note),), len("Details"))

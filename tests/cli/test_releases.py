@@ -49,6 +49,7 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
         "ZOOKEEPER-5094",
         "trunc-of-committed",
         "ZOOKEEPER-4882",
+        "ZOOKEEPER-2354",
         "ZOOKEEPER-1549",
         "ZOOKEEPER-2846",
         "reconfig-forgotten",
@@ -56,6 +57,7 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
         "reconfig-not-activated",
         "reconfig-stalls-writes",
         "reconfig-strands-server",
+        "reconfig-leader-removed",
     ]
 
 
@@ -63,7 +65,9 @@ def test_lists_all_bugs_by_severity(zabcheck, golden_output) -> None:
     outcome = zabcheck("bugs")
     assert outcome.status == 0
     golden_output(outcome)
-    assert all(bug["affects"] and bug["caught_by"] for bug in json.loads(zabcheck("bugs", "--json", "-").out))
+    for bug in json.loads(zabcheck("bugs", "--json", "-").out):
+        assert bug["affects"]
+        assert bool(bug["caught_by"]) == bool(bug["command"]) == (not bug["not_modeled"])
 
 
 def test_describes_one_bug_by_name_or_number(zabcheck, golden_output) -> None:
@@ -74,6 +78,60 @@ def test_describes_one_bug_by_name_or_number(zabcheck, golden_output) -> None:
 
 def test_duplicate_issue_resolves_to_the_same_bug(zabcheck) -> None:
     assert zabcheck("bugs", "ZOOKEEPER-4541").out.startswith("ZOOKEEPER-4712  ")
+
+
+def test_issue_that_fixed_two_bugs_describes_both(zabcheck) -> None:
+    outcome = zabcheck("bugs", "ZOOKEEPER-4785")
+    assert (outcome.status, re.findall(r"^\S+", outcome.out, re.MULTILINE)) == (
+        0,
+        ["ZOOKEEPER-4643", "ZOOKEEPER-4646"],
+    )
+    assert zabcheck("bugs", "zookeeper-4785") == zabcheck("bugs", "4785") == outcome
+
+
+# The first tag of each release line that contains the fix commit.
+FIRST_TAGS_WITH_FIX = {
+    "2325": ["3.5.3"],
+    "2332": ["3.9.3"],
+    "2623": ["3.8.5", "3.9.3"],
+    "2959": ["3.4.13", "3.5.4"],
+    "3104": ["3.5.5"],
+    "3127": ["3.5.5"],
+    "3144": ["3.6.0"],
+    "3306": ["3.6.0"],
+    "4409": ["3.9.3"],
+    "4846": ["3.8.5", "3.9.4"],
+}
+
+
+@pytest.mark.parametrize(("number", "fixed_in"), FIRST_TAGS_WITH_FIX.items())
+def test_unmodeled_bug_has_its_fix_releases(zabcheck, number: str, fixed_in: list[str]) -> None:
+    (bug,) = json.loads(zabcheck("bugs", number, "--json", "-").out)
+    assert (bug["name"], bug["fixed_in"], bool(bug["not_modeled"])) == (f"ZOOKEEPER-{number}", fixed_in, True)
+
+
+def test_describes_an_unmodeled_bug(zabcheck, golden_output) -> None:
+    golden_output(zabcheck("bugs", "4409"))
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("check", "zookeeper", "--bug", "ZOOKEEPER-3104"),
+        ("check", "failover", "--bug", "4409"),
+        ("check", "zookeeper", "--bug", "ZOOKEEPER-4785"),
+        ("simulate", "zookeeper", "--bug", "ZOOKEEPER-2746"),
+    ],
+    ids=" ".join,
+)
+def test_bug_that_is_no_variant_cannot_be_checked(zabcheck, golden_error, arguments: tuple[str, ...]) -> None:
+    golden_error(zabcheck(*arguments))
+
+
+def test_release_lists_open_and_unmodeled_bugs(zabcheck) -> None:
+    (release,) = json.loads(zabcheck("releases", "3.8.6", "--json", "-").out)
+    assert {"ZOOKEEPER-2354", "reconfig-leader-removed"} <= set(release["bugs"])
+    assert release["unmodeled_bugs"] == ["ZOOKEEPER-4409", "ZOOKEEPER-2332", "ZOOKEEPER-4708"]
 
 
 def test_unknown_bug_gets_no_suggestion(zabcheck, golden_error) -> None:
@@ -92,7 +150,7 @@ def test_validation_remarks_on_unknown_release_in_logs(release: str, tmp_path: P
     "arguments", [("bugs",), ("releases",), ("releases", "3.9.5"), ("releases", "fixed")]
 )
 def test_listings_state_that_the_catalog_is_partial(zabcheck, arguments: tuple[str, ...]) -> None:
-    assert "only the bugs that zabcheck models" in " ".join(zabcheck(*arguments).out.split())
+    assert "not every ZooKeeper bug" in " ".join(zabcheck(*arguments).out.split())
 
 
 @pytest.mark.parametrize("name", ["trunc-of-committed", "ZOOKEEPER-2354"])
@@ -100,6 +158,6 @@ def test_bug_names_the_releases_on_which_it_was_reproduced(zabcheck, golden_outp
     golden_output(zabcheck("bugs", name))
 
 
-@pytest.mark.parametrize("name", ["2080", "1783", "trunc-of-commited"])
+@pytest.mark.parametrize("name", ["2746", "1783", "trunc-of-commited"])
 def test_name_outside_the_catalog_gets_a_hint(zabcheck, golden_error, name: str) -> None:
     golden_error(zabcheck("bugs", name))

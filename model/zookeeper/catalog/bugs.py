@@ -1,7 +1,7 @@
 """The catalog of ZooKeeper's known bugs and of mutants. Variants, release switches and listings derive from it.
 
 To add a bug, add a switch to `switches.Switches`, read it in a handler, and add a row to `protocol_bugs` or
-`reconfig_bugs`.
+`reconfig_bugs`. A bug without a switch goes in `unmodeled_bugs`.
 """
 
 from __future__ import annotations
@@ -10,12 +10,14 @@ from zabcheck.model.zookeeper.catalog.defects import Bug, Defect, Harm, Harmless
 from zabcheck.model.zookeeper.catalog.mutants import MUTANTS
 from zabcheck.model.zookeeper.catalog.protocol_bugs import PROTOCOL_BUGS
 from zabcheck.model.zookeeper.catalog.reconfig_bugs import RECONFIG_BUGS
+from zabcheck.model.zookeeper.catalog.unmodeled_bugs import UNMODELED
 
 __all__ = [
     "BUGS",
     "DATA_HARMS",
     "HARMS",
     "MUTANTS",
+    "UNMODELED",
     "UNMODELED_BUGS",
     "WIDER_BOUNDS",
     "Bug",
@@ -23,17 +25,15 @@ __all__ = [
     "Harm",
     "HarmlessMutant",
     "find_bug",
+    "find_bugs",
 ]
 
+# The modeled bugs.
 BUGS = (*PROTOCOL_BUGS, *RECONFIG_BUGS)
 
-# Known reconfiguration bugs that no property can catch, each with the reason.
-UNMODELED_BUGS = {
-    "ZOOKEEPER-2080": "lock deadlock when a server restarts its election; the model has no locks",
-    "ZOOKEEPER-2778": "lock deadlock while a server synchronizes; the model has no locks",
-    "ZOOKEEPER-2746": "a server other than the designated leader is elected; this is legal, and only a test was wrong",
-    "ZOOKEEPER-2819": "/zookeeper/config is stale after a rolling restart; the model has no znodes",
-    "ZOOKEEPER-4708": "a leader mistakes its unresolved address for a new one; the model has no name resolution",
+# The reason why each issue is not modeled. ZOOKEEPER-2746 has no row, because it is no bug in a server.
+UNMODELED_BUGS = {bug.name: bug.reason for bug in UNMODELED} | {
+    "ZOOKEEPER-2746": "a server other than the designated leader is elected; this is legal, and only a test was wrong"
 }
 
 # For (bug, property): the bounds that this violation needs in addition to the bug's own `needs`.
@@ -51,6 +51,14 @@ HARMS = tuple(Harm)
 DATA_HARMS = (Harm.WRITE_LOST, Harm.FAILED_WRITE_RETURNS, Harm.SERVERS_DIVERGE)
 
 
+def find_bugs(name: str) -> tuple[Bug, ...]:
+    """Return the bugs, modeled or not, with this name or alias. A JIRA number needs no prefix, and case is ignored."""
+    names = {name.casefold(), f"zookeeper-{name}"}
+    return tuple(
+        bug for bug in (*BUGS, *UNMODELED) if names & {known.casefold() for known in (bug.name, *bug.aliases)}
+    )
+
+
 def find_bug(name: str) -> Bug | None:
-    """Return the bug called ``name``, or the one that lists ``name`` as a duplicate issue in its ``source``."""
-    return next((bug for bug in BUGS if name == bug.name or name in bug.source.split()), None)
+    """Return the first result of `find_bugs`, if any."""
+    return next(iter(find_bugs(name)), None)

@@ -107,6 +107,11 @@ class Bug(Defect):
         return JIRA_URL + self.name if self.name.startswith("ZOOKEEPER-") else ""
 
     @property
+    def aliases(self) -> tuple[str, ...]:
+        """The other JIRA issues that report this bug or shipped its fix."""
+        return tuple(word for word in self.source.split() if word.startswith("ZOOKEEPER-"))
+
+    @property
     def affected(self) -> str:
         """The affected releases, as prose."""
         return format_ranges(self.affects)
@@ -118,4 +123,12 @@ class Bug(Defect):
         fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
         if self.is_open:
             return f"fixed in {fixed} but not in later release lines" if fixed else "no fix released"
-        return f"fixed in {fixed}"
+        return f"fixed in {fixed}" if fixed else "fixed only on master"
+
+
+@dataclass(frozen=True, kw_only=True)
+class UnmodeledBug(Bug):
+    """A known bug that no switch injects, with the reason why."""
+
+    reason: str
+    switches: Mapping[str, Any] = field(default_factory=dict)

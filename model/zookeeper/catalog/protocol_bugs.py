@@ -137,6 +137,7 @@ PROTOCOL_BUGS = (
         switches={"newleader": (Sync.SNAPSHOT, Sync.EPOCH, Sync.LOG_COMMITTED, Sync.ACK_NEWLEADER)},
         needs={"crashes": 2, "discovery": "coarse"},
         caught_by=("LeaderLogCompleteness", "P1s", "CommittedLogDurability"),
+        source="Learner.syncWithLeader; ZOOKEEPER-4785",
     ),
     Bug(
         name="ZOOKEEPER-4646",
@@ -149,6 +150,7 @@ PROTOCOL_BUGS = (
         "log thread.",
         switches={"newleader": (Sync.SNAPSHOT, Sync.QUEUE_ALL, Sync.EPOCH, Sync.ACK_NEWLEADER)},
         caught_by=("CommittedLogDurability", "AckDurability", "P1s", "LeaderLogCompleteness"),
+        source="Learner.syncWithLeader; ZOOKEEPER-4785",
     ),
     Bug(
         name="ZOOKEEPER-4685",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.zookeeper.catalog.bugs import BUGS
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
 from zabcheck.model.zookeeper.catalog.switches import (
     NEWLEADER_STEPS,
     LogThread,
@@ -37,8 +37,13 @@ SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
 
 
 def list_release_bugs(release: str) -> tuple[Bug, ...]:
-    """Return the known bugs that affect ``release``."""
+    """Return the modeled bugs that affect ``release``."""
     return tuple(bug for bug in BUGS if release != FIXED and is_in_ranges(release, bug.affects))
+
+
+def list_unmodeled_bugs(release: str) -> tuple[Bug, ...]:
+    """Return the bugs of ``release`` that are cataloged but not modeled."""
+    return tuple(bug for bug in UNMODELED if release != FIXED and is_in_ranges(release, bug.affects))
 
 
 def find_upgrade_target(release: str) -> str | None:
@@ -77,6 +82,7 @@ def describe_releases() -> list[dict[str, Any]]:
                 "name": name,
                 "same_as": None if equivalent == name else equivalent,
                 "bugs": [bug.name for bug in list_release_bugs(name)],
+                "unmodeled_bugs": [bug.name for bug in list_unmodeled_bugs(name)],
                 "upgrade_to": find_upgrade_target(name),
                 "differs": {k: format_switch_value(v) for k, v in values.items() if v != getattr(fixed, k)},
                 "switches": {k: format_switch_value(v) for k, v in (values | aliases).items()},

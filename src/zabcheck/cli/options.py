@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from zabcheck import api
 from zabcheck.argument_types import IntegerParser, parse_memory, parse_seconds
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import add_option, get_scope_overrides
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.limits import run_phase
@@ -166,5 +165,5 @@ def resolve_release_and_bugs(args: argparse.Namespace) -> tuple[str, tuple[str, 
         print_stderr(f"zabcheck: note: {remark}")
     bugs = tuple(dict.fromkeys(args.bug))
     for name in bugs:
-        require_known(name, model.variants, "variant", f"model '{model.name}'")
+        model.require_variant(name)
     return release, bugs

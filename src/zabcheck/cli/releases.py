@@ -18,57 +18,62 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
-CATALOG_LIMIT = "The catalog contains only the bugs that zabcheck models, not every ZooKeeper bug."
+CATALOG_LIMIT = "The catalog covers selected bugs in election, replication, recovery and reconfiguration."
 
 
 def show_bugs(name: str | None, writer: ReportWriter) -> int:
-    """Describe the bug ``name``, or else list the known bugs by severity."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED_BUGS
-    from zabcheck.reports.commands.releases import print_bug, print_bug_list
+    """List the known bugs by severity, or describe those that ``name`` refers to."""
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED, UNMODELED_BUGS
+    from zabcheck.reports.commands.releases import print_bug_details, print_bug_list
 
     if name is None:
-        records = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
+        records = [describe_bug(bug) for bug in sort_by_severity((*BUGS, *UNMODELED))]
         writer.write_and_show(
             records,
             lambda console: print_bug_list(console, _label_harms(records), UNMODELED_BUGS),
             names=list_names(records),
         )
         return ExitStatus.HOLDS
-    bug = resolve_bug(name)
-    record = describe_bug(bug)
-    line = f"{bug.name}: {bug.harm.label}; {record['remedy']}"
-    writer.write_and_show(
-        [record], lambda console: print_bug(console, *_label_harms([record])), names=(line,)
-    )
+    records = [describe_bug(bug) for bug in resolve_bugs(name)]
+    labeled = _label_harms(records)
+    lines = tuple(f"{bug['name']}: {bug['harm']}; {bug['remedy']}" for bug in labeled)
+    writer.write_and_show(records, lambda console: print_bug_details(console, labeled), names=lines)
     return ExitStatus.HOLDS
 
 
-def resolve_bug(text: str) -> Bug:
-    """Return the bug with the given name, issue number or alias; raise `UsageError` if it is not modeled."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
+def resolve_bugs(text: str) -> tuple[Bug, ...]:
+    """Return the bugs, modeled or not, with this name or JIRA number; raise `UsageError` if there is none."""
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bugs
     from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
 
+    if bugs := find_bugs(text):
+        return bugs
     name = f"ZOOKEEPER-{text.upper().removeprefix('ZOOKEEPER-')}"
-    bug = find_bug(text) or find_bug(name)
-    if bug is None:
-        if name in UNMODELED_BUGS:
-            raise UsageError(f"{name} is not modeled ({UNMODELED_BUGS[name]})", hint=f"see {JIRA_URL}{name}")
-        if any(name == mutant.name for mutant in MUTANTS):
-            raise UsageError(
-                f"{name} is modeled as a mutant, not as a bug in a release",
-                hint=f"run `zabcheck check zookeeper --variant {name}`",
-            )
+    if name in UNMODELED_BUGS:
+        raise UsageError(f"{name} is not modeled: {UNMODELED_BUGS[name]}", hint=f"see {JIRA_URL}{name}")
+    if any(name == mutant.name for mutant in MUTANTS):
         raise UsageError(
-            f"bug '{text}' is not in the catalog of modeled bugs",
-            hint=format_suggestion(text, [candidate.name for candidate in BUGS])
-            or "run `zabcheck bugs` to list the catalog",
+            f"{name} is modeled as a mutant, not as a bug in a release",
+            hint=f"run `zabcheck check zookeeper --variant {name}`",
         )
-    return bug
+    raise UsageError(
+        f"bug '{text}' is not in the catalog",
+        hint=format_suggestion(text, [bug.name for bug in BUGS]) or "run `zabcheck bugs` to list the catalog",
+    )
+
+
+def resolve_bug(text: str) -> Bug:
+    """Return the first result of `resolve_bugs`."""
+    return resolve_bugs(text)[0]
 
 
 def run_releases(arguments: Sequence[str]) -> int:
     """Run ``zabcheck releases``: compare all releases, or show the known bugs of one."""
-    from zabcheck.model.zookeeper.catalog.releases import describe_releases, list_release_bugs
+    from zabcheck.model.zookeeper.catalog.releases import (
+        describe_releases,
+        list_release_bugs,
+        list_unmodeled_bugs,
+    )
     from zabcheck.model.zookeeper.catalog.versions import resolve_release
     from zabcheck.reports.commands.releases import print_release, print_release_table, summarize_release
 
@@ -99,8 +104,11 @@ def run_releases(arguments: Sequence[str]) -> int:
         "known_bugs": bugs_by_release[name]
     }
     labeled = selected | {"known_bugs": _label_harms(bugs_by_release[name])}
+    unmodeled = _label_harms([describe_bug(bug, name) for bug in sort_by_severity(list_unmodeled_bugs(name))])
     writer.write_and_show(
-        [selected], lambda console: print_release(console, labeled), names=(summarize_release(selected),)
+        [selected],
+        lambda console: print_release(console, labeled, unmodeled),
+        names=(summarize_release(selected),),
     )
     return ExitStatus.HOLDS
 
@@ -121,8 +129,9 @@ def sort_by_severity(known_bugs: Sequence[Bug]) -> list[Bug]:
 
 def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
     """Return the JSON description of a bug, with the command that reproduces it and the remedy for ``release``."""
-    from zabcheck.model.zookeeper.catalog.bugs import DATA_HARMS
+    from zabcheck.model.zookeeper.catalog.bugs import DATA_HARMS, UNMODELED_BUGS
 
+    not_modeled = UNMODELED_BUGS.get(bug.name, "")
     return serialize(bug, json_keys.BUG) | {
         "affects": f"{bug.affects} (open)" if bug.is_open else bug.affects,
         "fixed_in": bug.fixed_in,
@@ -132,5 +141,7 @@ def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
         "affected": bug.affected,
         "history": bug.history,
         "remedy": bug.describe_fix(release),
-        "command": f"zabcheck check zookeeper --bug {bug.name}",
+        "command": "" if not_modeled else f"zabcheck check zookeeper --bug {bug.name}",
+        "aliases": bug.aliases,
+        "not_modeled": not_modeled,
     }

@@ -166,3 +166,96 @@ def test_checks_membership_change(
     smallest = set(json.loads(Path("change.json").read_text())["smallest"])
     assert len(smallest & {1, 2, 3}) >= 2
     assert len(smallest & set(new)) > len(new) / 2
+
+
+def format_members(sids, extra=""):
+    return "standaloneEnabled=false\n" + "".join(f"server.{n}=zk{n}:2888:3888\n" for n in sids) + extra
+
+
+HEAVY_THIRD = "group.1=1:2:3\nweight.3=3\n"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "by", "unsafe"),
+    [
+        (format_members((1, 2)), format_members((1,)), "reconfig", [2]),
+        (format_members((1, 2)), format_members((2, 3, 4)), "reconfig", [1]),
+        (format_members((1, 2)), format_members((3, 4)), "reconfig", [1, 2]),
+        (format_members((1, 2, 3), HEAVY_THIRD), format_members((1, 2)), "reconfig", [3]),
+        (format_members((1, 2, 3), HEAVY_THIRD), format_members((2, 3)), "reconfig", []),
+        (format_members((1, 2, 3)), format_members((1, 2)), "reconfig", []),
+        (format_members((1, 2)), format_members((1,), "server.2=zk2:2888:3888:observer\n"), "reconfig", []),
+        (format_members((1, 2)), format_members((1,)), "restart", []),
+    ],
+    ids=["remove", "replace", "replace all", "heavy", "light", "one of three", "demote", "restart"],
+)
+def test_warns_of_removing_a_leader_that_every_quorum_needs(
+    zabcheck, cfg: Path, old, new, by, unsafe
+) -> None:
+    cfg.write_text(old)
+    Path("new.cfg").write_text(new)
+    outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by, "--json", "change.json")
+    change = json.loads(Path("change.json").read_text())
+    assert (outcome.status, change["unsafe_leaders"]) == (0, unsafe)
+    assert ("reconfig-leader-removed" in change["known_bugs"]) == bool(unsafe)
+    assert ("reconfig-leader-removed" in outcome.out) == bool(unsafe)
+
+
+def test_explains_the_risk_of_removing_one_of_two_voters(zabcheck, cfg: Path, golden_output) -> None:
+    cfg.write_text(format_members((1, 2)))
+    Path("new.cfg").write_text(format_members((1,)))
+    golden_output(zabcheck("quorum", cfg, "new.cfg"))
+
+
+@pytest.mark.parametrize(
+    ("line", "duplicates"),
+    [
+        ("server.4=zk1:2888:3888", ["zk1:2888", "zk1:3888"]),
+        ("server.4=ZK1.:2889:3888:observer", ["zk1:3888"]),
+        ("server.4=zk1:3888:4888", ["zk1:3888"]),
+        ("server.4=zk4:2888:3888|zk2:2888:3889", ["zk2:2888"]),
+        ("server.4=zk4:2888:3888;2888", ["zk4:2888"]),
+        ("server.4=zk4:1:2;2181\nserver.5=zk4:3:4;0.0.0.0:2181", ["zk4:2181"]),
+        ("server.4=localhost:1:2\nserver.5=127.0.0.1:1:3", ["127.0.0.1:1"]),
+        ("server.4=[::1]:1:2\nserver.5=[0:0:0:0:0:0:0:1]:3:2", ["[::1]:2"]),
+        ("server.4=zk1:2889:3889", []),
+        ("server.4=zk4:1:2;2181\nserver.5=zk5:1:2;2181", []),
+        ("server.4=zk4:1:2;127.0.0.1:2181\nserver.5=zk5:1:2;127.0.0.1:2181", []),
+    ],
+)
+def test_warns_of_duplicate_addresses(zabcheck, cfg: Path, line: str, duplicates: list[str]) -> None:
+    cfg.write_text(f"{server_lines(3)}{line}\n")
+    warnings = json.loads(zabcheck("quorum", cfg, "--json", "-").out)["warnings"]
+    assert [warning.split()[2] for warning in warnings if warning.startswith("duplicate")] == duplicates
+
+
+def test_warns_of_duplicate_addresses_after_a_change(zabcheck, cfg: Path) -> None:
+    cfg.write_text(server_lines(3))
+    Path("new.cfg").write_text(server_lines(3) + "server.4=zk3:2888:3888\n")
+    assert "duplicate address zk3:2888" in zabcheck("quorum", cfg, "new.cfg").out
+
+
+def test_warns_of_syntax_that_only_master_accepts(zabcheck, cfg: Path, golden_output) -> None:
+    cfg.write_text("autopurge.purgeInterval=30m\ndynamicConfigFile=zoo.cfg.dynamic\n")
+    Path("zoo.cfg.dynamic").write_text(server_lines(2) + "server.3=zk3:2888:3888;2181;2281\n")
+    golden_output(zabcheck("quorum", cfg))
+    cfg.write_text("autopurge.purgeInterval=30\n" + server_lines(2) + "server.3=zk3:2888:3888;2181;\n")
+    assert json.loads(zabcheck("quorum", cfg, "--json", "-").out)["warnings"] == []
+
+
+@pytest.mark.parametrize(
+    ("enabled", "status"),
+    [
+        ("serverRequireSasl", 2),
+        ("learnerRequireSasl", 2),
+        ("enableSasl serverRequireSasl", 2),
+        ("enableSasl learnerRequireSasl", 0),
+        ("enableSasl learnerRequireSasl serverRequireSasl", 0),
+    ],
+)
+def test_rejects_the_sasl_settings_that_zookeeper_rejects(
+    zabcheck, cfg: Path, enabled: str, status: int
+) -> None:
+    cfg.write_text(server_lines(3) + "".join(f"quorum.auth.{key}=true\n" for key in enabled.split()))
+    outcome = zabcheck("quorum", cfg)
+    assert (outcome.status, "zoo.cfg:" in outcome.err) == (status, status == 2)

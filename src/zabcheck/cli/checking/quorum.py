@@ -22,8 +22,8 @@ quorums. Also list the server failures that leave no quorum. Observers, groups
 and weights are read as ZooKeeper reads them.
 
 With two files, check a membership change: whether old and new quorums
-intersect, and which servers must be running. This compares quorum systems
-only. It does not check ZooKeeper's implementation of the change."""
+intersect, and which servers must be running. This compares quorum systems and
+warns of two known bugs. It does not check ZooKeeper's implementation."""
 
 EPILOG = """\
 Exit codes: 0 quorums intersect (for reconfig, a joint quorum exists),
@@ -49,10 +49,10 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     writer = ReportWriter(args)
     from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system
-    from zabcheck.formats.config.zoo_cfg import read_ensemble
+    from zabcheck.formats.config.audit import read_audited_ensemble
     from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, summarize_quorums
 
-    ensemble = read_ensemble(Path(args.file))
+    ensemble = read_audited_ensemble(Path(args.file))
     if args.new is not None:
         from zabcheck.quorum_change import analyse_quorum_change
         from zabcheck.reports.commands.quorum_change import (
@@ -62,7 +62,7 @@ def run(arguments: Sequence[str]) -> int:
         )
 
         change = analyse_quorum_change(
-            ensemble, read_ensemble(Path(args.new)), args.change_by or "reconfig", args.max_seconds
+            ensemble, read_audited_ensemble(Path(args.new)), args.change_by or "reconfig", args.max_seconds
         )
         summary = summarize_quorum_change(change)
         writer.write_and_show(

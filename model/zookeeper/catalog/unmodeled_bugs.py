@@ -1,0 +1,144 @@
+"""Known bugs that the model cannot show. `defects.Bug` documents the fields.
+
+``affects`` lists the release tags without the fix commit. A range that starts with "up to" may include releases that
+predate the bug.
+"""
+
+from __future__ import annotations
+
+from zabcheck.model.zookeeper.catalog.defects import Harm, UnmodeledBug
+
+NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
+NO_LOCKS = "the model has no locks"
+
+UNMODELED = (
+    UnmodeledBug(
+        name="ZOOKEEPER-4409",
+        affects="3.7.0-3.8.6, 3.9.0-3.9.2",
+        harm=Harm.WRITE_LOST,
+        trigger="A follower loses its leader while it logs writes. Its log thread dies, which can leave a gap in "
+        "its log.",
+        sign="A NullPointerException in SendAckRequestProcessor.",
+        sentence="The log thread fails to send an ACK, and then uses a socket that the learner has set to null.",
+        source="SendAckRequestProcessor",
+        reason="the model has no sockets",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2959",
+        affects="3.4.0-3.4.12, 3.5.0-3.5.3",
+        harm=Harm.WRITE_LOST,
+        trigger="An observer connects to a new leader before a quorum of followers does.",
+        sentence="A leader counts observers toward the quorums that choose and accept a new epoch.",
+        source="Leader.getEpochToPropose, Leader.waitForEpochAck",
+        reason="only the mutant observers-count is modeled, which also counts observers for commits",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-3104",
+        affects="3.4.0-3.5.4",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="A follower receives a snapshot while clients write, and the leader fails before the follower has "
+        "logged those writes.",
+        sentence="NEWLEADER is queued before the snapshot is serialized, so the follower saves a snapshot with "
+        "changes whose transactions it has not yet received.",
+        source="LearnerHandler.run; ZOOKEEPER-3589",
+        reason=NO_FUZZY_SNAPSHOTS,
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-3127",
+        affects="3.4.0-3.5.4",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="A snapshot starts while a multi is being applied, and a server later loads that snapshot.",
+        sentence="The last processed zxid advances after the first operation of a multi, so the remaining "
+        "operations can be missing from the snapshot and are not replayed.",
+        source="DataTree.processTxn",
+        reason=NO_FUZZY_SNAPSHOTS,
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-3144",
+        affects="up to 3.5.10",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="A snapshot starts while a session is created or closed. Servers then disagree on ephemeral znodes.",
+        sentence="The last processed zxid advances before the session table changes.",
+        source="ZooKeeperServer.processTxn",
+        reason="the model has no sessions",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-3306",
+        affects="up to 3.5.10",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="A znode with a new ACL is created during a SNAP, and is then inaccessible on the follower.",
+        sentence="The snapshot has the znode but not its ACL, and replaying the create does not add the ACL.",
+        source="DataTree.createNode",
+        reason="the model has no ACLs",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2325",
+        affects="up to 3.5.2",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="A server restarts after all its snapshots were lost or emptied, and serves an incomplete data tree.",
+        sentence="Without a snapshot, a server replays its remaining transaction logs onto an empty data tree.",
+        source="FileTxnSnapLog.restore",
+        reason="the model's disks lose no files",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2623",
+        affects="3.4.0-3.8.4, 3.9.0-3.9.2",
+        harm=Harm.SERVER_FAILS,
+        trigger="A client sends a check operation outside a multi, which corrupts the database.",
+        sentence="A lone check is proposed and logged as a transaction, although it is only valid inside a multi.",
+        source="PrepRequestProcessor",
+        reason="the model has only one kind of write",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-4846",
+        affects="up to 3.8.4, 3.9.0-3.9.3",
+        harm=Harm.SERVER_FAILS,
+        trigger="A znode with a new ACL is created during a snapshot, and a server later fails to load its database.",
+        sentence="Replaying the create of a znode that is already in the snapshot does not repair its reference to "
+        "a missing ACL.",
+        source="DataTree.createNode",
+        reason="the model has no ACLs",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2332",
+        affects="up to 3.9.2",
+        harm=Harm.SERVER_FAILS,
+        trigger="A server crashes or fills its disk just after it creates a transaction log, and cannot restart.",
+        sign="An EOFException at startup, and a newest log file of 0 bytes.",
+        sentence="Startup fails on a transaction log that has no header.",
+        source="FileTxnLog.FileTxnIterator",
+        reason="the model has no file headers",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2080",
+        affects="3.5.0-3.5.2",
+        harm=Harm.SERVER_FAILS,
+        trigger="A reconfig makes a server restart its election.",
+        sentence="Two threads deadlock while the election restarts.",
+        reason=NO_LOCKS,
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2778",
+        affects="3.5.0-3.5.4",
+        harm=Harm.SERVER_FAILS,
+        trigger="A server receives an election connection while it synchronizes with its leader.",
+        sentence="Two threads deadlock during synchronization.",
+        reason=NO_LOCKS,
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-4708",
+        affects="3.5.0-3.9.5",
+        harm=Harm.NO_LEADER,
+        trigger="A server is elected after its own host name failed to resolve.",
+        sentence="A leader mistakes its unresolved address for a new one.",
+        reason="the model has no name resolution",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-2819",
+        affects="3.5.0-3.5.3",
+        harm=Harm.STALE_READ,
+        trigger="The membership is changed by a rolling restart.",
+        sentence="/zookeeper/config keeps the old server list.",
+        reason="the model has no znodes",
+    ),
+)

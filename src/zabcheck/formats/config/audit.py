@@ -1,0 +1,106 @@
+"""Checks of ``zoo.cfg`` for ``zabcheck quorum``: mistakes that parse, but keep a server from starting or joining."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import suppress
+from dataclasses import replace
+from ipaddress import ip_address
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from zabcheck.formats import java_compat
+from zabcheck.formats.config.java_properties import load_properties
+from zabcheck.formats.config.server_line import ANY_HOST
+from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY
+from zabcheck.formats.config.zoo_cfg import load_checked_properties, parse_ensemble
+from zabcheck.model.formatting import join_with_and
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from zabcheck.formats.config.ensemble import EnsembleConfig, QuorumServer
+    from zabcheck.formats.config.java_properties import JavaProperty
+
+# Pairs of a setting and another one that it requires, in the order of ``QuorumPeerConfig.parseProperties``.
+SASL_REQUIREMENTS = (
+    ("quorum.auth.serverRequireSasl", "quorum.auth.enableSasl"),
+    ("quorum.auth.learnerRequireSasl", "quorum.auth.enableSasl"),
+    ("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl"),
+)
+ONLY_ON_MASTER = "is supported only on ZooKeeper's master branch; 3.9.5 and earlier refuse to start"
+
+
+def read_audited_ensemble(path: Path) -> EnsembleConfig:
+    """Read an ensemble, with warnings about duplicate addresses and about syntax that no release accepts.
+
+    Raises:
+        UsageError: the file is invalid, or its SASL settings contradict each other.
+    """
+    static = load_checked_properties(path)
+    _check_sasl_settings(static)
+    ensemble = parse_ensemble(path, static)
+    membership = load_properties(Path(ensemble.files[-1])) if len(ensemble.files) > 1 else {}
+    warnings = (
+        *_describe_duplicate_addresses((*ensemble.voters, *ensemble.observers)),
+        *_describe_unreleased_syntax(static | membership),
+    )
+    return replace(ensemble, warnings=(*warnings, *ensemble.warnings))
+
+
+def _check_sasl_settings(properties: dict[str, JavaProperty]) -> None:
+    def is_enabled(key: str) -> bool:
+        return key in properties and properties[key].parse_bool()
+
+    for key, required in SASL_REQUIREMENTS:
+        if is_enabled(key) and not is_enabled(required):
+            raise properties[key].make_error(
+                f"ZooKeeper refuses to start unless {required} is also true",
+                hint=f"set {required}=true, or remove this line",
+            )
+
+
+def _describe_unreleased_syntax(properties: dict[str, JavaProperty]) -> Iterator[str]:
+    for key, setting in properties.items():
+        if key == PURGE_INTERVAL_KEY and java_compat.parse_int(setting.trimmed) is None:
+            yield f"{key}: a time unit {ONLY_ON_MASTER} (give a number of hours)"
+        elif key.startswith("server.") and len(java_compat.split(setting.value, ";")) > 2:
+            yield f"{key}: a second client port {ONLY_ON_MASTER} (use secureClientPort)"
+
+
+def _describe_duplicate_addresses(servers: Iterable[QuorumServer]) -> Iterator[str]:
+    """Yield a warning for each host and port with several uses. Host names are not resolved."""
+    uses: dict[tuple[str, int], list[str]] = defaultdict(list)
+    for server in servers:
+        for host, port, purpose in dict.fromkeys(_list_listening_addresses(server)):
+            uses[host, port].append(f"the {purpose} port of server {server.sid}")
+    for (host, port), users in uses.items():
+        if len(users) > 1:
+            address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+            yield f"duplicate address {address} is {join_with_and(users)}; only one of them can listen there"
+
+
+def _list_listening_addresses(server: QuorumServer) -> Iterator[tuple[str, int, str]]:
+    """Yield (host, port, purpose) for each socket of a server. A wildcard client host means the server's own hosts."""
+    for address in server.addresses:
+        host = _normalize_host(address.host)
+        yield host, address.quorum_port, "quorum"
+        yield host, address.election_port, "election"
+        if server.client:
+            client_host = _normalize_host(server.client[0])
+            if client_host in ("", ANY_HOST, "::") or _is_loopback(client_host):
+                client_host = host
+            yield client_host, server.client[1], "client"
+
+
+def _is_loopback(host: str) -> bool:
+    """Return whether ``host`` is the default loopback address, which each machine has for itself."""
+    return host in ("127.0.0.1", "::1")
+
+
+def _normalize_host(host: str) -> str:
+    """Return one spelling for equal IP addresses, and for host names that differ only in case or a final dot."""
+    name = host.strip().lower().removesuffix(".")
+    with suppress(ValueError):
+        return str(ip_address(name))
+    return "127.0.0.1" if name == "localhost" else name
