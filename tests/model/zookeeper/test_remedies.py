@@ -1,0 +1,146 @@
+"""Schedules and searches that distinguish the remedies of release ``fixed`` from plausible but wrong ones."""
+
+from __future__ import annotations
+
+import pytest
+
+from zabcheck.checker import Options, check
+from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.protocol import leader
+from zabcheck.model.zookeeper.state.server import Phase
+
+COARSE = {"grain": "coarse", "discovery": "coarse"}
+# Transitions that a schedule takes only by name.
+DECISIONS = {"elect", "join", "restart", "heal", "leader_process_request", "leader_process_reconfig"}
+DECISIONS |= {"leader_lose_quorum", "adopt_configuration"}
+
+
+class Run:
+    """One run of release ``fixed``, built from named steps and from stretches without faults."""
+
+    def __init__(self, *variants: str, **bounds) -> None:
+        self.stepper = Stepper(model, Scope(release="fixed", **bounds), variants=variants)
+        self.state = self.stepper.initial[0]
+
+    def take(self, *steps: str) -> None:
+        for step in steps:
+            assert self._advance(self.stepper.resolve_step(step)), f"{step} is not enabled"
+
+    def settle(self, *sids: int) -> None:
+        """Deliver packets and run threads among ``sids`` until none is left."""
+        instances = [
+            instance
+            for instance in self.stepper.evaluator.selection.transitions
+            if instance.name not in DECISIONS and not model.transitions[instance.name].fault
+            if set(instance.arguments) <= set(sids)
+        ]
+        while self._advance(instances):
+            pass
+
+    def _advance(self, instances) -> bool:
+        """Take the first enabled instance, if any, with its last choice: SNAP rather than the txn log."""
+        for instance in instances:
+            if successors := list(self.stepper.evaluator.successors(self.state, instance)):
+                self.state = successors[-1][1]
+                return True
+        return False
+
+    def get_server(self, sid: int):
+        return self.stepper.evaluator.load_proxy(self.state).servers[sid]
+
+    def list_zxids(self, sid: int) -> tuple[list[str], list[str]]:
+        """Return the zxids in a server's tree and on its disk."""
+        me = self.get_server(sid)
+        return [str(txn.zxid) for txn in me.tree.log], [str(txn.zxid) for txn in me.disk.log]
+
+
+def run_trunc_below_snapshot(*variants: str) -> Run:
+    """Observer 4 has the committed 2.1 only in a snapshot that also has 2.2, and joins an epoch without 2.2."""
+    run = Run(*variants, storage="fine", observers=1, transactions=2, window=1, crashes=2, epochs=5, **COARSE)
+    run.take("elect(3, ⟨1, 2, 3⟩)")
+    run.settle(1, 2, 3)
+    run.take("leader_process_request(3)")
+    run.settle(1, 2, 3)
+    run.take("leader_process_request(3)", "crash(3)", "restart(3)")
+    run.settle(1, 2, 3)
+    run.take("elect(3, ⟨2, 3⟩)", "join(4, 3)")
+    run.settle(3, 4)
+    files = run.get_server(4).disk.value.files
+    assert (str(files.snapshot_zxid), str(files.records.zxid)) == ("2.2", "1.1")
+    run.take("crash(3)")
+    run.settle(1, 2, 3, 4)
+    run.take("elect(2, ⟨1, 2⟩)")
+    run.settle(1, 2)
+    run.take("join(4, 2)")
+    run.settle(1, 2, 4)
+    assert run.get_server(4).phase is Phase.BROADCAST
+    return run
+
+
+def test_snap_replaces_a_snapshot_that_has_a_discarded_write() -> None:
+    assert run_trunc_below_snapshot().list_zxids(4) == (["1.1", "2.1"], ["1.1", "2.1"])
+
+
+def test_trunc_leaves_a_discarded_write_in_the_snapshot() -> None:
+    assert run_trunc_below_snapshot("ZOOKEEPER-1549").list_zxids(4)[1] == ["1.1", "2.1", "2.2"]
+
+
+def test_deleting_later_snapshots_on_trunc_loses_a_committed_write(monkeypatch) -> None:
+    monkeypatch.setattr(leader, "avoid_trunc_of_snapshot", lambda _me, plan, _snapshot: plan)
+    assert run_trunc_below_snapshot().list_zxids(4) == (["1.1"], ["1.1"])
+
+
+def test_delaying_the_snapshot_of_a_new_leader_does_not_help() -> None:
+    """ZOOKEEPER-1558 did this in 3.4.6."""
+    assert "2.2" in run_trunc_below_snapshot("ZOOKEEPER-1549", "saves-before-leading=no").list_zxids(4)[1]
+
+
+def test_late_follower_activates_the_committed_change_and_not_the_pending_one() -> None:
+    """Server 1 receives the first change in a DIFF, and NEWLEADER names only the second."""
+    run = Run(reconfigurations=2, change="weight", transactions=0, grain="coarse")
+    run.take("elect(3, ⟨1, 2, 3⟩)")
+    run.settle(2, 3)
+    run.take("leader_process_reconfig(3, weight 2)")
+    run.settle(2, 3)
+    run.take("leader_process_reconfig(3, weight 3)")
+    run.settle(1, 3)
+    me = run.get_server(1)
+    assert me.phase is Phase.BROADCAST
+    assert [str(config.version) for config in me.configurations] == ["2.1", "2.2"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("change", "crashes"), [("role", 0), ("role", 1), ("remove", 1)])
+def test_two_changes_are_safe(change: str, crashes: int) -> None:
+    scope = {"release": "fixed", "reconfigurations": 2, "transactions": 0, **COARSE}
+    assert check(model, scope | {"change": change, "crashes": crashes}).verdict == "holds"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("release", "change", "verdict"),
+    [("3.9.5", "remove", "violated"), ("fixed", "remove", "holds"), ("3.9.5", "role", "holds")],
+)
+def test_leader_of_two_can_be_demoted_but_not_removed(release: str, change: str, verdict: str) -> None:
+    """``zabcheck quorum`` advises the demotion."""
+    scope = {"release": release, "servers": 2, "reconfigurations": 1, "change": change, "transactions": 0}
+    assert check(model, scope | COARSE, Options(("ChangeEnds",))).verdict == verdict
+
+
+@pytest.mark.parametrize("second_fault", ["crash(2)", "partition(1, 2)"])
+def test_server_that_accepted_a_later_epoch_cannot_join(second_fault: str) -> None:
+    """The known violation of CatchUp: server 2 twice chooses an epoch that no other server accepts."""
+    run = Run(crashes=2, partitions=1, transactions=0, grain="coarse")
+    choose_epoch = ("elect(2, ⟨1, 2⟩)", "connect(1, 2)", "leader_process_followerinfo(2, 1)")
+    run.take(*choose_epoch, "crash(2)", "restart(2)", "learner_notice_end(1, 2)")
+    run.take(*choose_epoch, second_fault, "learner_notice_end(1, 2)", "elect(3, ⟨1, 3⟩)")
+    run.settle(1, 3)
+    if second_fault == "crash(2)":
+        run.take("restart(2)")
+    else:
+        run.take("leader_notice_end(2, 1)", "leader_lose_quorum(2)", "heal(1, 2)")
+    run.take("join(2, 3)")
+    run.settle(1, 2, 3)
+    me = run.get_server(2)
+    assert (me.phase, me.accepted_epoch, run.get_server(3).epoch) == (Phase.ELECTION, 3, 2)
