@@ -40,8 +40,8 @@ MIN_RELEASE = "3.6.0"
 MIN_FREE_BYTES = 2**20
 # Seconds for freely running servers to elect a leader.
 LEADER_TIMEOUT = 60.0
-# Long enough that no timeout fires between two steps.
-TICK_TIME_MS = 60_000
+# Long enough that no timeout fires during a replay, even on an overloaded machine.
+TICK_TIME_MS = 600_000
 # Local sessions need no transaction, so the log contains only the model's writes.
 SETTINGS = ("localSessionsEnabled=true", "minSessionTimeout=4000", "maxSessionTimeout=3600000")
 # Any client may reconfigure the ensemble, down to a single voter.
@@ -254,7 +254,7 @@ class DebuggedEnsemble:
     def release_and_verify(self, pending_leaders: Collection[int]) -> list[str]:
         """Detach the debuggers, heal and restart everything, and describe the fate of each write and server.
 
-        ``pending_leaders`` still wait for a quorum; they are interrupted, as if their timeout had expired.
+        ``pending_leaders`` have no quorum; they are interrupted, as if their timeout had expired.
         """
         for server in map(self.servers.__getitem__, pending_leaders):
             server.vm.interrupt(server.main_thread)

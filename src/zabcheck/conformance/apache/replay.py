@@ -126,16 +126,16 @@ def replay_on_apache(
 
 
 def _list_pending_leaders(state: ModelState) -> Iterator[int]:
-    """Yield the leaders that do not serve yet and should time out, except those with a quorum to decide a reconfig."""
+    """Yield the leaders that should time out: those that do not serve yet, and those that have lost their quorum.
+
+    With reconfigurations, a leader that serves or has a quorum is left alone, since it may decide the change.
+    """
     for sid, me in state.servers.items():
         supporters = frozenset(
             other.sid for other in state.servers.values() if sid in (other.sid, other.leader)
         )
-        if (
-            me.is_leading
-            and me.phase is not Phase.BROADCAST
-            and not (me.membership and me.is_quorum(supporters))
-        ):
+        conditions = me.phase is Phase.BROADCAST, me.is_quorum(supporters)
+        if me.is_leading and not (any(conditions) if me.membership else all(conditions)):
             yield sid
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -26,6 +27,9 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.builds.schedule import Schedule
 
+# A JVM that cannot write an archive is tried only once.
+_ensure_archive_once = cache(ensure_archive)
+
 
 def run_schedule(
     schedule: Schedule, jars: Path, folder: Path, on_step: Callable[[int, int], None] = lambda *_: None
@@ -46,7 +50,7 @@ def run_schedule(
     def poll() -> None:
         on_step(driver.steps_attempted, total)
 
-    ensure_archive(jars)
+    _ensure_archive_once(jars)
     write_initial_disks(scope, folder, make_cold_disks(scope))
     judgement, error = Judgement(Outcome.UNDECIDED, ()), ""
     ensemble = ScheduleEnsemble(scope, folder, jars, poll)
@@ -54,9 +58,7 @@ def run_schedule(
         _start_servers(ensemble, [sid for sid in scope.sids if run.evaluator.is_running(run.states[0], sid)])
         try:
             driver.drive(ensemble, poll)
-            verdict = JUDGES[schedule.judge](Inspection(ensemble))
-            ensemble.require_healthy_host()
-            judgement = verdict
+            judgement = _judge(schedule, ensemble)
         except (UsageError, StepFailedError, OSError) as failure:
             error = str(failure)
         except CLIENT_ERRORS as failure:
@@ -74,6 +76,13 @@ def run_schedule(
         error,
         time.monotonic() - started,
     )
+
+
+def _judge(schedule: Schedule, ensemble: ScheduleEnsemble) -> Judgement:
+    """Run the schedule's judge. Its decision is void if the disk filled up or a server was killed meanwhile."""
+    judgement = JUDGES[schedule.judge](Inspection(ensemble))
+    ensemble.require_healthy_host()
+    return judgement
 
 
 def _start_servers(ensemble: ScheduleEnsemble, sids: list[int]) -> None:
