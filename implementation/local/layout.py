@@ -235,11 +235,16 @@ class EnsembleLayout:
             *(port for address in addresses for port in (address.quorum_port, address.election_port)),
         }
 
-    def require_ports(self, sid: int) -> None:
-        """Raise `ServerError` if server ``sid`` is not in its own configuration or one of its ports is in use."""
+    def get_own_address(self, sid: int) -> PeerAddress:
+        """Return the address on which server ``sid`` listens; raise `ServerError` if its configuration has none."""
         own = zoo_cfg.read_ensemble(self.home(sid) / "zoo.cfg").endpoints.get(sid)
         if own is None:
             raise ServerError(f"server {sid} is not a member of the ensemble in its own configuration")
+        return own
+
+    def require_ports(self, sid: int) -> None:
+        """Raise `ServerError` if server ``sid`` has no address or one of its ports is in use."""
+        own = self.get_own_address(sid)
         for port in (self.port(sid), own.quorum_port, own.election_port):
             if not _is_port_free(port):
                 raise ServerError(f"{HOST}:{port} is in use by another process")

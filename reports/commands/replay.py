@@ -107,7 +107,10 @@ def _list_caveats(
         yield from (Field("Outcome", line) for line in on_servers.clients)
         if not replay.trace:
             # Buggy servers also match the steps before the one that a fix changes.
-            yield Field("Warning", "matching these steps does not show that the servers contain a fix")
+            yield Field(
+                "Warning",
+                "matching these steps does not show that the servers contain a fix; use `zabcheck bugs --jars DIR`",
+            )
     if outcome and _shows_witness(replay):
         yield Field("Recording", f"validation result is '{outcome.verdict}'")
     elif outcome and replay.trace:

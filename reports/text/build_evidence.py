@@ -27,6 +27,13 @@ TEMPLATES = {
     EvidenceKind.ERROR_NOT_LOGGED: '{servers} did not log "{text}"',
     EvidenceKind.SERVING: "{servers} {is} serving",
     EvidenceKind.CANNOT_START: '{servers} cannot start: "{text}"',
+    EvidenceKind.NOT_SERVING: "{servers} {is} not serving",
+    EvidenceKind.CONFIGURATION: "{servers} use{s} configuration {text}",
+    EvidenceKind.RECONFIG_PENDING: "{servers} lead{s} and {has} not committed the reconfig",
+    EvidenceKind.LEADER_ACKNOWLEDGED: "{servers} lead{s} and acknowledged the create of {path}",
+    EvidenceKind.LEADER_STALLED: "{servers} lead{s} but never answered the create of {path}",
+    EvidenceKind.NO_MINORITY_LEADER: "{servers} elected no leader during the partition",
+    EvidenceKind.STRANDED: "{servers} rejoined only after a restart without zoo.cfg.dynamic.next",
 }
 
 

@@ -62,11 +62,6 @@ def resolve_bugs(text: str) -> tuple[Bug, ...]:
     )
 
 
-def resolve_bug(text: str) -> Bug:
-    """Return the first result of `resolve_bugs`."""
-    return resolve_bugs(text)[0]
-
-
 def run_releases(arguments: Sequence[str]) -> int:
     """Run ``zabcheck releases``: compare all releases, or show the known bugs of one."""
     from zabcheck.model.zookeeper.catalog.releases import (

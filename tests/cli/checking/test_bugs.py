@@ -102,7 +102,7 @@ def test_junit_has_one_case_per_bug(run_build):
 
 
 def test_names_and_aliases_select_each_bug_once(run_build):
-    names = ("4646", "zookeeper-4643", "ZOOKEEPER-4646", "4541")
+    names = ("4646", "zookeeper-4646", "4785", "ZOOKEEPER-4541")
     result = run_build([Outcome.REPRODUCED] * 3, *names, "--json", "-")
     assert list(read_outcomes(result.out)) == ["ZOOKEEPER-4646", "ZOOKEEPER-4643", "ZOOKEEPER-4712"]
 
@@ -171,10 +171,11 @@ def test_usage_errors(zabcheck, golden_error, arguments):
     golden_error(zabcheck("bugs", *arguments))
 
 
-def test_rejects_a_bug_without_a_schedule(zabcheck):
-    result = zabcheck("bugs", "--jars", ".", "1419")
+@pytest.mark.parametrize("number", ["1419", "4409"], ids=["modeled", "not modeled"])
+def test_rejects_a_bug_without_a_schedule(zabcheck, number):
+    result = zabcheck("bugs", "--jars", ".", number)
     assert result.status == 2
-    assert "ZOOKEEPER-1419 has no schedule" in result.err
+    assert f"ZOOKEEPER-{number} has no schedule" in result.err
     assert "4643" in result.err
 
 

@@ -1,4 +1,4 @@
-"""Replays each known bug in docs/guides/replay.md on releases of Apache ZooKeeper with and without the bug.
+"""Replays the counterexamples of known bugs on releases of Apache ZooKeeper with and without the bug.
 
 ``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``. PyPI's pyspark 3.3,
 3.5, 4.0 and 4.1 ship the jars of 3.6.2, 3.6.3, 3.9.3 and 3.9.4.
@@ -7,9 +7,7 @@
 from __future__ import annotations
 
 import json
-import re
 import shlex
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -17,32 +15,76 @@ import pytest
 from tests.real.ensemble import folders
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
+    from pathlib import Path
 
-PAGE = Path(__file__).parents[3] / "docs/guides/replay.md"
 # One bug that Debian's release has, and one that it has fixed.
 QUICK = {"ZOOKEEPER-4685", "ZOOKEEPER-3642"}
 pytestmark = pytest.mark.servers
+# (bug, search options, affected releases, fixed release, diverging transition)
+ROWS = [
+    ("trunc-of-committed", "--property P1s --crashes 2", "3.8.0, 3.9.4, 3.9.5", None, None),
+    ("ZOOKEEPER-1549", "--property P2 --crashes 2", "3.8.0, 3.9.4", None, None),
+    ("ZOOKEEPER-5094", "--property MemDisk --crashes 2", "3.8.0, 3.9.4", None, None),
+    ("ZOOKEEPER-4643", "--bug ZOOKEEPER-4643", "3.8.0", "3.9.4", "learner_continue_sync"),
+    (
+        "ZOOKEEPER-4646",
+        "--release 3.8.0 --property LeaderLogCompleteness",
+        "3.8.0",
+        "3.9.4",
+        "log_thread_write",
+    ),
+    (
+        "ZOOKEEPER-4685",
+        "--release 3.8.0 --property AckConsistent",
+        "3.6.3, 3.8.0",
+        "3.9.4",
+        "log_thread_write",
+    ),
+    (
+        "ZOOKEEPER-4394",
+        "--release 3.8.0 --property CommitConsistent",
+        "3.6.3, 3.8.0",
+        "3.9.4",
+        "learner_process_commit",
+    ),
+    (
+        "ZOOKEEPER-3023",
+        "--release 3.8.0 --property StateConsistent",
+        "3.8.0",
+        "3.9.4",
+        "learner_continue_sync",
+    ),
+    ("ZOOKEEPER-4712", "--release 3.8.0 --property P2", "3.6.3, 3.8.0", "3.9.4", "learner_notice_end"),
+    ("ZOOKEEPER-3911", "--release 3.6.2 --property AckDurability", "3.6.2", "3.9.4", "learner_continue_sync"),
+    (
+        "ZOOKEEPER-3642",
+        "--release 3.6.2 --property MemDisk --crashes 2",
+        "3.6.2",
+        "3.8.0",
+        "learner_notice_end",
+    ),
+    (
+        "ZOOKEEPER-2307",
+        "--release 3.6.2 --property EpochFiles --write-failures 1",
+        "3.6.2",
+        "3.8.0",
+        "leader_process_ackepoch",
+    ),
+    (
+        "ZOOKEEPER-2354",
+        "--release 3.6.2 --property EpochFiles --crashes 2",
+        "3.6.2, 3.6.3, 3.8.0, 3.9.4",
+        None,
+        None,
+    ),
+]
 
 
-def parse_rows() -> Iterator[Any]:
-    """Yield (bug, search options, affected releases, fixed release, diverging transition) for each table row."""
-    for row in PAGE.read_text(encoding="utf-8").splitlines():
-        if match := re.fullmatch(
-            r"\| (\S+) \| `(--.*?)` \| ([\d., ]+) \| [^|]+ \| (?:([\d.]+), `(\w+)` )?\|",
-            row,
-        ):
-            yield pytest.param(
-                *match.groups(), id=match[1], marks=() if match[1] in QUICK else pytest.mark.slow
-            )
-
-
-def test_the_page_has_rows() -> None:
-    """A row that the pattern misses would go untested."""
-    assert len(list(parse_rows())) == PAGE.read_text(encoding="utf-8").count(" | `--") > len(QUICK)
-
-
-@pytest.mark.parametrize(("bug", "options", "affected", "fixed", "diverging_step"), [*parse_rows()])
+@pytest.mark.parametrize(
+    ("bug", "options", "affected", "fixed", "diverging_step"),
+    [pytest.param(*row, id=row[0], marks=() if row[0] in QUICK else pytest.mark.slow) for row in ROWS],
+)
 def test_only_affected_releases_reproduce_the_bug(
     bug: str,
     options: str,
@@ -52,7 +94,7 @@ def test_only_affected_releases_reproduce_the_bug(
     zabcheck: Callable[..., Any],
     tmp_path: Path,
 ) -> None:
-    """A fixed release must diverge at the transition that the page names."""
+    """A fixed release must diverge at the transition that its row names."""
     jars = folders()
     releases = jars.keys() & {*affected.split(", "), fixed}
     if not releases:

@@ -9,6 +9,7 @@ first step that a correct build may be unable to take.
 import json
 from dataclasses import asdict
 
+from tests.conformance.builds.reconfig_scripts import RECONFIG_SCRIPTS
 from tests.conformance.builds.script import BASE_OPTIONS, Script
 from zabcheck.conformance.builds.schedule import SCHEDULE_DIR, Schedule
 from zabcheck.model.zookeeper.catalog.switches import Sync
@@ -284,6 +285,10 @@ def interrupt_snap(run):
     run.take("join(3, 2)")
     run.until("learner_process_snap(3, 2)")
     disconnect(run, 3, 2)
+
+
+for arguments, options, script in RECONFIG_SCRIPTS:
+    schedule(*arguments, **options)(script)
 
 
 def format_schedule(schedule):

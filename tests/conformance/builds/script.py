@@ -86,8 +86,9 @@ class Script:
                 self.drain()
 
     def _elect(self):
-        looking = tuple(sid for sid, me in self.servers.items() if me.role is Role.LOOKING)
-        return self._take_first(tuple(f"elect({sid}, {looking})" for sid in looking))
+        looking = {sid: me.voters for sid, me in self.servers.items() if me.role is Role.LOOKING}
+        supporters = {sid: tuple(sorted(voters & looking.keys())) for sid, voters in looking.items()}
+        return self._take_first(tuple(f"elect({sid}, {supporters[sid]})" for sid in looking))
 
     def _take_first(self, prefixes):
         return any(self.try_take(step) for step in self._instances if step.startswith(prefixes))

@@ -14,8 +14,16 @@ SCHEDULES = load_schedules()
 
 
 def violates(run, name):
-    """Return whether an assertion fails, or an invariant is false, in some state of the run."""
+    """Return whether an assertion fails, or an invariant is false, in some state of the run.
+
+    A liveness property is violated if its goal is still false after recovery.
+    """
     evaluator = run.evaluator
+    if goals := [
+        evaluator.selection.predicates[live.goal] for live in evaluator.selection.liveness_instances
+    ]:
+        run.recover()
+        return not all(evaluator.evaluate(run.states[-1], *goal) for goal in goals)
     return any(
         name in state[evaluator.schema.failed_index]
         or not all(
@@ -34,6 +42,18 @@ def test_schedule_violates_its_property_in_an_affected_release(schedule):
         assert violates(run, schedule.violates)
     assert schedule.bug in {bug.name for bug in list_release_bugs(schedule.options["release"])}
     assert schedule.judge in JUDGES
+
+
+@pytest.mark.parametrize(
+    "bug", ["reconfig-leader-removed", "reconfig-stalls-writes", "reconfig-strands-server"]
+)
+def test_model_recovers_from_a_liveness_schedule_once_the_bug_is_fixed(bug):
+    (schedule,) = (schedule for schedule in SCHEDULES if schedule.bug == bug)
+    run = Script(schedule.options | {"release": "fixed"}, schedule.violates)
+    for step in schedule.steps:
+        run.try_take(step)
+    assert run.steps[-1] == schedule.steps[-1]
+    assert not violates(run, schedule.violates)
 
 
 def test_schedules_cover_twelve_bugs_and_both_variants_of_the_lost_write():

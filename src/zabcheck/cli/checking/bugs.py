@@ -14,7 +14,7 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_status_line
 from zabcheck.cli.options import require_kazoo
 from zabcheck.cli.output import open_empty_folder
-from zabcheck.cli.releases import CATALOG_LIMIT, resolve_bug, show_bugs, sort_by_severity
+from zabcheck.cli.releases import CATALOG_LIMIT, resolve_bugs, show_bugs, sort_by_severity
 from zabcheck.cli.report_writer import (
     CI_FORMATS,
     ReportWriter,
@@ -82,7 +82,8 @@ def select_schedules(names: Sequence[str]) -> list[Schedule]:
 
     schedules = load_schedules()
     testable = dict.fromkeys(schedule.bug for schedule in schedules)
-    bugs = dict.fromkeys(bug.name for bug in (map(resolve_bug, names) if names else sort_by_severity(BUGS)))
+    named = [bug for name in names for bug in resolve_bugs(name)]
+    bugs = dict.fromkeys(bug.name for bug in named or sort_by_severity(BUGS))
     if names and (missing := [name for name in bugs if name not in testable]):
         raise UsageError(
             f"{missing[0]} has no schedule, so a build cannot be tested for it",
@@ -95,7 +96,7 @@ def _test_build(args: argparse.Namespace) -> int:
     """Run the selected schedules on the build in ``--jars``, report the outcomes, and return the exit status."""
     from zabcheck.conformance.builds.build_result import BuildResult
     from zabcheck.implementation.local.jars import detect_release
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
     from zabcheck.reports.commands.bugs import build_suite, print_build, serialize_build, summarize_build
 
     if not args.jars:  # an unset shell variable must not select the working directory
@@ -109,7 +110,7 @@ def _test_build(args: argparse.Namespace) -> int:
         args.jars,
         (*results, *(_make_undecided(schedule, "interrupted") for schedule in schedules[len(results) :])),
         summaries={(schedule.bug, schedule.variant): schedule.summary for schedule in schedules},
-        untested=() if args.bug else tuple(bug.name for bug in BUGS if bug.name not in tested),
+        untested=() if args.bug else tuple(bug.name for bug in (*BUGS, *UNMODELED) if bug.name not in tested),
         is_interrupted=len(results) < len(schedules),
         data=args.data,
     )

@@ -32,6 +32,10 @@ class AliasedLayout(EnsembleLayout):
     def _listen_addresses(self) -> dict[int, PeerAddress]:
         return self._read_addresses()[0]
 
+    def get_own_address(self, sid: int) -> PeerAddress:
+        """Return the server's original address, even after its removal: the server must decide whether it can start."""
+        return self._listen_addresses[sid]
+
     def routes(self) -> list[ProxyRoute]:
         """Return one proxy route per server, using the server's own ports on `PROXY_HOST`."""
         return [

@@ -9,6 +9,7 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING
 
+from zabcheck.conformance.builds.reconfig_judges import RECONFIG_JUDGES
 from zabcheck.conformance.builds.result import Evidence, EvidenceKind, Judgement, Outcome
 from zabcheck.implementation.errors import ServerError
 
@@ -128,6 +129,7 @@ def _find_errors(inspection: Inspection, pattern: str) -> list[Evidence]:
 
 # By the value of `Schedule.judge`.
 JUDGES: dict[str, Callable[[Inspection], Judgement]] = {
+    **RECONFIG_JUDGES,
     "lost-write": judge_lost_write,
     "divergence": judge_divergence,
     "disk-mismatch": judge_disk_mismatch,

@@ -42,6 +42,19 @@ class EvidenceKind(StrEnum):
     SERVING = "serving"
     # `servers` exited at startup with the error `text`.
     CANNOT_START = "cannot-start"
+    # `servers` run, but do not serve.
+    NOT_SERVING = "not-serving"
+    # The zoo.cfg of `servers` names the configuration version `text`.
+    CONFIGURATION = "configuration"
+    # The leader `servers` has proposed a reconfig and not committed it.
+    RECONFIG_PENDING = "reconfig-pending"
+    # Each of `servers` leads, and acknowledged the create of `path`; or leads, and does not answer it.
+    LEADER_ACKNOWLEDGED = "leader-acknowledged"
+    LEADER_STALLED = "leader-stalled"
+    # `servers` elected no leader among themselves during a partition.
+    NO_MINORITY_LEADER = "no-minority-leader"
+    # `servers` joined the leader only after a restart without zoo.cfg.dynamic.next.
+    STRANDED = "stranded"
 
 
 @dataclass(frozen=True)
