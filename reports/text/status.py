@@ -37,6 +37,9 @@ CLAUSES_BY_KIND: dict[ProblemKind, tuple[str, ...]] = {
     ProblemKind.NO_LEADER: ("no leader",),
     ProblemKind.NOT_SERVING: ("{servers} does not serve clients", "{servers} do not serve clients"),
     ProblemKind.FATAL_EXIT: ("{servers} exited on a fatal error",),
+    ProblemKind.TWO_HISTORIES: (
+        "the ensemble had two histories: {servers} rejected a leader that lacked its transactions",
+    ),
     ProblemKind.UNUSABLE_FILE: ("part of the input could not be used",),
     ProblemKind.CONFLICTING_SERVER_LISTS: ("the server lists differ",),
     ProblemKind.DUPLICATE_ID: ("several servers have the same id",),

@@ -34,6 +34,7 @@ class ProblemKind(Enum):
     NO_LEADER = auto()  # none; for evidence other than the logs, whose outages `Incident` reports
     NOT_SERVING = auto()  # the servers that do not serve clients; as above
     FATAL_EXIT = auto()  # the servers that exited and were not restarted
+    TWO_HISTORIES = auto()  # a server that rejected a leader whose epoch was older than its transactions
     UNUSABLE_FILE = auto()  # none
     CONFLICTING_SERVER_LISTS = auto()  # none
     DUPLICATE_ID = auto()  # the shared id
@@ -51,6 +52,7 @@ STATUS_BY_PROBLEM_KIND = {
     ProblemKind.NO_LEADER: Status.OUTAGE,
     ProblemKind.NOT_SERVING: Status.OUTAGE,
     ProblemKind.FATAL_EXIT: Status.OUTAGE,
+    ProblemKind.TWO_HISTORIES: Status.INCONCLUSIVE,
     ProblemKind.UNUSABLE_FILE: Status.INCONCLUSIVE,
     ProblemKind.CONFLICTING_SERVER_LISTS: Status.INCONCLUSIVE,
     ProblemKind.DUPLICATE_ID: Status.INCONCLUSIVE,

@@ -95,11 +95,17 @@ def find_detached_quorum(histories: Mapping[int, DiskHistory], members: Recorded
     return frozenset()
 
 
+def parse_rejected_epoch(reason: str) -> int | None:
+    """Return the leader's epoch from the message with which a learner rejects that epoch as too old."""
+    match = STALE_LEADER_PATTERN.search(reason)
+    return int(match[1]) if match and match[1].isdigit() else None
+
+
 def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:
     """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
     for activity, reason, *_ in reversed(status.errors if status else {}):
-        if activity == "join" and (match := STALE_LEADER_PATTERN.search(reason)):
-            return int(match[1]) if match[1].isdigit() else None
+        if activity == "join" and STALE_LEADER_PATTERN.search(reason):
+            return parse_rejected_epoch(reason)
     if group is None or not group.leader.epoch:
         return None
     if status is None or status.log_end_time is None or group.leader.is_reported:

@@ -56,6 +56,7 @@ from zabcheck.traces.results.details.anomalies import (
 )
 from zabcheck.traces.results.incident import (
     DamagedFile,
+    DataLoss,
     ErrorCause,
     Incident,
     format_log_time,
@@ -65,6 +66,7 @@ from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.availability import ELECTION_GRACE_SECONDS
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.disk_replacement import DiskReplacementTracker
+from zabcheck.traces.rules.history_fork import HistoryForkTracker
 from zabcheck.traces.rules.incident_builder import build_incident
 from zabcheck.traces.rules.log_completeness import STEP_EVENTS
 from zabcheck.traces.rules.only_copy import find_detached_quorum, find_empty_quorum, find_only_copy_on_disk
@@ -99,6 +101,7 @@ class ServerStatusRule(Rule):
         self._damages: dict[int, DamagedFile] = {}
         self._statuses: dict[int, ServerStatus] = {}
         self._replacements = DiskReplacementTracker(context, self._statuses)
+        self._forks = HistoryForkTracker()
 
     def get_handlers(self) -> EventHandlers:
         self._handlers: dict[type[Base], Callable[[Any], None]] = {
@@ -110,7 +113,7 @@ class ServerStatusRule(Rule):
             Warned: self._on_warned,
             SessionEstablished: self._on_session_established,
             VoteTimeout: self._on_vote_timeout,
-            SyncInputs: lambda event: self._replacements.check_learner(self._get_status(event), event),
+            SyncInputs: self._on_sync_inputs,
             Started: self._on_started,
             Refused: self._on_start_refused,
             Alarm: self._on_alarm,
@@ -149,6 +152,12 @@ class ServerStatusRule(Rule):
             is_standalone = sid == self._inventory.anonymous and self._inventory.is_anonymous_standalone
             self._statuses[sid] = ServerStatus(sid, self.context.roles.get(sid), is_standalone=is_standalone)
         return self._statuses[sid]
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        """Compare a learner's history with the leader's. A leader with a replaced disk cannot restore a history."""
+        self._replacements.check_learner(self._get_status(event), event)
+        if event.server not in self._replacements.disks:
+            self._forks.check_learner(event)
 
     def _on_missing(self, event: Missing) -> None:
         """Forget the server's state at a gap in its log, which may hide any number of restarts and elections."""
@@ -317,6 +326,7 @@ class ServerStatusRule(Rule):
             reason = ErrorCause.SYNC_TIMEOUT
         if not status.is_serving:
             status.record_error(event, "join", reason)
+            self._forks.check_rejection(event, status.last_known_zxid)
         status.mark_leaderless(event)
         status.is_standalone = False
         if ROLLOVER_MESSAGE in (event.reason or ""):
@@ -429,30 +439,42 @@ class ServerStatusRule(Rule):
         self._incident = incident = build_incident(self._statuses, self.members, self._inventory, disk_zxids)
         if incident is None:
             return None
-        loss = self._replacements.loss
-        if loss is not None and (activation := self._replacements.loss_activation):
-            time = self._get_status(activation).to_reference_time(activation.wall)
-            loss = replace(loss, when=format_log_time(time))
-        if loss is not None and not loss.is_probable:
-            holders = tuple(
-                sid
-                for sid in incident.out
-                if sid not in self._replacements.disks and self._statuses[sid].last_known_zxid >= loss.until
-            )
-            loss = replace(loss, still_on=holders)
         undamaged = [(zxid, sid) for sid, zxid in disk_zxids.items() if sid not in self._damages]
         zxid, server = max(undamaged, default=(0, 0))
         return replace(
             incident,
             replaced=tuple(
-                replace(disk, when=format_log_time(self._statuses[disk.server].to_reference_time(start.wall)))
+                replace(disk, when=self._format_time(start))
                 for disk, start in self._replacements.disks.values()
             ),
-            loss=loss or incident.loss,
+            loss=self._find_loss(incident) or incident.loss,
             changed=unknown_membership_reason,
             damages=tuple(self._damages.values()),
             sound=(server, Hex(zxid)) if self._damages and zxid else None,
         )
+
+    def _find_loss(self, incident: Incident) -> DataLoss | None:
+        """Return the transactions lost with replaced disks or, if those returned, the ones that they displaced."""
+        loss, fork = self._replacements.loss, self._forks.fork
+        if fork and fork.restoration and (loss is None or loss.until <= fork.original_zxid):
+            time = self._format_time(fork.restoration)
+            displaced = DataLoss(Hex(fork.second_epoch << 32), Hex(fork.discarded_zxid), time)
+            return displaced if fork.discarded_zxid else None
+        if loss is None:
+            return None
+        if activation := self._replacements.loss_activation:
+            loss = replace(loss, when=self._format_time(activation))
+        if loss.is_probable:
+            return loss
+        holders = tuple(
+            sid
+            for sid in incident.out
+            if sid not in self._replacements.disks and self._statuses[sid].last_known_zxid >= loss.until
+        )
+        return replace(loss, still_on=holders)
+
+    def _format_time(self, event: Base) -> str:
+        return format_log_time(self._get_status(event).to_reference_time(event.wall))
 
     def list_problems(self) -> Iterator[Problem]:
         """Yield the problems of the incident, other than an outage. Call after `summarize_incident`."""
@@ -475,6 +497,8 @@ class ServerStatusRule(Rule):
             yield Problem(ProblemKind.STANDALONE_BESIDE_ENSEMBLE, named)
         if incident.loss and incident.loss.still_on and self._replacements.loss is None:
             yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
+        if not (incident.loss and incident.loss.still_on):
+            yield from self._forks.list_problems()
         for status in self._statuses.values():
             for error in status.list_complaints():
                 if error.about == "id" and status.server not in incident.out:

@@ -285,6 +285,55 @@ def test_server_ahead_of_its_leader_has_the_only_copy(
     assert (outcome.status is Status.DATA_LOSS) == bool(holders)
 
 
+def reject_empty_quorum() -> Logs:
+    """Return logs in which server 1 rejects the leader of an empty quorum, and all servers then start an election."""
+    logs = start_empty_quorum() | {1: ServerLog(1, second=660)}
+    logs[1].start(0x300000018)
+    logs[1].say("QuorumPeer", "FOLLOWING")
+    why = "java.io.IOException: Leaders epoch, 1 is less than accepted epoch, 3"
+    logs[1].say("Follower", "Exception when following the leader", why)
+    for log in logs.values():
+        log.second = 670
+    logs[1].look(0x300000018)
+    return logs
+
+
+@pytest.mark.parametrize(("peer_zxid", "lost"), [(0x100000003, 0x100000003), (0x100000000, None), (0, None)])
+def test_returning_history_displaces_the_transactions_of_an_empty_quorum(
+    peer_zxid: int, lost: int | None, tmp_path: Path
+) -> None:
+    logs = reject_empty_quorum()
+    logs[1].say("QuorumPeer", "LEADING")
+    zxids = (
+        f"maxCommittedLog=0x0 minCommittedLog=0x0 lastProcessedZxid=0x300000018 peerLastZxid={peer_zxid:#x}"
+    )
+    for sid in (2, 3):
+        logs[sid].look(peer_zxid)
+        logs[sid].follow()
+        thread = f"LearnerHandler-/10.0.0.{sid}:5"
+        logs[1].say("LearnerHandler", f"Follower sid: {sid} : info : x", thread=thread)
+        logs[1].say("LearnerHandler", f"Synchronizing with Learner sid: {sid} {zxids}", thread=thread)
+    activation = (
+        "Have quorum of supporters, sids: [[1,2]]; starting up and setting last processed zxid: 0x400000000"
+    )
+    logs[1].say("Leader", activation)
+    outcome = validate(save(logs, tmp_path / "logs"))
+    assert (outcome.incident.loss and outcome.incident.loss.until) == lost
+    assert outcome.status is (Status.DATA_LOSS if lost else Status.HEALTHY)
+
+
+def test_two_histories_with_an_unknown_survivor_are_inconclusive(tmp_path: Path) -> None:
+    logs = reject_empty_quorum()
+    for sid in (2, 3):
+        logs[sid].look()
+    elect(logs, 3, 4, 1, 2)
+    outcome = validate(save(logs, tmp_path / "logs"))
+    assert (outcome.status, list_problems(outcome)) == (
+        Status.INCONCLUSIVE,
+        [(ProblemKind.TWO_HISTORIES, (1,))],
+    )
+
+
 @pytest.mark.parametrize(("second", "is_lost"), [(0, True), (6000, False)])
 def test_higher_epoch_in_a_later_log_is_no_loss(*, second: int, is_lost: bool, tmp_path: Path) -> None:
     logs = start_empty_quorum() | {1: ServerLog(1, second=second)}
