@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.real.differential.comparison import CASES, PROGRAMS, compare_case, compare_random, start_server
+from tests.real.differential.cases import CASES, LIBRARIES, PROGRAMS
+from tests.real.differential.comparison import compare_case, compare_random, start_server
 from tests.real.ensemble import is_installed
 
 if TYPE_CHECKING:
@@ -23,15 +24,16 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def test_every_program_has_an_expected_answer() -> None:
-    assert {file.stem for file in PROGRAMS.glob("*.py")} == set(CASES)
+    assert {file.stem for file in PROGRAMS.glob("*.py")} == {*CASES, *LIBRARIES}
 
 
 @needs_server
 @pytest.mark.servers
-@pytest.mark.parametrize("name", ["acl_ignored", "slow_callback", "two_threads"])
+@pytest.mark.parametrize("name", ["pause_expiry", "never_suspended", "lost_reply", "two_threads"])
 def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path: Path, name: str) -> None:
-    comparison = compare_case(name, hosts, tmp_path, rounds=1)
-    assert CASES[name][2] in comparison.observed
+    comparison = compare_case(name, hosts, tmp_path, rounds=20)
+    assert CASES[name].violated in comparison.observed
+    assert bool(comparison.missed_without_faults) == bool(CASES[name].losses + CASES[name].expiries)
     assert (comparison.refusal, comparison.missed) == ("", set())
 
 
@@ -39,7 +41,6 @@ def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path:
 @pytest.mark.servers
 @pytest.mark.parametrize("seed", [0, 1, 8])
 def test_checker_reaches_every_outcome_on_the_server(hosts: str, tmp_path: Path, seed: int) -> None:
-    comparison = compare_random(seed, hosts, tmp_path, rounds=4)
-    assert comparison.observed
-    assert comparison.faults
+    comparison = compare_random(seed, hosts, tmp_path, rounds=6)
+    assert comparison.missed_without_faults
     assert (comparison.refusal, comparison.missed) == ("", set())

@@ -6,65 +6,25 @@ import os
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING
 
 import zabcheck
+from tests.real.differential.cases import CASES, PROGRAMS
 from tests.real.differential.generator import OUTCOME_PREFIX, generate_program
 from tests.real.ensemble import Ensemble
 from zabcheck.testing.live.rounds import Round, RoundRunner
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
-PROGRAMS = Path(__file__).parent / "programs"
-# Seconds, after which a check has no verdict and a program's rounds are cancelled.
-TIME_LIMIT = 120
-
-# By program: its connection losses, its session expiries, and the property that it violates, if any.
-CASES = {
-    "pause_expiry": (0, 1, "MutualExclusion"),
-    "write_after_expiry": (0, 1, "AsExpected"),
-    "holder_expires": (0, 1, "ExclusionAcrossExpiry"),
-    "never_suspended": (1, 0, "AsExpected"),
-    "request_timeout": (0, 0, "AsExpected"),
-    **dict.fromkeys(
-        ("children_unsorted", "from_time", "nested_exclusive", "two_threads", "lease_datetime"),
-        (0, 0, "MutualExclusion"),
-    ),
-    **dict.fromkeys(
-        (
-            *(
-                "sleep_is_zero",
-                "slow_callback",
-                "tree_cache_order",
-                "uuid_order",
-                "cversion_zero",
-                "acl_ignored",
-            ),
-            *(
-                "global_state",
-                "client_attribute",
-                "callback_raises",
-                "spawn_raises",
-                "after_return",
-                "std_queue",
-            ),
-        ),
-        (0, 0, "NoFailure"),
-    ),
-    "wrapped_error": (1, 1, None),
-    **dict.fromkeys(
-        (
-            *("mzxid_order", "uuid_prefix", "set_owner", "sleep_polling", "stop_releases", "pool"),
-            *("from_uuid", "own_client", "include_data", "logger_attribute", "root_logger"),
-        ),
-        (0, 0, None),
-    ),
-}
-# The clients of this program compare their clocks.
-REFUSED = ("lease_datetime",)
+# A check that exceeds this many states has no verdict. Unlike a time limit, it does not depend on the machine.
+STATE_LIMIT = 100_000
+# Seconds, after which a program's rounds are cancelled.
+TIME_LIMIT = 600
+RANDOM_PROPERTIES = ("AsExpected", "NoFailure", "Deadlock")
+NO_FAULTS = {"losses": 0, "expiries": 0}
 
 
 @dataclass
@@ -73,6 +33,8 @@ class Comparison:
 
     observed: set[str] = field(default_factory=set)
     reachable: set[str] = field(default_factory=set)
+    # The observed outcomes that the checker misses with its faults switched off, which makes it unsound.
+    missed_without_faults: set[str] = field(default_factory=set)
     # Why the checker gave no verdict.
     refusal: str = ""
     rounds: int = 0
@@ -96,64 +58,79 @@ def start_server(folder: Path) -> Iterator[str]:
 
 
 def compare_case(name: str, hosts: str, folder: Path, rounds: int) -> Comparison:
-    """Compare the violated properties of a program in `CASES`."""
-    losses, expiries, expected = CASES[name]
-    file, faults = PROGRAMS / f"{name}.py", {"losses": losses, "expiries": expiries}
-    comparison = _run_on_server(file, faults, hosts, folder, rounds)
-    for violated in {expected, *comparison.observed}:
-        _check(comparison, file, faults, (violated,) if violated else ())
+    """Compare the violated properties of a program in `CASES`. The rounds end once its violation shows."""
+    case, file = CASES[name], PROGRAMS / f"{name}.py"
+    comparison = _run_on_server(file, case.bounds, hosts, folder, rounds, goal=case.violated)
+    for violated in {case.violated, *comparison.observed}:
+        _compare(comparison, file, case.bounds, (violated,) if violated else ())
     return comparison
 
 
 def compare_random(seed: int, hosts: str, folder: Path, rounds: int) -> Comparison:
     """Compare the outcomes of the random program number ``seed``."""
-    source, faults = generate_program(seed)
+    source, bounds = generate_program(seed)
     file = folder / f"random_{seed}.py"
     file.write_text(source)
-    comparison = _run_on_server(file, faults, hosts, folder, rounds)
-    _check(comparison, file, faults, ("AsExpected", "NoFailure", "Deadlock"))
+    comparison = _run_on_server(file, bounds, hosts, folder, rounds)
+    _compare(comparison, file, bounds, RANDOM_PROPERTIES)
     return comparison
 
 
-def _run_on_server(file: Path, faults: dict[str, int], hosts: str, folder: Path, rounds: int) -> Comparison:
-    log, cancelled = folder / f"{file.stem}.log", threading.Event()
+def _run_on_server(
+    file: Path, bounds: dict[str, int], hosts: str, folder: Path, rounds: int, goal: str | None = None
+) -> Comparison:
+    """Start each client first in one round without faults, and then run rounds with faults."""
+    log, cancelled, comparison = folder / f"{file.stem}.log", threading.Event(), Comparison()
     timer = threading.Timer(TIME_LIMIT, cancelled.set)
     timer.start()
     try:
-        with RoundRunner(str(file), hosts, log, cancelled) as runner:
-            observed = [runner.run_round(), *(runner.run_round(**faults) for _ in range(rounds - 1))]
+        with RoundRunner(str(file), hosts, log, cancelled, bounds["clients"]) as runner:
+            for number in range(rounds):
+                faults = NO_FAULTS if number < bounds["clients"] else bounds
+                observed = runner.run_round(faults["losses"], faults["expiries"])
+                comparison.observed.update(_list_violated(observed))
+                comparison.rounds += observed.is_complete
+                comparison.faults += sum(len(report.faults) for report in observed.clients.values())
+                if goal in comparison.observed or cancelled.is_set():
+                    break
     finally:
         timer.cancel()
-    return Comparison(
-        {*_parse_outcomes(log.read_text()), *(name for each in observed for name in _list_violated(each))},
-        rounds=sum(each.is_complete for each in observed),
-        faults=sum(len(report.faults) for each in observed for report in each.clients.values()),
-    )
+    comparison.observed |= _parse_outcomes(log.read_text())
+    return comparison
 
 
 def _list_violated(observed: Round) -> list[str]:
     return observed.list_violated() + ["ExclusionAcrossExpiry"] * bool(observed.list_overlaps())
 
 
-def _check(comparison: Comparison, file: Path, faults: dict[str, int], properties: tuple[str, ...]) -> None:
-    """Add the outcomes that ``after()`` prints during a check, and the violated properties."""
-    options = zabcheck.Options(properties=properties, limits=zabcheck.Limits(seconds=TIME_LIMIT), cache=False)
+def _compare(comparison: Comparison, file: Path, bounds: dict[str, int], properties: tuple[str, ...]) -> None:
+    """Add the results of a check, and of the same check without faults."""
+    reachable, refusal = _check(file, bounds, properties)
+    comparison.reachable |= reachable
+    comparison.refusal = comparison.refusal or refusal
+    if not refusal and bounds != (unsound := bounds | NO_FAULTS):
+        comparison.missed_without_faults |= (comparison.observed & reachable) - _check(
+            file, unsound, properties
+        )[0]
+
+
+def _check(file: Path, bounds: dict[str, int], properties: tuple[str, ...]) -> tuple[set[str], str]:
+    """Return the outcomes that ``after()`` prints and the violated properties, and why there is no verdict."""
+    options = zabcheck.Options(properties=properties, limits=zabcheck.Limits(states=STATE_LIMIT), cache=False)
     with TemporaryFile("w+") as output:
         stdout = os.dup(1)
         os.dup2(output.fileno(), 1)
         try:
-            result = zabcheck.check(file, faults, options)
+            result = zabcheck.check(file, bounds, options)
         except zabcheck.ContractError as error:
-            comparison.refusal = str(error)
-            return
+            return set(), str(error)
         finally:
             os.dup2(stdout, 1)
             os.close(stdout)
         output.seek(0)
-        comparison.reachable |= _parse_outcomes(output.read())
-    if result.verdict not in ("holds", "violated"):
-        comparison.refusal = str(result.verdict)
-    comparison.reachable |= {name for name, each in result.properties.items() if each.verdict == "violated"}
+        outcomes = _parse_outcomes(output.read())
+    outcomes |= {name for name, each in result.properties.items() if each.verdict == "violated"}
+    return outcomes, "" if result.verdict in ("holds", "violated") else str(result.verdict)
 
 
 def _parse_outcomes(output: str) -> set[str]:

@@ -140,7 +140,7 @@ STATEMENTS = (
 
 
 def generate_program(seed: int) -> tuple[str, dict[str, int]]:
-    """Return the source of a program, and the numbers of faults to run it with."""
+    """Return the source of a program, and the bounds to run it with."""
     random = Random(seed)
 
     def generate_client(length: int) -> str:
@@ -158,4 +158,5 @@ def generate_program(seed: int) -> tuple[str, dict[str, int]]:
     helpers = "\n".join(code for name, code in HELPERS.items() if f"{name}(" in first + second)
     losses = random.randint(0, 1)
     source = TEMPLATE.format(helpers=helpers, first=first, second=second, prefix=OUTCOME_PREFIX)
-    return source, {"losses": losses, "expiries": 1 - losses}
+    timeouts = source.count("timeout=")
+    return source, {"clients": 2, "losses": losses, "expiries": 1 - losses, "request_timeouts": timeouts}

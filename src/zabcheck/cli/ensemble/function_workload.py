@@ -6,6 +6,7 @@ import inspect
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from itertools import cycle
 from pathlib import Path
 from random import Random
 from shlex import quote
@@ -86,19 +87,16 @@ class FunctionWorkload(Workload):
         self._cancelled.set()
 
     def _run_rounds(self, runner: RoundRunner) -> None:
-        random, bounds = Random(self._seed), (0, 0)
-        while True:
+        # One fault alone exposes most bugs, and a second one often hides them.
+        losses, expiries = self._losses, self._expiries
+        choices = dict.fromkeys([(0, 0), (0, min(expiries, 1)), (min(losses, 1), 0), (losses, expiries)])
+        for bounds in cycle(choices):
             self._rounds.append(observed := runner.run_round(*bounds))
             self._faults.update(
                 fault.kind.value for each in observed.clients.values() for fault in each.faults
             )
             if observed.list_violated() or self._stopping.is_set():
                 return
-            # The maximum is twice as likely as any other number.
-            losses, expiries = (
-                min(most, random.randint(0, most + 1)) for most in (self._losses, self._expiries)
-            )
-            bounds = losses, expiries
 
     def _inject_server_faults(self, execute: Callable[[str], object]) -> None:
         random = Random(self._seed)

@@ -2,57 +2,60 @@
 
 from __future__ import annotations
 
-import linecache
 import logging
 import os
 import pickle
 import signal
 import sys
-import sysconfig
 import threading
-import time
 import traceback
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
-from pathlib import Path
+from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any
 
-import kazoo
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionClosedError
 
-import zabcheck
 from zabcheck import testing
 from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT
 from zabcheck.model_loader import load_client_function
 from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
-from zabcheck.testing.live.instrumentation import Fault, FaultKind, Instrumentation
+from zabcheck.testing.live.faults import Fault, FaultKind, Phase, Point
+from zabcheck.testing.live.injection import FaultInjector
+from zabcheck.testing.live.instrumentation import Instrumentation
+from zabcheck.testing.live.locations import format_error, locate_main_thread
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from multiprocessing.connection import Connection
+    from pathlib import Path
     from types import FrameType
 
-# Seconds that a client stays in an exclusive() block at least, so that an overlap can be observed.
+# Seconds that a client stays in an exclusive() block at least, so that its own threads can overlap.
 HOLD_SECONDS = 0.03
-
-_STANDARD_LIBRARY = sysconfig.get_path("stdlib")
-_LIBRARIES = tuple(f"{Path(str(package.__file__)).parent}{os.sep}" for package in (kazoo, zabcheck))
 
 
 class Command(Enum):
     """A message to a client process.
 
-    The process sends a `ClientReport` once it has connected, and in response to REPORT and PROBE. It sends ``None``
-    when its function ends.
+    The process sends a `ClientReport` once it has connected, and in response to REPORT and PROBE.
     """
 
-    START = auto()
+    # Start the function, or end its current pauses.
+    RESUME = auto()
     REPORT = auto()
     # Also find out whether the client is blocked.
     PROBE = auto()
     EXIT = auto()
+
+
+class Notice(Enum):
+    """An unrequested message from a client process."""
+
+    # A thread waits for RESUME.
+    PAUSED = auto()
+    ENDED = auto()
 
 
 class Ending(Enum):
@@ -77,8 +80,6 @@ class ClientPlan:
     hosts: str
     log: Path
     seed: int = 0
-    # Seconds between START and the call.
-    delay: float = 0.0
     faults: tuple[Fault, ...] = ()
     # The pickled return value of each client, for after().
     results: dict[str, bytes | None] = field(default_factory=dict)
@@ -116,10 +117,11 @@ class ClientReport:
     sections: list[Section] = field(default_factory=list)
     faults: list[InjectedFault] = field(default_factory=list)
     open_until: dict[int, float] = field(default_factory=dict)
-    point_count: int = 0
+    points: list[Point] = field(default_factory=list)
     request_count: int = 0
     # After a PROBE: whether only another client can make this one continue.
     is_blocked: bool = False
+    is_polling: bool = False
     where: str = ""  # the user's file:line that the function is at
 
 
@@ -144,7 +146,10 @@ class _ClientProcess:
         self._pipe = pipe
         self._lock = threading.RLock()
         self._report = ClientReport()
-        self._hooks = Instrumentation(plan.hosts, plan.faults, plan.seed, self._on_fault)
+        self._injector = FaultInjector(plan.hosts, plan.faults, self._on_fault, self._pause)
+        self._hooks = Instrumentation(plan.hosts, self._injector, plan.seed)
+        # RESUME sets and replaces this event.
+        self._resumed = threading.Event()
         self._main = threading.main_thread()
 
     def serve(self) -> None:
@@ -162,19 +167,20 @@ class _ClientProcess:
             self._pipe.send(ClientReport(Ending.GAVE_UP, type(error).__name__))
             return
         self._pipe.send(self._report)
-        started = threading.Event()
-        server = threading.Thread(target=self._serve_commands, args=(started,), daemon=True)
+        started = self._resumed
+        server = threading.Thread(target=self._serve_commands, daemon=True)
         server.start()
         started.wait()
-        time.sleep(self._plan.delay)
         self._run(function, client)
         server.join()
 
-    def _serve_commands(self, started: threading.Event) -> None:
+    def _serve_commands(self) -> None:
         with suppress(EOFError, OSError):
             while (command := self._pipe.recv()) is not Command.EXIT:
-                if command is Command.START:
-                    started.set()
+                if command is Command.RESUME:
+                    with self._lock:
+                        self._resumed.set()
+                        self._resumed = threading.Event()
                 else:
                     self._send_report(is_blocked=command is Command.PROBE and self._is_blocked())
         self._hooks.stop_clients()
@@ -189,16 +195,16 @@ class _ClientProcess:
         testing.observer = self._on_exclusive
         results = {name: value and pickle.loads(value) for name, value in plan.results.items()}  # noqa: S301 - our own
         arguments = {"work": (plan.name,), "before": (), "after": (results,)}[plan.role]
-        self._hooks.is_armed = True
+        self._injector.is_armed = True
         try:
             value = function(client, *arguments)
         except BaseException as error:  # noqa: BLE001 - reported to the parent
             cause = find_expected_cause(error)
             self._on_error(error)
-            self._join_threads()
+            self._finish()
             self._end(Ending.GAVE_UP, type(cause).__name__)
             return
-        self._join_threads()
+        self._finish()
         try:
             result = pickle.dumps(value if plan.role == "work" else None)
         except Exception:  # noqa: BLE001 - pickling can raise any exception
@@ -206,14 +212,23 @@ class _ClientProcess:
         else:
             self._end(Ending.RETURNED, result=result)
 
-    def _join_threads(self) -> None:
-        """Wait for non-daemon threads, as the interpreter does at exit."""
+    def _finish(self) -> None:
+        """Wait for non-daemon threads, as the interpreter does at exit, and for the effects that after() must see."""
         if pools := sys.modules.get("concurrent.futures.thread"):
             pools._python_exit()  # noqa: SLF001 - ends the idle workers of pools that were not shut down
         while threads := [
             each for each in threading.enumerate() if not each.daemon and each is not self._main
         ]:
             threads[0].join()
+        self._injector.is_armed = False
+        self._hooks.drain()
+
+    def _pause(self) -> None:
+        """Block the calling thread until the parent has let the other clients run."""
+        with self._lock, suppress(OSError):
+            resumed = self._resumed
+            self._pipe.send(Notice.PAUSED)
+        resumed.wait()
 
     def _observe_errors(self) -> None:
         """Report the exceptions that end a thread, and those of callbacks, which kazoo only logs."""
@@ -236,19 +251,19 @@ class _ClientProcess:
         is_use_after_close = isinstance(cause, ConnectionClosedError) and not self._hooks.has_given_up
         if (not cause or is_use_after_close) and not self._report.ending:
             traceback.print_exception(error)
-            self._end(Ending.FAILED, _format_error(error))
+            self._end(Ending.FAILED, format_error(error))
 
     def _end(self, ending: Ending, error: str = "", result: bytes | None = None) -> None:
         """Record and report the first ending."""
         with self._lock:
             if self._report.ending:
                 return
-            self._hooks.is_armed = False
+            self._injector.is_armed = False
             for section in self._report.sections:
-                section.left = min(section.left, time.monotonic())
+                section.left = min(section.left, monotonic())
             self._report = replace(self._report, ending=ending, error=error, result=result)
             with suppress(OSError):
-                self._pipe.send(None)
+                self._pipe.send(Notice.ENDED)
 
     def _send_report(self, *, is_blocked: bool) -> None:
         hooks = self._hooks
@@ -256,30 +271,29 @@ class _ClientProcess:
             report = replace(
                 self._report,
                 open_until=hooks.list_open_times(),
-                point_count=hooks.point_count,
+                points=list(self._injector.points),
+                is_polling=self._injector.is_polling,
                 request_count=hooks.request_count,
                 is_blocked=is_blocked,
-                where=self._locate_main_thread(),
+                where=locate_main_thread(),
             )
             self._pipe.send(report)
 
-    def _locate_main_thread(self) -> str:
-        return _locate(traceback.walk_stack(sys._current_frames()[self._main.ident or 0]))  # noqa: SLF001
-
     def _on_fault(self, fault: Fault, point: str) -> None:
-        where = _locate(traceback.walk_stack(None)) or self._locate_main_thread()
-        self._report.faults.append(InjectedFault(fault.kind, point, where))
+        self._report.faults.append(InjectedFault(fault.kind, point, fault.point.where))
 
     def _on_exclusive(self, resource: str, shared: bool, entering: bool, token: int | None = None) -> None:  # noqa: FBT001 - observer signature
-        thread, now = threading.get_ident(), time.monotonic()
+        thread, now = threading.get_ident(), monotonic()
         if self._report.ending:
             return
         if entering:
             self._report.sections.append(
                 Section(str(resource), shared, token, thread, self._hooks.session, now)
             )
-            self._hooks.reach_point(f"inside exclusive({resource!r})")
-            time.sleep(HOLD_SECONDS)
+            self._hooks.reach_point(Phase.EXCLUSIVE, str(resource))
+            if self._plan.role == "work" and not self._hooks.is_connection_thread():
+                self._pause()
+            sleep(HOLD_SECONDS)
             return
         # A block that a generator or an ExitStack holds open may be left by another thread.
         matching = [
@@ -290,8 +304,13 @@ class _ClientProcess:
 
     def _is_blocked(self) -> bool:
         """Return whether no message is under way and, unless the function has ended, no thread can run or time out."""
-        if not self._hooks.is_quiescent():
+        requests = self._hooks.request_count
+        if not (self._are_threads_blocked() and self._hooks.is_quiescent()):
             return False
+        # A response may have woken a thread, which may even be waiting for its next response already.
+        return self._are_threads_blocked() and requests == self._hooks.request_count
+
+    def _are_threads_blocked(self) -> bool:
         ignored = {thread.ident for thread in self._hooks.list_connection_threads() if thread}
         return bool(self._report.ending) or all(
             _is_waiting_forever(frame)
@@ -301,25 +320,14 @@ class _ClientProcess:
 
 
 def _is_waiting_forever(frame: FrameType) -> bool:
-    """Return whether a thread is in one of `threading`'s waits, without a timeout."""
+    """Return whether a thread is in one of `threading`'s waits, has no timeout, and has not been notified."""
     is_wait = frame.f_code.co_name in ("wait", "join", "_wait_for_tstate_lock")
-    return is_wait and frame.f_globals is vars(threading) and frame.f_locals.get("timeout") in (None, -1)
-
-
-def _is_user_file(file: str) -> bool:
-    is_standard = file.startswith(_STANDARD_LIBRARY) and "-packages" not in file
-    return not (is_standard or file.startswith(("<", *_LIBRARIES)))
-
-
-def _locate(frames: Iterable[tuple[FrameType, int]]) -> str:
-    """Return ``file:line`` of the first frame in the user's code, or an empty string."""
-    places = ((frame.f_code.co_filename, line) for frame, line in frames)
-    return next((f"{file}:{line}" for file, line in places if _is_user_file(file)), "")
-
-
-def _format_error(error: BaseException) -> str:
-    """Format an exception with the line of the user's code that raised it."""
-    where = _locate(reversed(list(traceback.walk_tb(error.__traceback__))))
-    file, _, line = where.rpartition(":")
-    text = str(error) or linecache.getline(file, int(line or 0)).strip()
-    return type(error).__name__ + f": {text}" * bool(text) + f" ({where})" * bool(where)
+    if not (is_wait and frame.f_globals is vars(threading)):
+        return False
+    variables = frame.f_locals
+    if variables.get("timeout") not in (None, -1):
+        return False
+    owner = variables["self"]
+    if isinstance(owner, threading.Condition):
+        return variables.get("waiter") in list(vars(owner)["_waiters"])
+    return isinstance(owner, threading.Thread)

@@ -1,63 +1,37 @@
-"""Hooks kazoo in one client's process: redirects its clients, tracks their sessions, and injects faults.
-
-A fault is injected at a *fault point*: before a request, while it is in flight, after its response, or inside an
-`exclusive` block. Points are numbered in the order in which the process reaches them.
-"""
+"""Hooks kazoo in one client's process: redirects its clients, tracks their sessions, and reports fault points."""
 
 from __future__ import annotations
 
-import socket
+import sys
 import threading
 import time
-from contextlib import suppress
-from dataclasses import dataclass
-from enum import Enum
 from functools import wraps
 from random import Random
+from time import sleep
 from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary
 
 from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionDropped
 from kazoo.handlers.threading import AsyncResult
 from kazoo.hosts import collect_hosts
 from kazoo.protocol.connection import ConnectionHandler
 from kazoo.protocol.serialization import Close, Connect, Ping, Sync
 from kazoo.protocol.states import KeeperState
 
-from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT, SILENT_LOGGER, stop_client
+from zabcheck.testing.live.faults import Phase
+from zabcheck.testing.live.injection import FaultInjector, MonitorClient
+from zabcheck.testing.live.locations import is_user_file, locate_caller
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 # All durations are in seconds.
-POLL_INTERVAL = 0.002
 # Random delays before requests vary the interleaving.
 JITTER_PROBABILITY = 0.3
 MAX_JITTER = 0.01
 # Servers expire sessions only once per tick.
 EXPIRY_MARGIN = 5.0
-
-
-class FaultKind(Enum):
-    """A fault that affects one client."""
-
-    LOSS = "connection loss"
-    EXPIRY = "session expiry"
-
-
-@dataclass(frozen=True)
-class Fault:
-    """A fault that is planned for a client's fault point number ``point``."""
-
-    kind: FaultKind
-    point: int
-    # Seconds for which the client cannot reconnect.
-    outage: float
-    # Whether the thread at the fault point pauses until the client has reconnected.
-    pauses: bool
-
-
-class _MonitorClient(KazooClient):  # type: ignore[misc] # kazoo has no types
-    """A client of the instrumentation itself, which the hooks ignore."""
 
 
 class _Probe(Sync):  # type: ignore[misc] # kazoo has no types
@@ -69,29 +43,21 @@ class Instrumentation:
 
     Args:
         hosts: the connect string that replaces that of every client, including its chroot.
-        faults: the faults to inject.
+        injector: receives the fault points.
         seed: determines the random delays.
-        on_fault: called in the thread at the fault point, with the fault and a phrase that describes the point.
     """
 
-    def __init__(
-        self, hosts: str, faults: tuple[Fault, ...], seed: int, on_fault: Callable[[Fault, str], None]
-    ) -> None:
-        self.point_count = 0
+    def __init__(self, hosts: str, injector: FaultInjector, seed: int) -> None:
         self.request_count = 0
         # The session that gave the latest response.
         self.session: int | None = None
         # Whether a client has closed because its connection_retry was exhausted.
         self.has_given_up = False
-        # Fault points count only while this is set.
-        self.is_armed = False
         self._hosts = hosts
-        self._faults = list(faults)
+        self._injector = injector
         self._random = Random(seed)
-        self._on_fault = on_fault
-        self._lock = threading.Lock()
-        self._reachable = threading.Event()
-        self._reachable.set()
+        # By the result of a request: its client, and the remaining arguments of `FaultInjector.reach_point`.
+        self._requests: WeakKeyDictionary[Any, tuple[Any, str, str, str]] = WeakKeyDictionary()
         # In the order in which they were started.
         self._clients: list[Any] = []
         # By session id: the last time at which the session is known to have been open.
@@ -101,7 +67,7 @@ class Instrumentation:
         self._closed_sessions: set[int] = set()
 
     def install(self) -> None:
-        """Patch kazoo's classes."""
+        """Patch kazoo's classes, `threading.Event` and `time.sleep`."""
         self._hook(KazooClient, "set_hosts", self._redirect)
         self._hook(KazooClient, "start_async", self._on_start)
         self._hook(KazooClient, "_call", self._on_request)
@@ -110,10 +76,16 @@ class Instrumentation:
         self._hook(ConnectionHandler, "_submit", self._on_send)
         self._hook(ConnectionHandler, "_read_response", self._on_response)
         self._hook(AsyncResult, "get", self._on_result)
+        self._hook(threading.Event, "wait", self._on_wait)
+        time.sleep = self._on_sleep  # type: ignore[assignment]
 
     def list_connection_threads(self) -> list[threading.Thread]:
         """Return kazoo's I/O threads."""
         return [client._connection._connection_routine for client in self._clients]
+
+    def is_connection_thread(self) -> bool:
+        """Return whether the caller is a state listener, which runs in kazoo's I/O thread and must not block."""
+        return threading.current_thread() in self.list_connection_threads()
 
     def list_open_times(self) -> dict[int, float]:
         """Return, by session id, the last `time.monotonic` at which the session is known to have been open."""
@@ -124,18 +96,23 @@ class Instrumentation:
     def is_quiescent(self) -> bool:
         """Return whether all responses and watch events have arrived, and no session is about to expire."""
         running = [client for client in self._clients if not client._stopped.is_set()]
-        if not all(client.connected for client in running) or not self._reachable.is_set():
+        if not all(client.connected for client in running) or not self._injector.reachable.is_set():
             return False
-        for client in running:
-            client._call(_Probe("/"), result := client.handler.async_result())
-            if not (result.wait(1) and result.successful()):
-                return False
-        return all(deadline < time.monotonic() for deadline in list(self._ended_by.values()))
+        return all(map(_sync, running)) and all(
+            deadline < time.monotonic() for deadline in list(self._ended_by.values())
+        )
+
+    def drain(self) -> None:
+        """Wait until an injected fault is over and the servers have processed all requests."""
+        self._injector.reachable.wait()
+        for client in self._clients:
+            if client._queue or client._pending:
+                _sync(client)
 
     def stop_clients(self) -> None:
         """Close all sessions."""
-        self.is_armed = False
-        self._reachable.set()
+        self._injector.is_armed = False
+        self._injector.reachable.set()
         for client in self._clients:
             client.state_listeners.clear()
             # KazooClient.stop() would also wait for callbacks, which may be blocked.
@@ -143,41 +120,18 @@ class Instrumentation:
                 client._call(Close(), client.handler.async_result())
                 client._connection.connection_stopped.wait(1)
 
-    def reach_point(self, description: str, client: Any = None, *, is_in_flight: bool = False) -> None:
-        """Count a fault point, and inject the next fault if it is due and the client is connected."""
-        if not self.is_armed:
-            return
-        if not is_in_flight and threading.current_thread() in self.list_connection_threads():
-            return  # a state listener, which must not block
-        with self._lock:
-            self.point_count += 1
-            client = client or next((each for each in reversed(self._clients) if each.connected), None)
-            is_due = bool(self._faults) and self._faults[0].point < self.point_count
-            if not (is_due and client and client.connected and self._reachable.is_set()):
-                return
-            fault = self._faults.pop(0)
-            self._reachable.clear()
-        self._on_fault(fault, description)
-        credentials, connection = client.client_id, client._connection._socket
-        with suppress(OSError):
-            connection.shutdown(socket.SHUT_RDWR)
-        outage = threading.Thread(target=self._run_outage, args=(fault, client, credentials), daemon=True)
-        outage.start()
-        if fault.pauses and not is_in_flight:
-            outage.join()
-            _wait_until(lambda: client.connected or client._stopped.is_set())
+    def reach_point(self, phase: Phase, subject: str = "") -> None:
+        """Report a fault point that belongs to no request. A fault affects the client that was started last."""
+        if (where := locate_caller()) and not self.is_connection_thread():
+            client = next((each for each in reversed(self._clients) if each.connected), None)
+            self._injector.reach_point(client, phase, where, subject)
 
-    def _run_outage(self, fault: Fault, client: Any, credentials: tuple[int, bytes]) -> None:
-        """Keep the client disconnected. For an expiry, close its session through another connection."""
-        try:
-            _wait_until(lambda: not client.connected)
-            if fault.kind is FaultKind.EXPIRY:
-                closer = _MonitorClient(self._hosts, client_id=credentials, logger=SILENT_LOGGER)
-                closer.start_async().wait(CONNECT_TIMEOUT)
-                stop_client(closer)
-            time.sleep(fault.outage)
-        finally:
-            self._reachable.set()
+    def _reach_request_point(self, phase: Phase, result: Any) -> bool:
+        """Report a fault point of the request that ``result`` belongs to; return whether a fault was injected."""
+        if result not in self._requests or (self.is_connection_thread() and not phase.is_in_flight):
+            return False
+        client, *details = self._requests.pop(result) if phase is Phase.AFTER else self._requests[result]
+        return self._injector.reach_point(client, phase, *details)
 
     @staticmethod
     def _hook(owner: type, name: str, hook: Callable[..., Any]) -> None:
@@ -186,7 +140,7 @@ class Instrumentation:
 
         @wraps(original)
         def method(instance: Any, *arguments: Any, **keywords: Any) -> Any:
-            if isinstance(getattr(instance, "client", instance), _MonitorClient):
+            if isinstance(getattr(instance, "client", instance), MonitorClient):
                 return original(instance, *arguments, **keywords)
             return hook(original, instance, *arguments, **keywords)
 
@@ -203,12 +157,25 @@ class Instrumentation:
         self._clients = [*(other for other in self._clients if other is not client), client]
         return start_async(client)
 
+    def _on_sleep(self, seconds: float) -> None:
+        self.reach_point(Phase.SLEEP)
+        sleep(seconds)
+
+    def _on_wait(self, wait: Any, event: threading.Event, timeout: float | None = None) -> Any:
+        if timeout and is_user_file(sys._getframe(2).f_code.co_filename):
+            self.reach_point(Phase.SLEEP)
+        return wait(event, timeout)
+
     def _on_request(self, call: Any, client: Any, request: Any, result: Any) -> Any:
-        if self.is_armed and not isinstance(request, _Probe):
+        if self._injector.is_armed and not isinstance(request, _Probe):
             self.request_count += 1
             if self._random.random() < JITTER_PROBABILITY:
-                time.sleep(self._random.uniform(0, MAX_JITTER))
-            self.reach_point(f"before {_describe_request(client, request)}", client)
+                sleep(self._random.uniform(0, MAX_JITTER))
+            if result is not None:  # Close has none
+                name, path = type(request).__name__.removesuffix("2"), getattr(request, "path", None)
+                subject = f"{name} {client.unchroot(path)}" if path else name
+                self._requests[result] = (client, locate_caller(), subject, name)
+                self._reach_request_point(Phase.BEFORE, result)
         return call(client, request, result)
 
     def _on_send(self, submit: Any, connection: Any, request: Any, *arguments: Any, **keywords: Any) -> None:
@@ -216,26 +183,28 @@ class Instrumentation:
         if isinstance(request, Close):
             self._record_if_open(client)
             self._closed_sessions.add(client._session_id)
-        submit(connection, request, *arguments, **keywords)
-        if not isinstance(request, (Close, Connect, Ping, _Probe)):
-            self.reach_point(f"during {_describe_request(client, request)}", client, is_in_flight=True)
+        is_queued = not isinstance(request, (Connect, Ping)) and client._queue
+        if not (is_queued and self._reach_request_point(Phase.REQUEST, client._queue[0][1])):
+            submit(connection, request, *arguments, **keywords)
 
     def _on_response(self, read_response: Any, connection: Any, *arguments: Any) -> Any:
         client = connection.client
-        if not isinstance(client._pending[0][0], _Probe):
+        request, result, _ = client._pending[0]
+        if self._reach_request_point(Phase.RESPONSE, result):
+            raise ConnectionDropped("injected fault")
+        if not isinstance(request, _Probe):
             self.session = client._session_id
         return read_response(connection, *arguments)
 
     def _on_result(self, get: Any, result: Any, *arguments: Any, **keywords: Any) -> Any:
-        has_blocked = not result.ready()
         try:
             return get(result, *arguments, **keywords)
         finally:
-            if has_blocked:
-                self.reach_point("after a response")
+            if result.ready():
+                self._reach_request_point(Phase.AFTER, result)
 
     def _on_connect(self, connect: Any, connection: Any, *arguments: Any, **keywords: Any) -> Any:
-        self._reachable.wait()
+        self._injector.reachable.wait()
         return connect(connection, *arguments, **keywords)
 
     def _on_state_change(self, callback: Any, client: Any, state: str) -> None:
@@ -256,14 +225,7 @@ class Instrumentation:
         return bool(is_open)
 
 
-def _describe_request(client: Any, request: Any) -> str:
-    path = getattr(request, "path", None)
-    name = type(request).__name__.removesuffix("2")
-    return f"{name} {client.unchroot(path)}" if path else name
-
-
-def _wait_until(condition: Callable[[], bool]) -> None:
-    """Poll ``condition`` for at most `CONNECT_TIMEOUT`."""
-    deadline = time.monotonic() + CONNECT_TIMEOUT
-    while not condition() and time.monotonic() < deadline:
-        time.sleep(POLL_INTERVAL)
+def _sync(client: Any) -> bool:
+    """Return whether a new request is answered within a second, and so all earlier ones."""
+    client._call(_Probe("/"), result := client.handler.async_result())
+    return bool(result.wait(1) and result.successful())

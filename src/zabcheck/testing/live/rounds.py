@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import multiprocessing
 import time
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from itertools import combinations
-from multiprocessing.connection import wait
 from random import Random
 from typing import TYPE_CHECKING, Any, Self
 from uuid import uuid4
@@ -19,23 +17,25 @@ from zabcheck.checker import UsageError
 from zabcheck.checker.errors import locate_function
 from zabcheck.conformance.recipes.driver import create_client, start_client, stop_client
 from zabcheck.model_loader import load_client_function
-from zabcheck.testing.live import client_process
-from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Command, Ending
-from zabcheck.testing.live.instrumentation import Fault, FaultKind
+from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Ending
+from zabcheck.testing.live.faults import FaultPlanner
+from zabcheck.testing.live.scheduling import (
+    EXIT_TIMEOUT,
+    PROBE_INTERVAL,
+    Cancelled,
+    ClientHandle,
+    run_clients,
+)
 
 if TYPE_CHECKING:
     import threading
-    from collections.abc import Callable, Iterable
     from pathlib import Path
 
 # All durations are in seconds.
-PROBE_INTERVAL = 0.3
-# Clients are deadlocked once this many successive probes find them all blocked, with no request in between.
-DEADLOCK_PROBES = 3
-EXIT_TIMEOUT = 3.0
 ADMIN_TIMEOUT = 20.0
-START_DELAYS = (0.0, 0.0, 0.01, 0.05, 0.15)
-OUTAGES = (0.0, 0.05, 0.3, 0.8)
+# The bounds on the total time for which a round's paused clients wait for the others.
+MIN_PAUSE_BUDGET = 2.0
+MAX_PAUSE_BUDGET = 12.0
 
 
 @dataclass(frozen=True)
@@ -90,64 +90,6 @@ class Round:
         return [name for name, is_violated in violated.items() if is_violated]
 
 
-class _Cancelled(Exception):  # noqa: N818 - not an error
-    """Ends a round that cannot be completed."""
-
-
-class _Client:
-    """The parent's handle of a client process. Leaving the context closes the client's sessions."""
-
-    def __init__(self, plan: ClientPlan, is_cancelled: Callable[[], bool]) -> None:
-        # Forking this process, which has threads, would be unsafe.
-        context = multiprocessing.get_context("forkserver")
-        context.set_forkserver_preload([client_process.__name__])
-        self.plan = plan
-        self.has_ended = False
-        self.pipe, remote = context.Pipe()
-        self._is_cancelled = is_cancelled
-        self._process = context.Process(target=client_process.run_client_process, args=(plan, remote))
-        self._process.start()
-        remote.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.send(Command.EXIT)
-        self._process.join(EXIT_TIMEOUT)
-        self._process.kill()
-        self._process.join()
-        self.pipe.close()
-
-    def send(self, command: Command) -> None:
-        with suppress(OSError):  # the next receive() reports the exit
-            self.pipe.send(command)
-
-    def receive(self) -> ClientReport | None:
-        """Return the next message, which must be available."""
-        try:
-            report: ClientReport | None = self.pipe.recv()
-        except (EOFError, OSError):
-            raise UsageError(
-                f"{self.plan.source}: the process of {self.plan.name} exited unexpectedly",
-                hint=f"see its output in {self.plan.log}",
-            ) from None
-        self.has_ended |= report is None
-        return report
-
-    def wait_for_report(self) -> ClientReport:
-        while True:
-            if self.pipe.poll(PROBE_INTERVAL):
-                if report := self.receive():
-                    return report
-            elif self._is_cancelled():
-                raise _Cancelled
-
-    def request_report(self, command: Command = Command.REPORT) -> ClientReport:
-        self.send(command)
-        return self.wait_for_report()
-
-
 class RoundRunner:
     """A context manager that runs rounds below one new znode, and deletes that znode at the end.
 
@@ -157,7 +99,7 @@ class RoundRunner:
         log: the file to which the output of the user's code is appended.
         cancelled: once set, the current round ends as incomplete.
         clients: the number of clients.
-        seed: determines the faults and delays.
+        seed: determines the faults, start orders and delays.
     """
 
     def __init__(
@@ -175,8 +117,9 @@ class RoundRunner:
         self._root = f"/zabcheck-{uuid4().hex[:8]}"
         self._admin = create_client(hosts)
         self._round_count = 0
-        # By client: its number of fault points in the latest round without faults.
-        self._point_counts = {f"c{number}": 1 for number in range(1, clients + 1)}
+        self._names = [f"c{number}" for number in range(1, clients + 1)]
+        self._planner = FaultPlanner(self._names, self._random)
+        self._pause_budget = MIN_PAUSE_BUDGET
 
     def __enter__(self) -> Self:
         """Connect and create the root znode. Raise `UsageError` if no server accepts writes."""
@@ -198,7 +141,7 @@ class RoundRunner:
     def run_round(self, losses: int = 0, expiries: int = 0) -> Round:
         """Run ``before``, the clients and ``after`` once, with at most the given numbers of faults.
 
-        Faults are placed within the length of an earlier round without faults, so run such a round first.
+        Faults are placed at points that earlier rounds reached, so the first round has none.
 
         Raises:
             UsageError: ``before`` fails, or a function cannot be run.
@@ -210,7 +153,7 @@ class RoundRunner:
         except (KazooException, KazooTimeoutError):
             self._cancelled.wait(PROBE_INTERVAL)
             return observed
-        with suppress(_Cancelled), ExitStack() as stack:
+        with suppress(Cancelled), ExitStack() as stack:
             stack.callback(self._delete_tree, root)
             before = self._run_hook("before", root)
             if before and before.ending is not Ending.RETURNED:
@@ -219,13 +162,7 @@ class RoundRunner:
                     + (f"raised {before.error}" if before.ending else f"blocks forever at {before.where}"),
                     hint="before() runs alone on an empty data tree, and must return",
                 )
-            faults = self._plan_faults([FaultKind.LOSS] * losses + [FaultKind.EXPIRY] * expiries)
-            clients = [
-                stack.enter_context(self._spawn("work", name, root, faults=faults[name])) for name in faults
-            ]
-            observed.clients, observed.is_deadlocked = self._run_clients(clients)
-            if not losses + expiries:
-                self._point_counts = {name: each.point_count or 1 for name, each in observed.clients.items()}
+            observed.clients, observed.is_deadlocked = self._run_work(stack, root, losses, expiries)
             if all(report.ending for report in observed.clients.values()):
                 results = {name: report.result for name, report in observed.clients.items()}
                 observed.after = self._run_hook("after", root, results=results)
@@ -233,62 +170,46 @@ class RoundRunner:
             observed.is_complete |= observed.is_deadlocked
         return observed
 
-    def _plan_faults(self, kinds: Iterable[FaultKind]) -> dict[str, tuple[Fault, ...]]:
-        """Assign each fault to a random client and fault point."""
-        random = self._random
-        faults: dict[str, list[Fault]] = {name: [] for name in self._point_counts}
-        for kind in kinds:
-            name = random.choice(list(faults))
-            point = random.randrange(self._point_counts[name])
-            faults[name].append(Fault(kind, point, random.choice(OUTAGES), pauses=random.random() < 0.6))
-        return {name: tuple(sorted(own, key=lambda fault: fault.point)) for name, own in faults.items()}
+    def _run_work(
+        self, stack: ExitStack, root: str, losses: int, expiries: int
+    ) -> tuple[dict[str, ClientReport], bool]:
+        """Run the clients, whose sessions stay open until ``stack`` closes. Return the result of `run_clients`."""
+        plan = self._planner.plan(losses, expiries)
+        clients = [
+            stack.enter_context(self._spawn("work", name, root, faults=plan.faults.get(name, ())))
+            for name in self._names
+        ]
+        began = time.monotonic()
+        reports, is_deadlocked = run_clients(clients, self._cancelled.is_set, plan.first, self._pause_budget)
+        if self._round_count == 1:
+            # Enough for each client to run while the others are paused.
+            self._pause_budget = min(
+                MIN_PAUSE_BUDGET + len(clients) * (time.monotonic() - began), MAX_PAUSE_BUDGET
+            )
+        for name, report in reports.items():
+            self._planner.record(plan, name, report.points)
+            if report.ending is Ending.INVALID:
+                raise UsageError(
+                    f"{locate_function(self._work)}: '{self._work.__name__}' {report.error}",
+                    hint="return plain data, or None",
+                )
+        return reports, is_deadlocked
 
-    def _spawn(self, role: str, name: str, root: str, **details: Any) -> _Client:
-        delay = self._random.choice(START_DELAYS) if role == "work" else 0
+    def _spawn(self, role: str, name: str, root: str, **details: Any) -> ClientHandle:
         seed = self._random.getrandbits(32)
-        plan = ClientPlan(self._source, role, name, self._hosts + root, self._log, seed, delay, **details)
-        return _Client(plan, self._cancelled.is_set)
+        plan = ClientPlan(self._source, role, name, self._hosts + root, self._log, seed, **details)
+        return ClientHandle(plan, self._cancelled.is_set)
 
     def _run_hook(self, role: str, root: str, **details: Any) -> ClientReport | None:
         """Run ``before`` or ``after``, if the file defines it."""
         if not self._work.__globals__.get(role):
             return None
         with self._spawn(role, f"{role}()", root, **details) as client:
-            reports, is_blocked = self._run_clients([client])
+            reports, is_blocked = run_clients([client], self._cancelled.is_set)
         (report,) = reports.values()
         if not is_blocked and report.ending in (None, Ending.GAVE_UP):
-            raise _Cancelled
+            raise Cancelled
         return report
-
-    def _run_clients(self, clients: list[_Client]) -> tuple[dict[str, ClientReport], bool]:
-        """Run processes until they end, deadlock or are cancelled; return their reports and whether they deadlock."""
-        if [report for client in clients if (report := client.wait_for_report()).ending]:
-            raise _Cancelled  # no connection
-        for client in clients:
-            client.send(Command.START)
-        history: list[list[int]] = []
-        next_probe = time.monotonic() + PROBE_INTERVAL
-        while not (all(client.has_ended for client in clients) or self._cancelled.is_set()):
-            ready = wait([client.pipe for client in clients], max(0, next_probe - time.monotonic()))
-            for client in clients:
-                if client.pipe in ready:
-                    client.receive()
-            if ready:
-                continue
-            reports = {client.plan.name: client.request_report(Command.PROBE) for client in clients}
-            counts = [report.request_count + bool(report.ending) for report in reports.values()]
-            history = [*history, counts] if all(report.is_blocked for report in reports.values()) else []
-            if history[-DEADLOCK_PROBES:] == [counts] * DEADLOCK_PROBES:
-                return reports, True
-            next_probe = time.monotonic() + PROBE_INTERVAL
-        reports = {client.plan.name: client.request_report() for client in clients}
-        for report in reports.values():
-            if report.ending is Ending.INVALID:
-                raise UsageError(
-                    f"{locate_function(self._work)}: '{self._work.__name__}' {report.error}",
-                    hint="return plain data, or None",
-                )
-        return reports, False
 
     def _delete_tree(self, path: str) -> None:
         """Delete a subtree, as far as its ACLs and the servers' availability allow."""
