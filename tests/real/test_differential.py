@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.real.differential.cases import CASES, LIBRARIES, PROGRAMS
-from tests.real.differential.comparison import compare_case, compare_random, start_server
+from tests.real.differential.comparison import (
+    get_fixed_program,
+    run_in_checker,
+    run_on_server,
+    start_server,
+    write_random_program,
+)
 from tests.real.ensemble import is_installed
 
 if TYPE_CHECKING:
@@ -31,7 +37,9 @@ def test_every_program_has_an_expected_answer() -> None:
 @pytest.mark.servers
 @pytest.mark.parametrize("name", ["pause_expiry", "never_suspended", "lost_reply", "two_threads"])
 def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path: Path, name: str) -> None:
-    comparison = compare_case(name, hosts, tmp_path, rounds=20)
+    program = get_fixed_program(name)
+    comparison = run_on_server(program, hosts, tmp_path, rounds=20)
+    run_in_checker(program, comparison)
     assert CASES[name].violated in comparison.observed
     assert bool(comparison.missed_without_faults) == bool(CASES[name].losses + CASES[name].expiries)
     assert (comparison.refusal, comparison.missed) == ("", set())
@@ -39,8 +47,10 @@ def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path:
 
 @needs_server
 @pytest.mark.servers
-@pytest.mark.parametrize("seed", [0, 1, 8])
+@pytest.mark.parametrize("seed", [1, 0, 8])
 def test_checker_reaches_every_outcome_on_the_server(hosts: str, tmp_path: Path, seed: int) -> None:
-    comparison = compare_random(seed, hosts, tmp_path, rounds=6)
+    program = write_random_program(seed, tmp_path)
+    comparison = run_on_server(program, hosts, tmp_path, rounds=6)
+    run_in_checker(program, comparison)
     assert comparison.missed_without_faults
     assert (comparison.refusal, comparison.missed) == ("", set())

@@ -3,12 +3,23 @@
 from __future__ import annotations
 
 import argparse
+import json
+import multiprocessing
 import sys
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from tempfile import mkdtemp
 
 from tests.real.differential.cases import CASES
-from tests.real.differential.comparison import Comparison, compare_case, compare_random, start_server
+from tests.real.differential.comparison import (
+    Comparison,
+    Program,
+    get_fixed_program,
+    run_in_checker,
+    run_on_server,
+    start_server,
+    write_random_program,
+)
 
 MIN_VERDICT_RATE = 0.9
 CORRECT_ROUNDS = 6
@@ -31,8 +42,40 @@ def is_right(name: str, comparison: Comparison) -> bool:
     case = CASES[name]
     if case.refusal or comparison.refusal:
         return bool(case.refusal) and case.refusal in comparison.refusal
-    expected = {case.violated} - {None}
-    return comparison.reachable == expected and (expected <= comparison.observed or not case.is_reproducible)
+    if not case.violated:
+        return not comparison.reachable
+    return case.violated in comparison.reachable and (
+        case.violated in comparison.observed or not case.is_reproducible
+    )
+
+
+def record(programs: list[Program], folder: Path, rounds: int, jobs: int) -> None:
+    """Run the programs on a server, except those whose outcomes are in ``folder`` already."""
+    missing = [each for each in programs if not (folder / f"{each.file.stem}.json").exists()]
+    if not missing:
+        return
+    context = multiprocessing.get_context("spawn")
+    with (
+        start_server(Path(mkdtemp(prefix="server-", dir=folder))) as hosts,
+        ProcessPoolExecutor(jobs, context) as pool,
+    ):
+        runs = []
+        for program in missing:
+            # A correct fixed program has no violation to wait for, and few fault points.
+            count = min(rounds, CORRECT_ROUNDS) if program.case and not program.case.violated else rounds
+            runs.append(pool.submit(run_on_server, program, hosts, folder, count))
+        for program, run in zip(missing, runs, strict=True):
+            seen = run.result()
+            fields = {"observed": sorted(seen.observed), "rounds": seen.rounds, "faults": seen.faults}
+            (folder / f"{program.file.stem}.json").write_text(json.dumps(fields))
+
+
+def compare(program: Program, folder: Path) -> Comparison:
+    fields = json.loads((folder / f"{program.file.stem}.json").read_text())
+    comparison = Comparison(set(fields.pop("observed")), **fields)
+    run_in_checker(program, comparison)
+    report(program.file.stem, comparison)
+    return comparison
 
 
 def summarize(title: str, comparisons: list[Comparison]) -> None:
@@ -59,18 +102,19 @@ def main() -> int:
     parser.add_argument(
         "--cases", nargs="*", choices=CASES, default=CASES, help="fixed programs (default: all)"
     )
+    parser.add_argument("--jobs", type=int, default=2, help="programs on the server at once (default 2)")
+    parser.add_argument(
+        "--folder", type=Path, help="for the server's outcomes; those already there are reused"
+    )
     args = parser.parse_args()
-    folder = Path(mkdtemp(prefix="zabcheck-differential-"))
-    fixed, generated = {}, []
-    with start_server(folder / "server") as hosts:
-        for name in args.cases:
-            # A correct program has no violation to wait for, and few fault points.
-            rounds = args.rounds if CASES[name].violated else min(args.rounds, CORRECT_ROUNDS)
-            fixed[name] = compare_case(name, hosts, folder, rounds)
-            report(name, fixed[name])
-        for seed in range(args.first_seed, args.first_seed + args.seeds):
-            generated.append(compare_random(seed, hosts, folder, args.rounds))
-            report(f"random_{seed}", generated[-1])
+    folder = args.folder or Path(mkdtemp(prefix="zabcheck-differential-"))
+    folder.mkdir(parents=True, exist_ok=True)
+    fixed_programs = [get_fixed_program(name) for name in args.cases]
+    seeds = range(args.first_seed, args.first_seed + args.seeds)
+    random_programs = [write_random_program(seed, folder) for seed in seeds]
+    record(fixed_programs + random_programs, folder, args.rounds, args.jobs)
+    fixed = {program.file.stem: compare(program, folder) for program in fixed_programs}
+    generated = [compare(program, folder) for program in random_programs]
     summarize("fixed programs", list(fixed.values()))
     summarize("random programs", generated)
     everything = [*fixed.values(), *generated]

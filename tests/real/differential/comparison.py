@@ -10,7 +10,7 @@ from tempfile import TemporaryFile
 from typing import TYPE_CHECKING
 
 import zabcheck
-from tests.real.differential.cases import CASES, PROGRAMS
+from tests.real.differential.cases import CASES, PROGRAMS, Case
 from tests.real.differential.generator import OUTCOME_PREFIX, generate_program
 from tests.real.ensemble import Ensemble
 from zabcheck.testing.live.rounds import Round, RoundRunner
@@ -25,6 +25,14 @@ STATE_LIMIT = 100_000
 TIME_LIMIT = 600
 RANDOM_PROPERTIES = ("AsExpected", "NoFailure", "Deadlock")
 NO_FAULTS = {"losses": 0, "expiries": 0}
+
+
+@dataclass(frozen=True)
+class Program:
+    file: Path
+    bounds: dict[str, int]
+    # None for a random program.
+    case: Case | None = None
 
 
 @dataclass
@@ -57,34 +65,29 @@ def start_server(folder: Path) -> Iterator[str]:
         ensemble.stop()
 
 
-def compare_case(name: str, hosts: str, folder: Path, rounds: int) -> Comparison:
-    """Compare the violated properties of a program in `CASES`. The rounds end once its violation shows."""
-    case, file = CASES[name], PROGRAMS / f"{name}.py"
-    comparison = _run_on_server(file, case.bounds, hosts, folder, rounds, goal=case.violated)
-    for violated in {case.violated, *comparison.observed}:
-        _compare(comparison, file, case.bounds, (violated,) if violated else ())
-    return comparison
+def get_fixed_program(name: str) -> Program:
+    case = CASES[name]
+    return Program(PROGRAMS / f"{name}.py", case.bounds, case)
 
 
-def compare_random(seed: int, hosts: str, folder: Path, rounds: int) -> Comparison:
-    """Compare the outcomes of the random program number ``seed``."""
+def write_random_program(seed: int, folder: Path) -> Program:
     source, bounds = generate_program(seed)
     file = folder / f"random_{seed}.py"
     file.write_text(source)
-    comparison = _run_on_server(file, bounds, hosts, folder, rounds)
-    _compare(comparison, file, bounds, RANDOM_PROPERTIES)
-    return comparison
+    return Program(file, bounds)
 
 
-def _run_on_server(
-    file: Path, bounds: dict[str, int], hosts: str, folder: Path, rounds: int, goal: str | None = None
-) -> Comparison:
-    """Start each client first in one round without faults, and then run rounds with faults."""
-    log, cancelled, comparison = folder / f"{file.stem}.log", threading.Event(), Comparison()
+def run_on_server(program: Program, hosts: str, folder: Path, rounds: int) -> Comparison:
+    """Start each client first in one round without faults, and then run rounds with faults.
+
+    The rounds of a fixed program end once its violation shows.
+    """
+    bounds, goal = program.bounds, program.case and program.case.violated
+    log, cancelled, comparison = folder / f"{program.file.stem}.log", threading.Event(), Comparison()
     timer = threading.Timer(TIME_LIMIT, cancelled.set)
     timer.start()
     try:
-        with RoundRunner(str(file), hosts, log, cancelled, bounds["clients"]) as runner:
+        with RoundRunner(str(program.file), hosts, log, cancelled, bounds["clients"]) as runner:
             for number in range(rounds):
                 faults = NO_FAULTS if number < bounds["clients"] else bounds
                 observed = runner.run_round(faults["losses"], faults["expiries"])
@@ -99,19 +102,24 @@ def _run_on_server(
     return comparison
 
 
+def run_in_checker(program: Program, comparison: Comparison) -> None:
+    """Add the checker's outcomes to the server's, and repeat each check without faults."""
+    if program.case:
+        # A check stops at its first violation, so each property needs its own.
+        selections = [(name,) if name else () for name in {program.case.violated, *comparison.observed}]
+    else:
+        selections = [RANDOM_PROPERTIES]
+    for properties in selections:
+        reachable, refusal = _check(program.file, program.bounds, properties)
+        comparison.reachable |= reachable
+        comparison.refusal = comparison.refusal or refusal
+        if not refusal and program.bounds != (unsound := program.bounds | NO_FAULTS):
+            without_faults, _ = _check(program.file, unsound, properties)
+            comparison.missed_without_faults |= (comparison.observed & reachable) - without_faults
+
+
 def _list_violated(observed: Round) -> list[str]:
     return observed.list_violated() + ["ExclusionAcrossExpiry"] * bool(observed.list_overlaps())
-
-
-def _compare(comparison: Comparison, file: Path, bounds: dict[str, int], properties: tuple[str, ...]) -> None:
-    """Add the results of a check, and of the same check without faults."""
-    reachable, refusal = _check(file, bounds, properties)
-    comparison.reachable |= reachable
-    comparison.refusal = comparison.refusal or refusal
-    if not refusal and bounds != (unsound := bounds | NO_FAULTS):
-        comparison.missed_without_faults |= (comparison.observed & reachable) - _check(
-            file, unsound, properties
-        )[0]
 
 
 def _check(file: Path, bounds: dict[str, int], properties: tuple[str, ...]) -> tuple[set[str], str]:
