@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import pickle
 import threading
+from random import Random
 from textwrap import dedent
 from typing import TYPE_CHECKING
 
@@ -10,6 +12,7 @@ import pytest
 
 from tests.implementation.servers import ServerProcess
 from zabcheck.testing.live.client_process import ClientReport, Section
+from zabcheck.testing.live.faults import FaultPlanner, Phase, Point
 from zabcheck.testing.live.rounds import Round, RoundRunner
 
 if TYPE_CHECKING:
@@ -59,7 +62,7 @@ VIOLATIONS = {
         def work(client, me):
             client.create("/" + me, ephemeral=True)
         def after(client, results):
-            assert not client.get_children("/")
+            return not client.get_children("/")
         """,
 }
 
@@ -114,19 +117,48 @@ def test_only_an_expiry_replaces_the_session(
 ) -> None:
     source = """
         import time
-        from contextlib import suppress
         def work(client, me):
-            states = []
-            client.add_listener(states.append)
-            with suppress(Exception):
-                client.exists("/")
-            while "CONNECTED" not in states:
-                time.sleep(0.01)
+            time.sleep(0.01)
+            client.retry(client.exists, "/")
         """
     program = write_program(tmp_path, source)
     with RoundRunner(program, server.hosts, tmp_path / "log", threading.Event(), clients=1) as runner:
+        runner.run_round()
         report = runner.run_round(**{fault: 1}).clients["c1"]
     assert (len(report.faults), len(report.open_until)) == (1, session_count)
+
+
+@pytest.mark.servers
+def test_losses_drop_both_a_request_and_its_response(server: ServerProcess, tmp_path: Path) -> None:
+    source = """
+        from kazoo.exceptions import ConnectionLoss
+        def work(client, me):
+            try:
+                client.create("/x")
+            except ConnectionLoss:
+                return bool(client.exists("/x"))
+        """
+    program = write_program(tmp_path, source)
+    with RoundRunner(program, server.hosts, tmp_path / "log", threading.Event(), clients=1) as runner:
+        runner.run_round()
+        reports = [runner.run_round(losses=1).clients["c1"] for _ in range(4)]
+    assert {report.faults[0].point: pickle.loads(report.result) for report in reports} == {  # noqa: S301 - our own
+        "before Create /x": None,
+        "that drops the request Create /x": False,
+        "that drops the response to Create /x": True,
+        "after Create /x": None,
+    }
+
+
+def test_planner_tries_sleeps_first_and_every_point_before_it_repeats_one() -> None:
+    planner = FaultPlanner(["c1", "c2"], Random(0))
+    points = [Point(phase, "", "program.py:1", 1) for phase in Phase]
+    planner.record(planner.plan(0, 1), "c1", points)
+    plans = [planner.plan(0, 1) for _ in points]
+    targets = [plan.faults["c1"][0].point for plan in plans]
+    assert set(targets) == set(points)
+    assert {point.phase for point in targets[:2]} == {Phase.SLEEP, Phase.EXCLUSIVE}
+    assert {plan.first for plan in plans} == {"c1"}
 
 
 @pytest.mark.parametrize(

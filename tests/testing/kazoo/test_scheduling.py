@@ -75,6 +75,15 @@ def expects_no_session_expired_error(client: Any, me: str) -> None:
         raise AssertionError from None
 
 
+def expects_retries_without_backoff_to_succeed(client: Any, me: str) -> None:
+    """Fail if kazoo rejects every attempt at once, as it does just after an expiry."""
+    for _ in range(5):
+        with suppress(KazooException):
+            client.exists("/x")
+            return
+    raise AssertionError
+
+
 def expects_same_session_inside_block(client: Any, me: str) -> None:
     session = client.client_id
     with exclusive("it"):
@@ -101,6 +110,7 @@ def expects_second_write_to_wait_for_first_response(client: Any, me: str) -> Non
         (expects_connection_after_response, "resets"),
         (expects_no_lost_state, "expiries"),
         (expects_no_session_expired_error, "expiries"),
+        (expects_retries_without_backoff_to_succeed, "expiries"),
         (expects_same_session_inside_block, "expiries"),
         (expects_prompt_response, "request_timeouts"),
         (expects_second_write_to_wait_for_first_response, "expiries"),
@@ -420,6 +430,11 @@ def test_after_waits_for_threads_and_may_sleep() -> None:
         assert client.exists("/x")
 
     assert check(work, after=after).verdict == "holds"
+
+
+@pytest.mark.parametrize(("value", "outcome"), [(False, "AsExpected"), (True, "holds"), (0, "holds")])
+def test_after_fails_if_it_returns_false(value: Any, outcome: str) -> None:
+    assert get_outcome(check(reads_own_ephemeral_node, after=lambda client, results: value)) == outcome
 
 
 def make_holder(get_token: Any) -> Any:

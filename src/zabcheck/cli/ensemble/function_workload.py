@@ -177,9 +177,8 @@ def _describe_violations(observed: Round) -> Iterator[str]:
         elif name == "NoFailure":
             reasons = [f"{c} raised {each.error}" for c, each in clients if each.ending is Ending.FAILED]
         elif name == "AsExpected" and after:
-            reasons = [
-                f"after() raised {after.error}" if after.ending else f"after() blocks at {after.where}"
-            ]
+            failure = f"raised {after.error}" if after.error else "returned False"
+            reasons = [f"after() {failure}" if after.ending else f"after() blocks at {after.where}"]
         else:
             reasons = [f"{c} waits forever at {each.where}" for c, each in clients if not each.ending]
         yield f"{name}: {'; '.join(reasons)}"

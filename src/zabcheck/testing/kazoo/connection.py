@@ -12,6 +12,7 @@ from base64 import b64encode
 from collections import defaultdict
 from contextlib import contextmanager
 from hashlib import sha1
+from traceback import walk_stack
 from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
@@ -67,6 +68,9 @@ EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 
 # ensure_path() sends this request and only tests the reply for truth, so it is answered without a model step.
 ROOT_EXISTS = wire.Exists("/", None)
+
+# After an expiry, kazoo fails requests at once until it starts to connect again. `reject_queued` fails one more.
+MAX_REJECTIONS = 4
 
 ONE_CLIENT_REMEDY = (
     "use one KazooClient at a time: stop() one before you start the next, and check each as a client"
@@ -154,6 +158,7 @@ class ModelConnection(StateHashable):
         # True from when a disconnected client leaves its session open until the model reports that session as expired.
         self.has_abandoned_session = False
         self._is_expired = self._has_given_up = False
+        self._rejections = 0
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
         self._is_online = True
@@ -164,7 +169,13 @@ class ModelConnection(StateHashable):
 
     def list_state(self) -> list[Any]:
         unsent = [(request, pending) for request, _, _, pending in self._unsent]
-        session = [self._session, self._is_online, self._is_expired, self.has_abandoned_session]
+        session = [
+            self._session,
+            self._is_online,
+            self._is_expired,
+            self._rejections,
+            self.has_abandoned_session,
+        ]
         return [self.client, self.requests, unsent, *session, self._may_own_ephemerals, self._has_given_up]
 
     def attach(self, client: KazooClient) -> None:
@@ -236,6 +247,9 @@ class ModelConnection(StateHashable):
                 "a KazooClient is used after another was started, but a client of the model has one session",
                 ONE_CLIENT_REMEDY,
             )
+        elif not is_close and self._choose_rejection():
+            self._rejections += 1
+            result.set_exception(exceptions.SessionExpiredError())
         elif isinstance(request, wire.Exists) and request == ROOT_EXISTS and _is_ensuring_path():
             result.set(build_stat(Node("")))
         else:
@@ -245,6 +259,17 @@ class ModelConnection(StateHashable):
             self._reply_converters.append(reply)
             self.submissions.append(self._scheduler.record_submission())
             client._pending.append((request, result, 0))
+
+    def _choose_rejection(self) -> bool:
+        """Let the checker choose whether a new request fails at once, because the session has just expired."""
+        if not self._is_expired or self.requests or self._rejections == MAX_REJECTIONS:
+            return False
+        # KazooRetry backs off for about as long as kazoo rejects requests, and each attempt would be a new state.
+        if any(frame.f_code.co_qualname == "KazooRetry.__call__" for frame, _ in walk_stack(sys._getframe())):
+            return False
+        return bool(
+            self._scheduler.choose(("", "fails at once with SessionExpiredError"), "its next request")
+        )
 
     def _translate(self, request: Any) -> Translation:
         client = self.client
@@ -345,7 +370,7 @@ class ModelConnection(StateHashable):
 
     def reconnect(self) -> None:
         """Connect again, in a new session if the old one has expired, and submit the unsent requests."""
-        self._is_online, self._is_expired = True, False
+        self._is_online, self._is_expired, self._rejections = True, False, 0
         if self.client._state == KeeperState.CLOSED:
             return
         while self._unsent:

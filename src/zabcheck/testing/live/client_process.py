@@ -205,6 +205,8 @@ class _ClientProcess:
             self._end(Ending.GAVE_UP, type(cause).__name__)
             return
         self._finish()
+        if plan.role == "after" and value is False:
+            self._end(Ending.FAILED)
         try:
             result = pickle.dumps(value if plan.role == "work" else None)
         except Exception:  # noqa: BLE001 - pickling can raise any exception

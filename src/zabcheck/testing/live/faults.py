@@ -98,11 +98,16 @@ class FaultPlanner:
         self._random = random
         # By client and point: the values of `RoundPlan.first` with which the point was reached.
         self._starts: dict[tuple[str, Point], list[str | None]] = {}
+        # The points of rounds with a loss or expiry. Those in error handlers can only get a second fault.
+        self._late_targets: dict[tuple[str, Point], None] = {}
         self._attempts: Counter[tuple[FaultKind, str, Point]] = Counter()
         self._fault_free_rounds = 0
 
     def record(self, plan: RoundPlan, client: str, points: Iterable[Point]) -> None:
         """Record the points that a client reached in a round."""
+        if any(fault.kind is not FaultKind.PAUSE for own in plan.faults.values() for fault in own):
+            self._late_targets.update(dict.fromkeys((client, point) for point in points))
+            return
         for point in points:
             starts = self._starts.setdefault((client, point), [])
             if plan.first not in starts:
@@ -128,7 +133,7 @@ class FaultPlanner:
         else:
             faults = {client: (self._draw_fault(kind, point, yields=not is_repeat),)}
         for kind in others:
-            client, point = random.choice(targets)
+            client, point = random.choice([*targets, *self._late_targets])
             faults[client] = (*faults.get(client, ()), self._draw_fault(kind, point))
         return RoundPlan(first, faults)
 
