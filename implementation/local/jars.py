@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import zlib
 from typing import TYPE_CHECKING
@@ -22,7 +23,7 @@ SERVER_DIRECTORIES = (".", "lib", "target", "zookeeper-server/target")
 
 def find_server_jar(jar_dir: Path) -> Path:
     """Return the jar that contains the server; raise `UsageError` unless there is exactly one."""
-    if not jar_dir.is_dir():
+    if not os.path.isdir(jar_dir):  # noqa: PTH112 - never raises
         raise UsageError(
             f"{jar_dir} is not a directory",
             hint="pass the directory with the jar files of a ZooKeeper release",

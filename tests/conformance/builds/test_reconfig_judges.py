@@ -21,12 +21,12 @@ REFUSAL = "java.lang.RuntimeException: My id 1 not in the peer list"
 
 
 class FakeInspection:
-    """Three servers. ``roles`` has one entry per phase; a restart or the end of a partition starts the next phase."""
+    """``roles`` has one entry per phase; a restart or the end of a partition starts the next phase."""
 
-    sids = (1, 2, 3)
     require_all_serving = Inspection.require_all_serving
 
-    def __init__(self, *roles, down=(), new=(), log="", acknowledged=(), can_start=True):
+    def __init__(self, *roles, sids=(1, 2, 3), down=(), new=(), log="", acknowledged=(), can_start=True):
+        self.sids = sids
         self.phases, self.new, self.log, self.can_start = list(roles), new, log, can_start
         self.clients = SimpleNamespace(
             written=["/write-1"], acknowledged=acknowledged, create=lambda *_: None
@@ -69,18 +69,23 @@ class FakeInspection:
         ("two-leaders", FakeInspection({3: "leader"}, {}, new=[3]), UNDECIDED),
         ("two-leaders", FakeInspection({3: "leader"}, ALL, new=[3], down=[2]), UNDECIDED),
         ("two-leaders", FakeInspection({}), UNDECIDED),
-        ("removed-leader", FakeInspection({}, {}, down=[1], can_start=False, log=REFUSAL), REPRODUCED),
         (
             "removed-leader",
-            FakeInspection({}, WITHOUT_1, down=[1], can_start=False, log=REFUSAL),
+            FakeInspection({}, {}, down=[1], sids=(1, 3), can_start=False, log=REFUSAL),
+            REPRODUCED,
+        ),
+        (
+            "removed-leader",
+            FakeInspection({}, {3: "leader"}, down=[1], sids=(1, 3), can_start=False, log=REFUSAL),
             NOT_REPRODUCED,
         ),
         (
             "removed-leader",
-            FakeInspection({}, {}, down=[1], can_start=False, log="OutOfMemoryError"),
+            FakeInspection({}, {}, down=[1], sids=(1, 3), can_start=False, log="OutOfMemoryError"),
             UNDECIDED,
         ),
-        ("removed-leader", FakeInspection({}, {}, down=[1]), UNDECIDED),
+        ("removed-leader", FakeInspection({}, {}, down=[1], sids=(1, 3)), UNDECIDED),
+        ("removed-leader", FakeInspection({}, {1: "leader"}, down=[1], sids=(1, 3)), UNDECIDED),
         ("early-activation", FakeInspection(ALL, new=[2]), REPRODUCED),
         ("early-activation", FakeInspection(ALL), NOT_REPRODUCED),
         ("early-activation", FakeInspection(WITHOUT_1), UNDECIDED),

@@ -48,16 +48,19 @@ def judge_two_leaders(inspection: Inspection) -> Judgement:
 def judge_removed_leader(inspection: Inspection) -> Judgement:
     """Reproduced if the removed leader refuses to start, and the remaining server cannot serve without it."""
     removed = _get_crashed(inspection)
+    (survivor,) = inspection.ensemble.servers
     inspection.release()
     has_started = inspection.restart(removed)
-    if _wait_until(inspection, lambda: _list_leaders(inspection)):
-        return Judgement(Outcome.NOT_REPRODUCED, (_write_barrier(inspection),))
-    running = tuple(inspection.ensemble.servers)
+    # On a fixed build, the removed server may lead for a moment, to commit the change.
+    if _wait_until(inspection, lambda: survivor in _list_leaders(inspection)):
+        return Judgement(Outcome.NOT_REPRODUCED, (_write_barrier(inspection, survivor),))
     error = NOT_A_MEMBER.search(inspection.read_log(removed))
-    if has_started or not error or not running:
-        raise ServerError("no leader was elected, but not because the removed server refused to start")
+    if has_started or not error or survivor not in inspection.ensemble.servers:
+        raise ServerError(
+            f"server {survivor} does not lead, but not because server {removed} refuses to start"
+        )
     refusal = Evidence(EvidenceKind.CANNOT_START, (removed,), text=error[0])
-    return Judgement(Outcome.REPRODUCED, (refusal, Evidence(EvidenceKind.NOT_SERVING, running)))
+    return Judgement(Outcome.REPRODUCED, (refusal, Evidence(EvidenceKind.NOT_SERVING, (survivor,))))
 
 
 def judge_early_activation(inspection: Inspection) -> Judgement:
@@ -102,7 +105,7 @@ def judge_stalled_writes(inspection: Inspection) -> Judgement:
     # A fix may commit the write, or end the epoch.
     if _wait_until(inspection, lambda: clients.acknowledged or _read_epoch(inspection, leader) != epoch):
         _require_serving(inspection, (leader,))
-        return Judgement(Outcome.NOT_REPRODUCED, (_write_barrier(inspection),))
+        return Judgement(Outcome.NOT_REPRODUCED, (_write_barrier(inspection, leader),))
     unanswered = Evidence(EvidenceKind.LEADER_STALLED, (_get_leader(inspection),), clients.written[-1])
     return Judgement(Outcome.REPRODUCED, (*_describe_configurations({leader: current}), unanswered))
 
@@ -113,7 +116,7 @@ def judge_stranded_server(inspection: Inspection) -> Judgement:
     inspection.release()
     if not inspection.settle():
         raise ServerError("the running servers did not settle after the schedule")
-    written = _write_barrier(inspection)
+    written = _write_barrier(inspection, _get_leader(inspection))
     if not inspection.restart(stranded):
         raise ServerError(f"server {stranded} did not restart")
     if _wait_until(inspection, lambda: stranded in inspection.get_roles()):
@@ -165,9 +168,7 @@ def _require_changed(inspection: Inspection, leader: int) -> Configuration:
     return configuration
 
 
-def _write_barrier(inspection: Inspection) -> Evidence:
-    """Create `BARRIER` through the only leader."""
-    leader = _get_leader(inspection)
+def _write_barrier(inspection: Inspection, leader: int) -> Evidence:
     inspection.clients.create(leader, BARRIER)
     return Evidence(EvidenceKind.LEADER_ACKNOWLEDGED, (leader,), BARRIER)
 
