@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.config.dynamic_files import find_former_server
 from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import ANY_HOST
 from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY, check_settings, parse_purge_interval
@@ -98,6 +99,8 @@ class ServerConfiguration:
     snapshot_size_factor: float
     # None for a standalone server (QuorumPeerConfig.isDistributed).
     ensemble: EnsembleConfig | None
+    # This server's ``server.N`` entry. For a server that a reconfig removed, the last one that it had.
+    own_server: QuorumServer | None = None
 
 
 def read_configuration(path: Path) -> ServerConfiguration:
@@ -117,14 +120,13 @@ def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> Serv
     log_dir = (settings.get_path("dataLogDir") or data_dir) / VERSION_DIR
     purge = properties.get(PURGE_INTERVAL_KEY)
     ensemble = _parse_ensemble_if_present(path, properties)
+    own_server = _find_own_server(path, ensemble, data_dir)
     return ServerConfiguration(
         settings=settings,
         snap_dir=snap_dir,
         log_dir=log_dir,
         tick_ms=tick_ms,
-        clients=_parse_client_settings(
-            settings, _find_own_server(ensemble, data_dir), tick_ms, snap_dir, log_dir
-        ),
+        clients=_parse_client_settings(settings, own_server, tick_ms, snap_dir, log_dir),
         snap_count=max(2, settings.get_int("snapCount", 100_000)),
         prealloc_size=settings.get_int("preAllocSize", DEFAULT_PREALLOC_SIZE // 1024) * 1024,
         snap_retain_count=max(3, settings.get_int("autopurge.snapRetainCount", 3))
@@ -132,14 +134,17 @@ def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> Serv
         else None,
         snapshot_size_factor=settings.get_ratio("snapshotSizeFactor", SNAPSHOT_SIZE_FACTOR),
         ensemble=None if ensemble is None or _is_standalone(ensemble, properties) else ensemble,
+        own_server=own_server,
     )
 
 
-def _find_own_server(ensemble: EnsembleConfig | None, data_dir: Path) -> QuorumServer | None:
+def _find_own_server(path: Path, ensemble: EnsembleConfig | None, data_dir: Path) -> QuorumServer | None:
     """Return the ``server.N`` entry that matches the ``myid`` file in ``data_dir``, if any."""
     sid = epoch_files.read_long_if_exists(data_dir / epoch_files.MYID) if ensemble else None
-    servers = (*ensemble.voters, *ensemble.observers) if ensemble else ()
-    return next((server for server in servers if server.sid == sid), None)
+    if ensemble is None or sid is None:
+        return None
+    is_dynamic = len(ensemble.files) > 1
+    return ensemble.find_server(sid) or (find_former_server(path, sid) if is_dynamic else None)
 
 
 def _parse_client_settings(

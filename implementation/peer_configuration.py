@@ -68,27 +68,28 @@ def build_peer_configuration(
         raise ServerError(
             f"{myid_path} does not exist", hint="create the file with this server's id as its content"
         )
-    if sid not in ensemble.endpoints:
-        raise ServerError(
-            f"{settings.path}: myid is {sid}, but there is no server.{sid} line",
-            hint=f"add that line, or correct {myid_path}",
-        )
     scope = build_recorded_ensemble(
         frozenset(s.sid for s in ensemble.voters),
-        frozenset(s.sid for s in ensemble.observers),
+        frozenset({sid, *ensemble.endpoints}) - ensemble.quorums.voters,
         ensemble.quorums,
         release,
     )
     for bug in bugs:
         scope = model.variants[bug].apply(scope)
     reconfig_enabled = settings.get_string("reconfigEnabled").lower() == "true"
+    may_be_removed = reconfig_enabled and scope.switches.restarts_when_removed
+    if configuration.own_server is None or not (sid in ensemble.endpoints or may_be_removed):
+        raise ServerError(
+            f"{settings.path}: myid is {sid}, but there is no server.{sid} line",
+            hint=f"add that line, or correct {myid_path}",
+        )
     return PeerConfiguration(
         sid=sid,
         snap_dir=configuration.snap_dir,
         log_dir=configuration.log_dir,
         members=replace(scope, reconfigurations=UNBOUNDED) if reconfig_enabled else scope,
         static_config_path=settings.path if reconfig_enabled else None,
-        endpoints=ensemble.endpoints,
+        endpoints={sid: configuration.own_server.addresses[0]} | ensemble.endpoints,
         config_text=format_ensemble(ensemble),
         tick_seconds=configuration.tick_ms / 1000,
         init_limit=settings.get_required_int("initLimit", hint),

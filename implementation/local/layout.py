@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.config import server_line, zoo_cfg
+from zabcheck.formats.config.dynamic_files import find_former_server
 from zabcheck.formats.config.ensemble import PeerAddress, QuorumServer
 from zabcheck.formats.config.java_properties import load_properties, parse_properties
 from zabcheck.formats.disk import epoch_files
@@ -236,11 +237,12 @@ class EnsembleLayout:
         }
 
     def get_own_address(self, sid: int) -> PeerAddress:
-        """Return the address on which server ``sid`` listens; raise `ServerError` if its configuration has none."""
-        own = zoo_cfg.read_ensemble(self.home(sid) / "zoo.cfg").endpoints.get(sid)
+        """Return the address on which server ``sid`` listens; raise `ServerError` if it never had one."""
+        path = self.home(sid) / "zoo.cfg"
+        own = zoo_cfg.read_ensemble(path).find_server(sid) or find_former_server(path, sid)
         if own is None:
             raise ServerError(f"server {sid} is not a member of the ensemble in its own configuration")
-        return own
+        return own.addresses[0]
 
     def require_ports(self, sid: int) -> None:
         """Raise `ServerError` if server ``sid`` has no address or one of its ports is in use."""

@@ -19,6 +19,7 @@ from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.quorum.histories import FileBackedHistory
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.zookeeper.state.log import Stored
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -46,12 +47,14 @@ def txn(counter: int) -> Txn:
     return Txn(Zxid(1, counter), entry)
 
 
-def make_disk_history(folder: Path, machine: TinyStateMachine, factor: float = 0.33) -> FileBackedHistory:
+def make_disk_history(
+    folder: Path, machine: TinyStateMachine, factor: float = 0.33, **settings
+) -> FileBackedHistory:
     data = folder / "version-2"
     data.mkdir()
     endpoints = {1: PeerAddress("127.0.0.1", 1, 2)}
     storage = Storage(
-        PeerConfiguration(1, data, data, ensemble(1), endpoints, snapshot_size_factor=factor),
+        PeerConfiguration(1, data, data, ensemble(1), endpoints, snapshot_size_factor=factor, **settings),
         uses_epoch_marker=True,
     )
     return FileBackedHistory(storage, machine, 100, lambda _: None)
@@ -90,6 +93,16 @@ def test_truncate_waits_for_background_snapshot_and_deletes_it(tmp_path: Path) -
     disk.truncate(Zxid(1, 1))
     assert list_snapshots(disk.storage.snap_dir) == []
     assert not disk.has(Zxid(1, 2))
+    disk.thread.close()
+
+
+def test_snapshot_of_a_snap_replaces_later_ones_despite_autopurge(tmp_path: Path) -> None:
+    disk = make_disk_history(tmp_path, TinyStateMachine(), snap_retain_count=3)
+    for counter in (4, 5, 6):
+        disk.take_snapshot(Stored(zxid=Zxid(1, counter)))
+    assert disk.get_snapshot_zxid() == Zxid(1, 6)
+    disk.replace_snapshot(Stored(zxid=Zxid(1, 2)))
+    assert [zxid for zxid, _ in list_snapshots(disk.storage.snap_dir)] == [0x100000002]
     disk.thread.close()
 
 

@@ -51,6 +51,7 @@ FROM_LEADER: list[QuorumMessage] = [
 FROM_LEARNER: list[QuorumMessage] = [
     messages.AckEpoch(2, Zxid(3, 7)),
     messages.AckEpoch(None, Zxid(3, 7)),
+    messages.AckEpoch(2, Zxid(3, 7), snapshot=Zxid(3, 5)),
     messages.Ack(Zxid(3, 7)),
     Ping(Zxid(3, 7), ((-3, 4000), (9, 5000))),
     Ping(Zxid(3, 7), ()),

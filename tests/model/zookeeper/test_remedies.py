@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from zabcheck import validate
 from zabcheck.checker import Options, check
+from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.protocol import leader
 from zabcheck.model.zookeeper.state.server import Phase
@@ -21,7 +24,7 @@ class Run:
 
     def __init__(self, *variants: str, **bounds) -> None:
         self.stepper = Stepper(model, Scope(release="fixed", **bounds), variants=variants)
-        self.state = self.stepper.initial[0]
+        self.path, self.states = [], [self.stepper.initial[0]]
 
     def take(self, *steps: str) -> None:
         for step in steps:
@@ -41,13 +44,15 @@ class Run:
     def _advance(self, instances) -> bool:
         """Take the first enabled instance, if any, with its last choice: SNAP rather than the txn log."""
         for instance in instances:
-            if successors := list(self.stepper.evaluator.successors(self.state, instance)):
-                self.state = successors[-1][1]
+            if successors := list(self.stepper.evaluator.successors(self.states[-1], instance)):
+                choices, state = successors[-1]
+                self.path.append(PathStep(instance, choices))
+                self.states.append(state)
                 return True
         return False
 
     def get_server(self, sid: int):
-        return self.stepper.evaluator.load_proxy(self.state).servers[sid]
+        return self.stepper.evaluator.load_proxy(self.states[-1]).servers[sid]
 
     def list_zxids(self, sid: int) -> tuple[list[str], list[str]]:
         """Return the zxids in a server's tree and on its disk."""
@@ -80,6 +85,13 @@ def run_trunc_below_snapshot(*variants: str) -> Run:
 
 def test_snap_replaces_a_snapshot_that_has_a_discarded_write() -> None:
     assert run_trunc_below_snapshot().list_zxids(4) == (["1.1", "2.1"], ["1.1", "2.1"])
+
+
+def test_reference_servers_replace_the_snapshot_in_their_files(tmp_path) -> None:
+    run = run_trunc_below_snapshot()
+    replayed = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
+    assert (replayed.difference, replayed.agrees, replayed.steps) == ("", True, len(run.path))
+    assert validate(tmp_path).verdict == "conforms"
 
 
 def test_trunc_leaves_a_discarded_write_in_the_snapshot() -> None:

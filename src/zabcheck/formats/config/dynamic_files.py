@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
+from zabcheck.formats import java_compat
 from zabcheck.formats.config import zoo_cfg
 from zabcheck.formats.config.config_string import (
     decode_configuration,
@@ -22,6 +23,7 @@ from zabcheck.formats.zxids import pack_zxid
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from zabcheck.formats.config.ensemble import QuorumServer
     from zabcheck.model.configuration import Configuration
 
 NEXT_SUFFIX = ".dynamic.next"
@@ -43,6 +45,20 @@ def read_configurations(static_path: Path) -> tuple[Configuration, Configuration
         return committed, decode_configuration(path.read_text(encoding="latin-1"))
     except DecodeError as error:
         raise UsageError(f"{path}: {error}") from error
+
+
+def find_former_server(static_path: Path, sid: int) -> QuorumServer | None:
+    """Return the entry of server ``sid`` in the latest committed configuration that has one."""
+    paths = {
+        version: path
+        for path in static_path.parent.iterdir()
+        if path.stem == f"{static_path.name}.dynamic"
+        if (version := java_compat.parse_int(path.suffix[1:], base=16))
+    }
+    for version in sorted(paths, reverse=True):
+        if server := zoo_cfg.read_ensemble(paths[version]).find_server(sid):
+            return server
+    return None
 
 
 def render_committed_files(

@@ -49,6 +49,10 @@ class EnsembleConfig:
     # Whether ``oraclePath`` is set.
     has_oracle: bool = False
 
+    def find_server(self, sid: int) -> QuorumServer | None:
+        """Return the voter or observer with this id, if there is one."""
+        return next((server for server in (*self.voters, *self.observers) if server.sid == sid), None)
+
     @property
     def endpoints(self) -> dict[int, PeerAddress]:
         """The first address of each server, by server id."""

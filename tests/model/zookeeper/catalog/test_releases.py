@@ -76,25 +76,27 @@ def test_bug_is_named_when_another_property_fails_first(release: str, bug: str) 
     assert [known_bug.name for known_bug in result.known_bugs] == [bug]
 
 
-# Fixes trunc-of-committed, which every release has.
-FIX_TRUNC_OF_COMMITTED = (("spares_committed", True),)
+# Fixes trunc-of-committed and ZOOKEEPER-2354, the two open bugs that show in the default bounds.
+FIX_DEFAULT_BOUNDS_BUGS = (("spares_committed", True), ("epoch_marker", True))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.9.4", "master", "fixed"])
-def test_later_releases_have_one_bug_left_in_the_default_bounds(release: str) -> None:
-    assert check_release(release, SAFETY, changed=FIX_TRUNC_OF_COMMITTED).verdict == "holds"
+def test_later_releases_have_two_bugs_left_in_the_default_bounds(release: str) -> None:
+    assert check_release(release, SAFETY, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "holds"
     result = check_release(release, SAFETY)
     assert result.verdict == ("holds" if release == "fixed" else "violated")
     assert release == "fixed" or result.counterexample.property == "CommittedLogDurability"
+    known_bugs = check_release(release, ("EpochFiles",)).known_bugs
+    assert [bug.name for bug in known_bugs] == ([] if release == "fixed" else ["ZOOKEEPER-2354"])
 
 
 @pytest.mark.slow
 def test_two_crashes_expose_only_open_bugs_in_3_9_4() -> None:
     open_bug = model.variants["ZOOKEEPER-5094"].caught_by
     others = tuple(name for name in SAFETY if name not in open_bug)
-    assert check_release("3.9.4", others, crashes=2, changed=FIX_TRUNC_OF_COMMITTED).verdict == "holds"
-    assert check_release("3.9.4", open_bug, crashes=2, changed=FIX_TRUNC_OF_COMMITTED).verdict == "violated"
+    assert check_release("3.9.4", others, crashes=2, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "holds"
+    assert check_release("3.9.4", open_bug, crashes=2, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "violated"
     assert check_release("fixed", SAFETY, crashes=2).verdict == "holds"
 
 
@@ -128,9 +130,9 @@ def test_old_release_violates_the_property_of_its_bug(release: str, prop: str) -
         (
             "EpochFiles",
             {"window": 1},
-            ("3.4.4", "3.5.8", "3.6.0", "3.7.0"),
-            ("3.4.6", "3.5.10", "3.7.1"),
-        ),  # 1653
+            ("3.4.4", "3.5.10", "3.7.1", "3.9.5"),
+            ("3.4.6", "fixed"),
+        ),  # 1653, 2354
     ],
 )
 def test_bug_disappears_in_the_releases_that_fix_it(
