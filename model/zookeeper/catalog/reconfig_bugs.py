@@ -57,7 +57,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "crashes": 0},
         caught_by=("ConfigurationCommitted",),
         source="Leader.getQuorumVerifierBytes, Learner.syncWithLeader",
-        reproduced_on=("3.9.5",),
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
     Bug(
         name="reconfig-not-activated",
@@ -71,7 +71,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"transactions": 1, "change": "remove", "crashes": 0},
         caught_by=("ConfigurationCurrent",),
         source="Learner.syncWithLeader",
-        reproduced_on=("3.9.5",),
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
     Bug(
         name="reconfig-stalls-writes",
@@ -86,7 +86,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"transactions": 1, "change": "role", "servers": 2},
         caught_by=("Progress",),
         source="Leader.propose, Leader.tryToCommit",
-        reproduced_on=("3.9.5",),
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
     Bug(
         name="reconfig-strands-server",
@@ -100,7 +100,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "epochs": 5},
         caught_by=("Join",),
         source="FastLeaderElection.getVoteTracker",
-        reproduced_on=("3.9.5",),
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
     Bug(
         name="reconfig-leader-removed",
@@ -115,6 +115,6 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "servers": 2},
         caught_by=("ChangeEnds",),
         source="QuorumPeer.start",
-        reproduced_on=("3.9.5",),
+        reproduced_on=("3.8.0", "3.9.5"),
     ),
 )

@@ -285,11 +285,15 @@ def _may_replace_trunc(me: Server) -> bool:
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
-    """Handle UPTODATE: activate its configuration or that of NEWLEADER, and schedule the steps that start serving."""
+    """Handle UPTODATE: activate the configuration from NEWLEADER, and schedule the steps that start serving.
+
+    If UPTODATE shows that this configuration is still pending, the learner activates the committed one instead.
+    """
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership and (announced := me.membership.announced):
         me.membership.announced = None
-        if activate_configuration(me, packet.configuration or announced, None):
+        is_pending = packet.configuration is not None and packet.configuration.version < announced.version
+        if activate_configuration(me, packet.configuration if is_pending else announced, None):
             leave_leader(me, out)
             return
     me.steps = UPTODATE_STEPS
