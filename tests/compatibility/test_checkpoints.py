@@ -31,7 +31,6 @@ def unpack(name, folder):
     [
         ("a4ecc25-zab", "zab", TWO_SERVERS, {}),
         ("a4ecc25-zab-symmetry", "zab", TWO_SERVERS, {"symmetry": True, "liveness": False}),
-        ("a4ecc25-zookeeper", "zookeeper", {"servers": 2, "release": "fixed"}, {}),
         ("a4ecc25-user-model", TWO_PHASE_COMMIT, {}, {"store": "exact"}),
         ("0.2.0-zab", "zab", TWO_SERVERS, {}),
     ],
@@ -90,6 +89,15 @@ def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypat
     assert (tmp_path / "search.old").read_bytes() == b"taken"
     assert (tmp_path / "search.old1").read_bytes() == original
     assert native(model, TWO_SERVERS, resume=path).distinct_states == 677
+
+
+def test_a_checkpoint_of_zookeeper_version_1_is_explained_kept_and_recomputed(tmp_path):
+    path, model = unpack("a4ecc25-zookeeper", tmp_path), load_model("zookeeper")
+    original, scope = path.read_bytes(), {"servers": 2, "release": "fixed"}
+    result = native(model, scope, resume=path, checkpoint=path)
+    assert f"version 1 to {model.version}" in result.notes[0]
+    assert (tmp_path / "search.old").read_bytes() == original
+    assert facts(result) == facts(native(model, scope))
 
 
 @pytest.mark.slow
