@@ -70,8 +70,7 @@ def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
 
 def deliver_silently(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
     """Deliver and return the next packet on a link, without narration. Not enabled unless its class is ``kind``."""
-    if kind in QUEUED_SYNC_PACKETS:
-        require(state.links[receiver][sender].next_is(kind))
+    if kind in QUEUED_SYNC_PACKETS and state.links[receiver][sender].next_is(kind):
         require(state.servers[sender].handlers[receiver].stage is not Stage.SYNCED)
     packet = state.links[receiver][sender].take(kind)
     state.act(receiver, lambda me, out: handle_packet(me, sender, packet, out))
