@@ -94,9 +94,9 @@ def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypat
 def test_a_checkpoint_of_zookeeper_version_1_is_explained_kept_and_recomputed(tmp_path):
     path, model = unpack("a4ecc25-zookeeper", tmp_path), load_model("zookeeper")
     original, scope = path.read_bytes(), {"servers": 2, "release": "fixed"}
-    result = check(model, scope, Options(resume=path, checkpoint=path))
+    result = check(model, scope, Options(resume=path))
     assert f"version 1 to {model.version}" in result.notes[0]
-    assert (tmp_path / "search.old").read_bytes() == original
+    assert path.read_bytes() == original
     assert (result.verdict, result.states_by_depth) == ("holds", native(model, scope).states_by_depth)
 
 
