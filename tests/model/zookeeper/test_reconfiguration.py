@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, check
+from zabcheck.cli.main import main
 from zabcheck.model.configuration import CHANGE_KINDS
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Defect
@@ -47,3 +48,13 @@ def test_both_engines_agree() -> None:
 def test_bounds_of_a_defect_pass_without_the_defect(row: Defect) -> None:
     result = check(model, {"release": "fixed", **row.needs}, Options(row.caught_by, workers=2))
     assert result.verdict == "holds"
+
+
+def test_a_search_over_all_changes_suggests_one_search_per_kind(capsys: pytest.CaptureFixture[str]) -> None:
+    large = ["check", "zookeeper", "--release", "fixed", "--reconfigurations", "1", "--max-depth", "1"]
+    assert main(large) == 3
+    (command,) = (line.split() for line in capsys.readouterr().err.splitlines() if line.endswith("KIND"))
+    assert main([*command[1:-1], "remove", "--servers", "2"]) == 0
+    assert "KIND" not in capsys.readouterr().err
+    assert main([*large, "--quiet"]) == 3
+    assert capsys.readouterr().err == ""

@@ -41,6 +41,9 @@ A numeric bound also accepts a range or list, such as --servers 2..4 or
 Exit codes: 0 all properties hold, 1 violation, 2 usage or input error,
             3 inconclusive (limit reached or interrupted)"""
 
+# The bounds that docs/guides/reconfiguration.md measures.
+SMALL_RECONFIG_OPTIONS = "--reconfigurations 1 --transactions 0 --grain coarse --discovery coarse"
+
 
 def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck check``, without the model's scope options."""
@@ -97,6 +100,8 @@ def _run_search(arguments: Sequence[str]) -> int:
             "--write-test cannot write to standard output",
             hint="give a file name; paths in the test are relative to that file",
         )
+    if not args.quiet:
+        _suggest_smaller_search(query)
     result = search_and_report(args, query)
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
@@ -110,6 +115,21 @@ def _run_search(arguments: Sequence[str]) -> int:
         resume = shlex.join(["--resume", args.checkpoint])
         print_stderr(f"zabcheck: note: to continue the search, repeat the command with `{resume}`")
     return status
+
+
+def _suggest_smaller_search(query: Query) -> None:
+    """Suggest one search per kind of change before a search of the `zookeeper` model over all kinds at once."""
+    scope = query.varied_scope
+    if query.model.name != "zookeeper" or getattr(scope, "change", "") != "any" or not scope.reconfigurations:
+        return
+    from zabcheck.model.configuration import CHANGE_KINDS
+
+    command = f"zabcheck check zookeeper --release {scope.release} {SMALL_RECONFIG_OPTIONS} --change KIND"
+    print_stderr(
+        "zabcheck: note: a search over all kinds of membership change is very large. To check one change of each kind "
+        f"in a few minutes, run this command with KIND set to each of {', '.join(CHANGE_KINDS)}:"
+    )
+    print_stderr(f"  {command}")
 
 
 def _write_regression_test(

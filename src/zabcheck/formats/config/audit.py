@@ -14,7 +14,6 @@ from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import ANY_HOST
 from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY
 from zabcheck.formats.config.zoo_cfg import load_checked_properties, parse_ensemble
-from zabcheck.model.formatting import join_with_and
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -77,7 +76,7 @@ def _describe_duplicate_addresses(servers: Iterable[QuorumServer]) -> Iterator[s
     for (host, port), users in uses.items():
         if len(users) > 1:
             address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-            yield f"duplicate address {address} is {join_with_and(users)}; only one of them can listen there"
+            yield f"duplicate address {address} is {' and '.join(users)}; only one of them can listen there"
 
 
 def _list_listening_addresses(server: QuorumServer) -> Iterator[tuple[str, int, str]]:
