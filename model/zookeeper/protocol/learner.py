@@ -42,6 +42,7 @@ from zabcheck.model.zookeeper.state.messages import (
 from zabcheck.model.zookeeper.state.server import Phase, SyncMode
 
 if TYPE_CHECKING:
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
@@ -285,19 +286,32 @@ def _may_replace_trunc(me: Server) -> bool:
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
-    """Handle UPTODATE: activate the configuration from NEWLEADER, and schedule the steps that start serving.
-
-    If UPTODATE shows that this configuration is still pending, the learner activates the committed one instead.
-    """
+    """Handle UPTODATE: activate the configuration from NEWLEADER, and schedule the steps that start serving."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership and (announced := me.membership.announced):
         me.membership.announced = None
-        is_pending = packet.configuration is not None and packet.configuration.version < announced.version
-        if activate_configuration(me, packet.configuration if is_pending else announced, None):
+        if activate_configuration(me, _select_configuration(me, announced, packet.configuration), None):
             leave_leader(me, out)
             return
     me.steps = UPTODATE_STEPS
     skip_noop_steps(me)
+
+
+def _select_configuration(
+    me: Server, announced: Configuration, committed: Configuration | None
+) -> Configuration | None:
+    """Return the configuration to activate: the one from NEWLEADER or, if that is pending, the one from UPTODATE."""
+    if committed is not None:
+        return committed if committed.version < announced.version else announced
+    # Apache's leaders send none, so a reference server that follows one can only skip a pending configuration.
+    must_wait = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
+    return None if must_wait else announced
+
+
+def is_uncommitted(me: Server, zxid: Zxid) -> bool:
+    """Return whether ``zxid`` is a proposal of the new epoch for which the syncing learner has seen no COMMIT."""
+    is_proposal = zxid > Zxid(me.promised_epoch, 0)
+    return is_proposal and zxid > me.tree.zxid and zxid not in me.packets_committed.value
 
 
 def continue_sync(me: Server, out: Outbox) -> None:
