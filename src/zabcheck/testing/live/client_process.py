@@ -293,7 +293,8 @@ class _ClientProcess:
                 Section(str(resource), shared, token, thread, self._hooks.session, now)
             )
             self._hooks.reach_point(Phase.EXCLUSIVE, str(resource))
-            if self._plan.role == "work" and not self._hooks.is_connection_thread():
+            # Before a planned fault, a pause would let the other clients finish too early to meet that fault.
+            if not (self._injector.has_pending_faults or self._hooks.is_connection_thread()):
                 self._pause()
             sleep(HOLD_SECONDS)
             return

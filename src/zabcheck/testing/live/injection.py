@@ -59,6 +59,11 @@ class FaultInjector:
         self._lock = threading.Lock()
         self._visits: Counter[tuple[Phase, str, str]] = Counter()
 
+    @property
+    def has_pending_faults(self) -> bool:
+        """Whether a planned fault has not been injected yet."""
+        return bool(self._faults)
+
     def reach_point(
         self, client: Any, phase: Phase, where: str, subject: str = "", request_type: str = ""
     ) -> bool:
@@ -74,6 +79,7 @@ class FaultInjector:
             fault = self._faults.get(point)
             if not (fault and client and client.connected and self.reachable.is_set()):
                 return False
+            del self._faults[point]
             if fault.kind is not FaultKind.PAUSE:
                 self.reachable.clear()
         self._on_fault(fault, phase.value.format(subject))
