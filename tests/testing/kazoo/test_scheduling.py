@@ -84,6 +84,15 @@ def expects_retries_without_backoff_to_succeed(client: Any, me: str) -> None:
     raise AssertionError
 
 
+def expects_one_retry_to_succeed(client: Any, me: str) -> None:
+    """Fail if the retry is queued while kazoo is still failing the requests of the lost connection."""
+    for _ in range(2):
+        with suppress(KazooException):
+            client.exists("/x")
+            return
+    raise AssertionError
+
+
 def expects_same_session_inside_block(client: Any, me: str) -> None:
     session = client.client_id
     with exclusive("it"):
@@ -111,6 +120,7 @@ def expects_second_write_to_wait_for_first_response(client: Any, me: str) -> Non
         (expects_no_lost_state, "expiries"),
         (expects_no_session_expired_error, "expiries"),
         (expects_retries_without_backoff_to_succeed, "expiries"),
+        (expects_one_retry_to_succeed, "losses"),
         (expects_same_session_inside_block, "expiries"),
         (expects_prompt_response, "request_timeouts"),
         (expects_second_write_to_wait_for_first_response, "expiries"),

@@ -8,6 +8,6 @@ ASSUMPTIONS = (
     "more than four children are listed only in the rotations of their sorted order and of its reverse",
     "session ids matter only for equality, also after they are converted to text",
 )
-EXPIRY_ASSUMPTION = (
-    "between an expiry and the new session, at most five requests fail, or one in a KazooRetry"
+FAULT_ASSUMPTION = (
+    "a connection loss fails at most two later requests and an expiry five, or fewer in a KazooRetry"
 )

@@ -70,7 +70,9 @@ EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 ROOT_EXISTS = wire.Exists("/", None)
 
 # After an expiry, kazoo fails requests at once until it starts to connect again. `reject_queued` fails one more.
-MAX_REJECTIONS = 4
+REJECTIONS_AFTER_EXPIRY = 4
+# After a connection loss, kazoo fails requests until its queue is empty. A thread that an error wakes can refill it.
+REJECTIONS_AFTER_LOSS = 2
 
 ONE_CLIENT_REMEDY = (
     "use one KazooClient at a time: stop() one before you start the next, and check each as a client"
@@ -158,7 +160,7 @@ class ModelConnection(StateHashable):
         # True from when a disconnected client leaves its session open until the model reports that session as expired.
         self.has_abandoned_session = False
         self._is_expired = self._has_given_up = False
-        self._rejections = 0
+        self._rejections_left = 0
         self._scheduler = scheduler
         self._session = scheduler.client_number << 16
         self._is_online = True
@@ -173,7 +175,7 @@ class ModelConnection(StateHashable):
             self._session,
             self._is_online,
             self._is_expired,
-            self._rejections,
+            self._rejections_left,
             self.has_abandoned_session,
         ]
         return [self.client, self.requests, unsent, *session, self._may_own_ephemerals, self._has_given_up]
@@ -248,28 +250,29 @@ class ModelConnection(StateHashable):
                 ONE_CLIENT_REMEDY,
             )
         elif not is_close and self._choose_rejection():
-            self._rejections += 1
-            result.set_exception(exceptions.SessionExpiredError())
+            self._rejections_left -= 1
+            result.set_exception(
+                exceptions.SessionExpiredError() if self._is_expired else exceptions.ConnectionLoss()
+            )
         elif isinstance(request, wire.Exists) and request == ROOT_EXISTS and _is_ensuring_path():
             result.set(build_stat(Node("")))
         else:
             model_request, reply = self._translate(request)
             require_valid_size(request)
+            self._rejections_left = 0
             self.requests.append(model_request)
             self._reply_converters.append(reply)
             self.submissions.append(self._scheduler.record_submission())
             client._pending.append((request, result, 0))
 
     def _choose_rejection(self) -> bool:
-        """Let the checker choose whether a new request fails at once, because the session has just expired."""
-        if not self._is_expired or self.requests or self._rejections == MAX_REJECTIONS:
+        """Let the checker choose whether a new request fails at once, because of the latest loss or expiry."""
+        if not self._rejections_left or self.requests:
             return False
-        # KazooRetry backs off for about as long as kazoo rejects requests, and each attempt would be a new state.
+        # KazooRetry backs off for at least as long as kazoo rejects requests, and each attempt would be a new state.
         if any(frame.f_code.co_qualname == "KazooRetry.__call__" for frame, _ in walk_stack(sys._getframe())):
             return False
-        return bool(
-            self._scheduler.choose(("", "fails at once with SessionExpiredError"), "its next request")
-        )
+        return bool(self._scheduler.choose(("", "fails at once"), "its next request"))
 
     def _translate(self, request: Any) -> Translation:
         client = self.client
@@ -282,7 +285,7 @@ class ModelConnection(StateHashable):
     def _abandon_session(self) -> None:
         """Close the client without telling the server."""
         self.has_abandoned_session |= self.client._session_id is not None
-        self._is_expired = False
+        self._is_expired, self._rejections_left = False, 0
         self.client._pending.extend(pending for *_, pending in self._unsent)
         self._unsent.clear()
         self._forget_requests()
@@ -335,6 +338,7 @@ class ModelConnection(StateHashable):
             entry = self.requests.pop(), self._reply_converters.pop(), self.submissions.pop()
             self._unsent.insert(0, (*entry, self.client._pending.pop()))
         self._is_online = False
+        self._rejections_left = REJECTIONS_AFTER_LOSS if self.requests else 0
         was_closing = CloseSession() in self.requests
         self._forget_requests()
         if self.client._state != KeeperState.CLOSED:
@@ -348,7 +352,7 @@ class ModelConnection(StateHashable):
         self.has_abandoned_session = False
         if self.client._session_id is None:  # stopped, or started during the disconnection
             return
-        self._is_expired = True
+        self._is_expired, self._rejections_left = True, REJECTIONS_AFTER_EXPIRY
         options = ("only in the new session", "before the client learns of the expiry")
         while (
             self._unsent and get_scheduler().choose(options, "the paused request is submitted") == options[1]
@@ -370,7 +374,7 @@ class ModelConnection(StateHashable):
 
     def reconnect(self) -> None:
         """Connect again, in a new session if the old one has expired, and submit the unsent requests."""
-        self._is_online, self._is_expired, self._rejections = True, False, 0
+        self._is_online, self._is_expired, self._rejections_left = True, False, 0
         if self.client._state == KeeperState.CLOSED:
             return
         while self._unsent:

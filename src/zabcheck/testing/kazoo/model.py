@@ -23,7 +23,7 @@ from zabcheck.model.recipes.replica import Replica, Server, answer_read
 from zabcheck.model.recipes.requests import WRITES
 from zabcheck.model.recipes.service import Session, clients
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS, EXPIRY_ASSUMPTION
+from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS, FAULT_ASSUMPTION
 from zabcheck.testing.kazoo.exclusion import (
     is_exclusive_across_expiry,
     is_mutually_exclusive,
@@ -208,8 +208,8 @@ def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[]
             yield Remark(
                 RemarkKind.WARNING, "with --clients 1, only threads can conflict in exclusive() blocks"
             )
-        if scope.expiries or scope.resets:
-            yield Remark(RemarkKind.ASSUMPTION, EXPIRY_ASSUMPTION)
+        if scope.losses or scope.expiries or scope.resets:
+            yield Remark(RemarkKind.ASSUMPTION, FAULT_ASSUMPTION)
         for text in (*ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
             yield Remark(RemarkKind.ASSUMPTION, text)
 

@@ -207,6 +207,9 @@ class Stat(ZnodeStat, StateHashable):  # type: ignore[misc] # kazoo has no types
         return iter([_resolve(value) for value in values])
 
 
+Stat.__name__ = ZnodeStat.__name__  # as client code sees it, for example in repr()
+
+
 def build_stat(node: Node) -> Stat:
     """Return a node's ``Stat``."""
     znode = to_znode(node)
