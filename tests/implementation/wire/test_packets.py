@@ -90,7 +90,7 @@ def test_capture_decoder_reads_every_message() -> None:
     seen = QuorumDecoder(keep_payloads=False).feed(data)
     assert [packet.type for packet in seen] == [
         *("LEADERINFO", "DIFF", "TRUNC", "PROPOSAL", "INFORM", "COMMIT", "NEWLEADER", "UPTODATE"),
-        *("PING", "SYNC", "REVALIDATE", "ACKEPOCH", "ACKEPOCH", "ACK", "PING", "PING", "REQUEST"),
+        *("PING", "SYNC", "REVALIDATE", "ACKEPOCH", "ACKEPOCH", "ACKEPOCH", "ACK", "PING", "PING", "REQUEST"),
         "REVALIDATE",
     ]
     assert seen[3].transaction == seen[4].transaction == entries.encode_entry(TXN)
