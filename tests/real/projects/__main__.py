@@ -21,7 +21,7 @@ FAULTS = {
     "expiry": ("--losses=0", "--expiries=1", "--request-timeouts=0"),
 }
 
-# By harness and fault: "holds", the violated properties, or None for any verdict. Only the bugs in
+# By harness and fault: "holds" or the violated properties. Only the bugs in
 # docs/found/patroni.md were confirmed on a server; the other violations are results of the model.
 EXPECTED = {
     "patroni_config": {"loss": "AsExpected", "expiry": None},
@@ -29,16 +29,20 @@ EXPECTED = {
     "tooz_lock": {"loss": "Deadlock", "expiry": "Deadlock"},
     "salt_semaphore": {"loss": "Deadlock", "expiry": "MutualExclusion, Deadlock"},
     "zuul_lock": {"loss": "Deadlock", "expiry": "holds"},
-    "service_registry_lock": {"loss": None, "expiry": None},
+    "service_registry_lock": {"loss": None, "expiry": "MutualExclusion"},
     "taskflow_claim": {"loss": "holds", "expiry": "holds"},
-    "nodepool_lock": {"loss": "Deadlock", "expiry": None},
+    "nodepool_lock": {"loss": "Deadlock", "expiry": "MutualExclusion"},
     "pykafka_balance": {"loss": None, "expiry": None},
 }
-NO_VERDICT = "no verdict"
 
 
 def limit_cpu_time() -> None:
     resource.setrlimit(resource.RLIMIT_CPU, (MAX_CPU_SECONDS, MAX_CPU_SECONDS))
+
+
+def get_child_cpu_seconds() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def check(harness: str, fault: str, packages: Path) -> tuple[str, float]:
@@ -53,7 +57,7 @@ def check(harness: str, fault: str, packages: Path) -> tuple[str, float]:
         "--workers=1",
         "--no-cache",
     ]
-    started = os.times().children_user
+    started = get_child_cpu_seconds()
     process = subprocess.run(
         [sys.executable, "-m", *command, "--json", "-"],
         env={**os.environ, "PYTHONPATH": path},
@@ -62,9 +66,9 @@ def check(harness: str, fault: str, packages: Path) -> tuple[str, float]:
         check=False,
         preexec_fn=limit_cpu_time,
     )
-    seconds = os.times().children_user - started
+    seconds = get_child_cpu_seconds() - started
     if process.returncode not in (0, 1):
-        return f"{NO_VERDICT} (status {process.returncode}): {process.stderr[-400:]}", seconds
+        return f"no verdict (status {process.returncode}): {process.stderr[-400:]}", seconds
     result = json.loads(process.stdout)
     violated = [
         name
@@ -83,9 +87,8 @@ def main() -> int:
     for harness in args.harnesses:
         for fault, expected in EXPECTED[harness].items():
             answer, seconds = check(harness, fault, args.packages.absolute())
-            is_right = answer == expected if expected else not answer.startswith(NO_VERDICT)
-            failures += not is_right
-            remark = "" if is_right else f"; expected {expected or 'a verdict'}"
+            failures += answer != expected
+            remark = "" if answer == expected else f"; expected {expected}"
             sys.stdout.write(f"{harness}, one {fault}: {answer} in {seconds:.0f} CPU seconds{remark}\n")
             sys.stdout.flush()
     return int(failures > 0)
