@@ -13,6 +13,7 @@ import resource
 import subprocess
 import sys
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 FOLDER = Path(__file__).parent
 MAX_CPU_SECONDS = 120
@@ -24,7 +25,7 @@ FAULTS = {
 # By harness and fault: "holds" or the violated properties. Only the bugs in
 # docs/found/patroni.md were confirmed on a server; the other violations are results of the model.
 EXPECTED = {
-    "patroni_config": {"loss": "AsExpected", "expiry": None},
+    "patroni_config": {"loss": "AsExpected", "expiry": "AsExpected"},
     "patroni_leader": {"loss": None, "expiry": "MutualExclusion"},
     "tooz_lock": {"loss": "Deadlock", "expiry": "Deadlock"},
     "salt_semaphore": {"loss": "Deadlock", "expiry": "MutualExclusion, Deadlock"},
@@ -78,20 +79,29 @@ def check(harness: str, fault: str, packages: Path) -> tuple[str, float]:
     return ", ".join(violated) or result["verdict"], seconds
 
 
+def count_failures(harnesses: list[str], packages: Path) -> int:
+    """Check each harness with each fault, print the answers, and return the number of unexpected ones."""
+    failures = 0
+    for harness in harnesses:
+        for fault, expected in EXPECTED[harness].items():
+            answer, seconds = check(harness, fault, packages)
+            failures += answer != expected
+            remark = "" if answer == expected else f"; expected {expected}"
+            sys.stdout.write(f"{harness}, one {fault}: {answer} in {seconds:.0f} CPU seconds{remark}\n")
+            sys.stdout.flush()
+    return failures
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", type=Path)
     parser.add_argument("harnesses", nargs="*", default=list(EXPECTED))
     args = parser.parse_args()
-    failures = 0
-    for harness in args.harnesses:
-        for fault, expected in EXPECTED[harness].items():
-            answer, seconds = check(harness, fault, args.packages.absolute())
-            failures += answer != expected
-            remark = "" if answer == expected else f"; expected {expected}"
-            sys.stdout.write(f"{harness}, one {fault}: {answer} in {seconds:.0f} CPU seconds{remark}\n")
-            sys.stdout.flush()
-    return int(failures > 0)
+    with TemporaryDirectory() as folder:
+        # The checker recognizes installed packages by this name, and reports the harness's lines instead of theirs.
+        packages = Path(folder, "site-packages")
+        packages.symlink_to(args.packages.absolute())
+        return int(count_failures(args.harnesses, packages) > 0)
 
 
 if __name__ == "__main__":

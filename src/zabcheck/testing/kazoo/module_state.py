@@ -73,13 +73,15 @@ class ModuleState:
         self.paths: dict[int, str] = {}
 
     @contextmanager
-    def isolate(self, find_replacement: Callable[[Any], Any]) -> Iterator[None]:
-        """Undo the block's changes when it ends. Inside it, a value is replaced if ``find_replacement`` has one."""
+    def isolate(self, find_replacement: Callable[[Any], Any], *, verify: bool) -> Iterator[None]:
+        """Undo the block's changes when it ends. Inside it, a value is replaced if ``find_replacement`` has one.
+
+        Set ``verify`` if code outside the check, such as a test, may have changed the state since the last block.
+        """
         self._find_replacement = find_replacement
-        # Code outside the check, such as a test, may have changed the state since the last replay.
         if not (self._scanner and self._scanner.rebind()):
             self._scan()
-        elif self._snapshots.list_changed():
+        elif verify and self._snapshots.list_changed():
             self._scanner.unbind()
             self._scan()
         self._clear_caches()

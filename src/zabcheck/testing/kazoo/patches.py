@@ -311,12 +311,19 @@ def limit_run_time() -> Iterator[None]:
 
 
 @contextmanager
-def apply_patches(modules: ModuleState | None = None) -> Iterator[None]:
-    """Run the block as the current scheduler's client: with the patches, a time limit and its own module state."""
+def apply_patches(modules: ModuleState | None = None, *, verify: bool = True) -> Iterator[None]:
+    """Run the block as the current scheduler's client: with the patches, a time limit and its own module state.
+
+    ``verify`` is passed to `ModuleState.isolate`.
+    """
     modules = modules or ModuleState()
     client_attributes = set(vars(KazooClient))
     get_scheduler().start_timer = clock.start_timer
-    with modules.isolate(_find_replacement), use_environment(Environment(modules)), limit_run_time():
+    with (
+        modules.isolate(_find_replacement, verify=verify),
+        use_environment(Environment(modules)),
+        limit_run_time(),
+    ):
         try:
             _installed.install()
             yield

@@ -71,6 +71,9 @@ if TYPE_CHECKING:
 MAX_MESSAGES = 200
 # Thread switches count as this fraction of a message.
 SWITCHES_PER_MESSAGE = 5
+# A bound is needed because the first option may continue a loop forever.
+MAX_ASSUMED_CHOICES = 8
+FIRST_OPTION = Answer(0, CHOICE)
 
 NONDETERMINISM_REMEDY = "remove clocks, random numbers and mutable state outside the function"
 
@@ -89,28 +92,42 @@ class KazooProcess(Process):
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
         """Return the task after ``answer``. A state that cannot be hashed is identified by its history instead."""
         key = Exact((task.place, answer, *arguments))
-        after = self._memoized_steps.get(key)
-        if after is None:
-            after = self._replay(arguments, (*task.answers, answer), task.request)
-            if not after.place:
-                after = replace(after, place=(task.place, answer))
-            self._memoized_steps[key] = after
-        return after
+        if key not in self._memoized_steps:
+            # Every option of a choice is explored, so one replay also answers the choices that follow with the first.
+            tasks = self._run(arguments, (*task.answers, answer), task.request, MAX_ASSUMED_CHOICES)
+            for after in tasks:
+                step = Exact((task.place, answer, *arguments))
+                task = after if after.place else replace(after, place=(task.place, answer))
+                self._memoized_steps[step], answer = task, FIRST_OPTION
+        return self._memoized_steps[key]
 
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
         """Run the function afresh through ``answers``; the last answer must be to the request ``expected``."""
+        return self._run(arguments, answers, expected, 0)[0]
+
+    def _run(
+        self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any, max_assumed_choices: int
+    ) -> list[Task]:
+        """Return the task after ``answers`` and, while that is a choice, the task after its first option."""
         (me,) = arguments
         scheduler = Scheduler(int(me.name[1:]))
-        with use_scheduler(scheduler), apply_patches(self._modules):
+        scheduler.max_assumed_choices = max_assumed_choices
+        # Each search starts with a replay without answers, and then runs no other code that changes the modules.
+        with use_scheduler(scheduler), apply_patches(self._modules, verify=not answers):
             try:
-                return _ClientRun(self.function, me, answers, scheduler).replay(expected)
+                last = [_ClientRun(self.function, me, answers, scheduler).replay(expected)]
             except ChoiceNeeded as needed:
-                return Running(Choice(needed.options, needed.subject, needed.settings), None, answers)
+                scheduler.assumed_choices.append(needed)
+                last = []
             except UnexplorableCode as refused:
                 raise refused.error from None
             finally:
                 testing.observer = None
                 scheduler.shut_down()
+        return [
+            Running(Choice(one.options, one.subject, one.settings), None, answers + (FIRST_OPTION,) * n)
+            for n, one in enumerate(scheduler.assumed_choices)
+        ] + last
 
 
 def format_error(error: BaseException) -> str:
@@ -169,6 +186,7 @@ class _ClientRun(StateHashable):
             self._run_sole_thread()
         if self._scheduler.user_error:
             return _make_failed_task(self._scheduler.user_error)
+        self._answers += (FIRST_OPTION,) * len(self._scheduler.assumed_choices)
         task = self._build_task()
         if task.final and not task.runnable and not self._can_be_resumed():
             return task.final

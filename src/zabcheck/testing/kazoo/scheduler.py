@@ -136,6 +136,9 @@ class Scheduler(StateHashable):
         self.extensions: dict[str, Any] = {}
         # Returns the index of the next recorded choice, or None if the replay has used all its answers.
         self.read_choice: Callable[[], int | None] = lambda: 0
+        # The choices that had no recorded answer and got their first option. One beyond the limit ends the replay.
+        self.assumed_choices: list[ChoiceNeeded] = []
+        self.max_assumed_choices = 0
 
     def spawn(self, function: Callable[..., object], *arguments: Any, **keywords: Any) -> CooperativeThread:
         """Create a runnable thread for ``function``. As in Python, an exception ends only that thread."""
@@ -250,11 +253,12 @@ class Scheduler(StateHashable):
         """
         self.raise_if_shut_down()
         index = self.read_choice() if len(options) > 1 else 0
-        if index is not None:
-            return options[index]
-        return self._end_replay(
-            ChoiceNeeded(tuple(map(str, options if subject else range(len(options)))), subject)
-        )
+        if index is None:
+            needed = ChoiceNeeded(tuple(map(str, options if subject else range(len(options)))), subject)
+            if len(self.assumed_choices) == self.max_assumed_choices:
+                self._end_replay(needed)
+            self.assumed_choices.append(needed)
+        return options[index or 0]
 
     def choose_setting(self, subject: str, options: dict[int, str]) -> int:
         """Return a property of the ensemble, which is the same for all clients. ``subject`` identifies it.
@@ -280,17 +284,18 @@ class Scheduler(StateHashable):
     def sleep(self, seconds: float) -> None:
         """Block the current thread until the checker wakes it. Anything can happen meanwhile, whatever the duration."""
         self.raise_if_shut_down()
-        seconds, on_expiry = self.start_timer(seconds)
+        is_backoff = is_called_from(sys._getframe(), "KazooRetry.__call__")  # noqa: SLF001 - documented
+        # The state hash omits a retry's current delay, so the clock must not depend on it.
+        seconds, on_expiry = (_start_untracked_timer if is_backoff else self.start_timer)(seconds)
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
         thread = self._current
         if thread is None:
             on_expiry()
-        elif not self._has_skipped_backoff and is_called_from(sys._getframe(), "KazooRetry.__call__"):  # noqa: SLF001
+        elif is_backoff and not self._has_skipped_backoff:
             # The model can already pause a thread before it handles an error and before it submits a request, so a
             # backoff between the two adds only states. A second one blocks, since the retry may be polling a flag.
             self._has_skipped_backoff = True
-            on_expiry()
         else:
             thread.is_sleeping = True
             self._block(thread, bool, on_expiry)

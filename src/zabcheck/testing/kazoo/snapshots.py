@@ -263,7 +263,7 @@ def _is_versioned(snapshot: Snapshot) -> TypeGuard[DictSnapshot]:
 
 
 class SnapshotSet:
-    """Finds the changed containers among many. Each replay does so three times, so unchanged groups are skipped."""
+    """Finds the changed containers among many. Each replay does so twice, so unchanged groups are skipped."""
 
     def __init__(self, snapshots: list[Snapshot]) -> None:
         self._dicts = _VersionedDicts(list(filter(_is_versioned, snapshots)))

@@ -114,6 +114,8 @@ _IGNORED_THREAD_ATTRIBUTES = frozenset(
 )
 _IGNORED_CLASS_ATTRIBUTES = frozenset({"__dict__", "__weakref__", "_abc_impl"})
 
+_RETRY_CODE = KazooRetry.__call__.__code__
+
 C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
 # C functions that call Python code once and return its result. `contextlib` uses the first two.
 _FORWARDING_FUNCTIONS = frozenset({"next", "generator.throw", "generator.send", "getattr", "setattr", "len"})
@@ -404,6 +406,8 @@ def _list_frame_state(frame: FrameType | None) -> list[Any]:
         state += position.label, len(stack), *stack
         if position.live:
             variables = frame.f_locals
+            if frame.f_code is _RETRY_CODE:  # as in _list_retry_state
+                variables = {**variables, "sleeptime": None}
             state += [variables.get(name, MISSING) for name in position.live]
         frame = frame.f_back
     return state
