@@ -26,14 +26,14 @@ FAULTS = {
 # docs/found/patroni.md were confirmed on a server; the other violations are results of the model.
 EXPECTED = {
     "patroni_config": {"loss": "AsExpected", "expiry": "AsExpected"},
-    "patroni_leader": {"loss": None, "expiry": "MutualExclusion"},
-    "tooz_lock": {"loss": "Deadlock", "expiry": "Deadlock"},
+    "patroni_leader": {"loss": "holds", "expiry": "MutualExclusion"},
+    "tooz_lock": {"loss": "Deadlock", "expiry": "holds"},
     "salt_semaphore": {"loss": "Deadlock", "expiry": "MutualExclusion, Deadlock"},
     "zuul_lock": {"loss": "Deadlock", "expiry": "holds"},
-    "service_registry_lock": {"loss": None, "expiry": "MutualExclusion"},
+    "service_registry_lock": {"loss": "holds", "expiry": "MutualExclusion"},
     "taskflow_claim": {"loss": "holds", "expiry": "holds"},
     "nodepool_lock": {"loss": "Deadlock", "expiry": "MutualExclusion"},
-    "pykafka_balance": {"loss": None, "expiry": None},
+    "pykafka_balance": {"loss": "holds", "expiry": "holds"},
 }
 
 

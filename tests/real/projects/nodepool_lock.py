@@ -20,7 +20,10 @@ def work(client, me):
     connection = ZooKeeperClient("127.0.0.1:2181", **TLS)
     connection.connect()
     store, node = ZooKeeper(connection, enable_cache=False), Node("1")
-    store.lockNode(node)
-    with exclusive("the node"):
-        pass
-    store.unlockNode(node)
+    try:
+        store.lockNode(node)
+        with exclusive("the node"):
+            pass
+    finally:
+        if node.lock:  # lockNode() can fail after it has acquired the lock
+            store.unlockNode(node)

@@ -19,6 +19,9 @@ class Consumer(BalancedConsumer):
             with exclusive("the partition"):
                 pass
 
+    def _set_watches(self):
+        pass  # the threads of its three watchers would multiply the states, so each consumer rebalances once
+
     def __del__(self):
         pass
 

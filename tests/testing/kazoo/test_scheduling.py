@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
+import random
 import threading
 import time
 from contextlib import suppress
@@ -429,6 +430,16 @@ def enters_block_under_thread_lock(client: Any, me: str) -> None:
 def test_correct_code_holds(work: Any, scope: dict[str, int]) -> None:
     result = check(work, **scope)
     assert (get_outcome(result), result.properties["AllReturn"].verdict) == ("holds", "reached")
+
+
+@pytest.mark.parametrize("limit", [0, 1, 8])
+def test_assuming_first_options_loses_no_outcome(limit: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    def work(client: Any, me: str) -> None:
+        client.exists("/x")
+        client.create("/" + "".join(random.choice("ab") for _ in range(3)))
+
+    monkeypatch.setattr("zabcheck.testing.kazoo.process.MAX_ASSUMED_CHOICES", limit)
+    assert check(work).terminal_states == 2**3
 
 
 def test_after_waits_for_threads_and_may_sleep() -> None:
