@@ -14,7 +14,12 @@ import pytest
 
 from tests.cli.processes import list_apache_servers
 from zabcheck import validate
+from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.conformance.apache.replay import replay_on_apache
+from zabcheck.conformance.divergence import DivergenceKind
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.model.zookeeper import Scope, model
+from zabcheck.reports.result_reader import read_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -63,6 +68,14 @@ def test_acknowledged_write_is_lost(zabcheck: Callable[..., Any], lost: Path, tm
     assert (verdicts["SyncDecision"], verdicts["PacketOrder"]) == ("holds", "holds"), (
         "logs and packets are read"
     )
+
+
+def test_a_stock_leader_sends_trunc_where_the_fixed_model_sends_diff(lost: Path, tmp_path: Path) -> None:
+    trace = read_result(lost).counterexample.to_trace()
+    run = replay_trace(model, Scope(release="fixed", crashes=2, storage="fine"), trace)
+    result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, DEBIAN_JAR_DIR)
+    assert result.divergence.kind is DivergenceKind.WRONG_PACKETS
+    assert run.path[result.steps].instance.name == "leader_process_ackepoch"
 
 
 def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:
