@@ -19,7 +19,7 @@ class Case:
     expiries: int = 0
     # Part of the reason why the checker gives no verdict, if that is the right answer.
     refusal: str = ""
-    # Whether the server must show the violation. The others need a particular timing or UUID order.
+    # Whether the server must show the violation. The others need a long delay, or chance.
     is_reproducible: bool = True
 
     @property

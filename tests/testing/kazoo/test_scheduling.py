@@ -458,6 +458,11 @@ def test_after_fails_if_it_returns_false(value: Any, outcome: str) -> None:
     assert get_outcome(check(reads_own_ephemeral_node, after=lambda client, results: value)) == outcome
 
 
+def test_after_with_wrong_parameters_is_an_error() -> None:
+    with pytest.raises(ContractError, match="wrong parameters"):
+        check(reads_own_ephemeral_node, after=lambda client: None)
+
+
 def make_holder(get_token: Any) -> Any:
     """Return a client that enters a block if its sequential node is the first."""
 

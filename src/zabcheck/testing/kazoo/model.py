@@ -33,6 +33,7 @@ from zabcheck.testing.kazoo.exclusion import (
 from zabcheck.testing.kazoo.module_state import ModuleState
 from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
+from zabcheck.testing.kazoo.signatures import require_hook_signatures
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import (
     build_initial_tree,
@@ -106,6 +107,7 @@ def build_kazoo_model(
             where=locate_function(work),
             remedy="use an ordinary blocking function",
         )
+    require_hook_signatures(before, after)
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, KazooBounds, MODEL_GLOSSARY)
     modules = ModuleState(work, before, after)

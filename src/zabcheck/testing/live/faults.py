@@ -128,6 +128,7 @@ class FaultPlanner:
         self._attempts[kind, client, point] += 1
         starts = self._starts[client, point]
         first = client if client in starts and not is_repeat else random.choice(starts)
+        faults: dict[str, tuple[Fault, ...]]
         if point.phase.is_long and not is_repeat:
             faults = {client: (Fault(kind, point, RESUME_STATES[kind][0]),)}
         else:

@@ -17,6 +17,7 @@ from zabcheck.checker import UsageError
 from zabcheck.checker.errors import locate_function
 from zabcheck.conformance.recipes.driver import create_client, start_client, stop_client
 from zabcheck.model_loader import load_client_function
+from zabcheck.testing.kazoo.signatures import require_hook_signatures
 from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Ending
 from zabcheck.testing.live.faults import FaultPlanner
 from zabcheck.testing.live.scheduling import (
@@ -108,6 +109,7 @@ class RoundRunner:
         work = load_client_function(source)
         if work is None:
             raise UsageError(f"{source} defines no function with the parameters (client, me)")
+        require_hook_signatures(work.__globals__.get("before"), work.__globals__.get("after"))
         self._work = work
         self._source = source
         self._hosts = hosts.rstrip("/")
