@@ -17,6 +17,7 @@ import pytest
 from tests.traces import degradations
 from tests.traces.evidence_mutations import keep_sources
 from tests.traces.mutations import MUTATIONS, unpacked
+from tests.traces.outages import ServerLog
 from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
 from zabcheck.reports.text.incident import describe_incident
@@ -86,6 +87,31 @@ def test_final_server_list_applies_to_a_leader_that_knows_all_its_voters(cases: 
 def test_earlier_server_list_does_not_excuse_a_leader_without_followers(cases: Path) -> None:
     replace_in_file(cases / "grown-3-to-5" / "zk3" / "zookeeper.log", "[[2, 3]]", "[[3]]")
     assert validate(cases / "grown-3-to-5").violates("ActivationSupport")
+
+
+@pytest.mark.parametrize("knows_candidate", [False, True])
+def test_server_may_ignore_the_votes_for_a_candidate_outside_its_earlier_list(
+    *, knows_candidate: bool, tmp_path: Path
+) -> None:
+    """Four voters and five have the same quorum size, but only the five count the votes for server 5."""
+    log = ServerLog(4)
+    log.start()
+    log.vote(4)
+    log.cannot_reach(3, *[5] * knows_candidate)
+    log.vote(4, 1)
+    log.vote(5, 1, 2)
+    log.vote(4, 2)
+    log.vote(4)
+    log.vote(4)
+    log.say("QuorumPeer", "LEADING")
+    (tmp_path / "zookeeper.log").write_text("".join(log.lines))
+    (tmp_path / "zoo.cfg").write_text(
+        "".join(f"server.{sid}=10.0.0.{sid}:2888:3888\n" for sid in range(1, 6))
+    )
+    outcome = validate(tmp_path)
+    assert bool(outcome.findings) == knows_candidate
+    skipped = [check.reason for check in list_skipped_checks(outcome)]
+    assert skipped == ([] if knows_candidate else [DifferentServerList(4, frozenset({1, 2, 3, 4}))])
 
 
 def test_servers_outside_the_final_list_may_have_voted_earlier(cases: Path) -> None:
