@@ -396,7 +396,9 @@ def _is_stuck(state: State, leader: int) -> bool:
     if me.phase is Phase.BROADCAST:
         return False
     for sid in state.scope.sids:
-        if sid != leader and _may_follow(state, leader, sid):
+        # The leader refuses a server with a later configuration each time it connects.
+        is_refused = me.membership and state.servers[sid].configuration.version > me.configuration.version
+        if sid != leader and _may_follow(state, leader, sid) and not is_refused:
             idle = state.links[leader][sid].is_empty and state.links[sid][leader].is_empty
             if (
                 not idle

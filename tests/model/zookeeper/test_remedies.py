@@ -156,3 +156,19 @@ def test_server_that_accepted_a_later_epoch_cannot_join(second_fault: str) -> No
     run.settle(1, 2, 3)
     me = run.get_server(2)
     assert (me.phase, me.accepted_epoch, run.get_server(3).epoch) == (Phase.ELECTION, 3, 2)
+
+
+def test_leader_can_time_out_while_it_refuses_servers_with_a_later_configuration() -> None:
+    """Their endless attempts to connect must not postpone the timeout, or RecoversEventually fails."""
+    run = Run(reconfigurations=1, change="replace", transactions=0, crashes=2, **COARSE)
+    run.take("elect(3, ⟨1, 2, 3⟩)", "adopt_configuration(4, 3)", "join(4, 3)")
+    run.settle(1, 2, 3, 4)
+    run.take("leader_process_reconfig(3, replace 3 by 4)")
+    run.take(*(f"learner_process_proposal({sid}, 3)" for sid in (1, 4)))
+    run.take("leader_process_ack(3, 1)", "leader_process_ack(3, 4)", "crash(3)")
+    run.settle(1, 2, 3, 4)
+    run.take("elect(1, ⟨1, 2, 4⟩)", "crash(2)", "restart(2)", "restart(3)", "adopt_configuration(2, 3)")
+    run.settle(1, 2, 3, 4)
+    run.take("join(2, 1)")
+    assert run.get_server(2).configuration.version > run.get_server(1).configuration.version
+    run.take("leader_lose_quorum(1)")
