@@ -18,7 +18,7 @@ MUTANTS = (
         name="ZOOKEEPER-2865",
         sentence="A joining server lists only one member, and finds no peer once that member is removed and "
         "stopped. This misconfiguration affects every release; the manual has warned of it since 3.5.4.",
-        switches={"joiners_list_all": False},
+        switches={"joiners_list_all": False, "restarts_when_removed": False},
         needs=ONE_RECONFIG | {"change": "replace"},
         caught_by=("Join",),
     ),
