@@ -11,6 +11,7 @@ import threading
 from collections import defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -35,7 +36,6 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("lock", 0, 0),
         ("lock", 0, 1),
         ("lock_with_sync", 1, 0),
-        pytest.param("lock_with_sync", 1, 1, marks=pytest.mark.slow),
         ("read_write_lock", 0, 0),
         ("semaphore", 0, 0),
         ("election", 0, 0),
@@ -80,6 +80,8 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
         ("children_watch", 0, 1, "Deadlock", 9),
         # The client uses a lease of an expired session.
         pytest.param("semaphore", 0, 1, "MutualExclusion", 32, marks=pytest.mark.slow),
+        # A new session loses its first connection, and the next server still lists the node of the expired session.
+        ("lock_with_sync", 1, 1, "MutualExclusion", ANY),
     ],
 )
 def test_kazoo_recipe_has_its_known_violation(

@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
 ATOMIC_TYPES = frozenset({type(None), bool, int, float, str, bytes, Id})
+_PLAIN_CONTAINERS: tuple[Any, ...] = (list, tuple, dict)
 METHOD_DESCRIPTOR = type(str.join)
 _ITERABLES: tuple[Any, ...] = (
     (),
@@ -365,7 +366,7 @@ _SERIALIZATIONS: list[tuple[Any, Callable[[Any], list[Any]]]] = [
 
 
 @lru_cache(maxsize=4096)  # bounded, because a replay may define classes
-def _get_serialization(kind: type) -> tuple[str, Callable[[Any], list[Any]] | None]:
+def _get_serialization(kind: Any) -> tuple[str, Callable[[Any], list[Any]] | None]:
     """Return the name of a class and the function that lists an instance's references or raises `OpaqueObject`.
 
     There is no function if an instance is identified by its own name.
@@ -373,7 +374,7 @@ def _get_serialization(kind: type) -> tuple[str, Callable[[Any], list[Any]] | No
     name = f"{kind.__module__}.{kind.__qualname__}"
     if issubclass(kind, (ModuleType, METHOD_DESCRIPTOR)):
         return name, None
-    if kind in (list, tuple, dict):  # the most frequent classes, which have no fields
+    if kind in _PLAIN_CONTAINERS:  # the most frequent classes, which have no fields
         return name, _list_items if kind is dict else list
     for classes, list_children in _SERIALIZATIONS:
         if issubclass(kind, classes):
