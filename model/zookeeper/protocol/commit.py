@@ -24,6 +24,13 @@ def counts_toward_quorum(me: Server, sid: int) -> bool:
     return sid in me.voters or me.scope.switches.counts_observers
 
 
+def counts_for_proposal(me: Server, sid: int, proposal: Outstanding) -> bool:
+    """Return whether ``sid`` is a voter in a configuration that the proposal needs (``addAck``)."""
+    if proposal.needs is None:
+        return counts_toward_quorum(me, sid)
+    return any(sid in config.voters for config in proposal.needs) or me.scope.switches.counts_observers
+
+
 def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
     """Count an acknowledgement, and commit the first outstanding proposal once a quorum has it (``tryToCommit``)."""
     first = me.outstanding.first
@@ -33,9 +40,7 @@ def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
     ack_consistent.check(
         proposal is not None, lambda: f"server {sid} acknowledges {zxid}, which is not outstanding"
     )
-    if proposal is None or not (
-        counts_toward_quorum(me, sid) or any(sid in config.voters for config in proposal.needs or ())
-    ):
+    if proposal is None or not counts_for_proposal(me, sid, proposal):
         return
     proposal = proposal.with_acks(proposal.acks | {sid})
     must_wait = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
