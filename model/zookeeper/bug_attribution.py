@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import KnownBug
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, WIDER_BOUNDS
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import Scope, model
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Container, Iterator, Mapping
 
     from zabcheck.checker.dsl.model import ViolationContext
     from zabcheck.model.zookeeper.catalog.bugs import Bug
@@ -72,6 +72,13 @@ def _is_injected(scope: Scope, bug: Bug) -> bool:
     return bug.switches.items() <= dict(scope.changed).items()
 
 
+def _is_part_of_mutant(bug: Bug, variants: Container[str]) -> bool:
+    """Return whether ``bug`` is enabled only as a precondition of a mutant in ``variants``."""
+    return bug.name not in variants and any(
+        mutant.name in variants and bug.switches.items() < mutant.switches.items() for mutant in MUTANTS
+    )
+
+
 def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Iterator[KnownBug]:
     """Yield the bugs, of the release or enabled as variants, that each allow the counterexample on their own.
 
@@ -84,6 +91,7 @@ def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Itera
         bug
         for bug in BUGS
         if (bug in release_bugs and violated.property in bug.caught_by) or _is_injected(scope, bug)
+        if not _is_part_of_mutant(bug, violated.variants)
         if violated.reproduces_in(replace(scope, release=FIXED, changed=tuple(bug.switches.items())))
     ]
     for bug in (
