@@ -134,7 +134,7 @@ CAUGHT = [
     Caught("reconfig-strands-server", "Join", {}, 10, 45590),
     Caught("reconfig-leader-removed", "ChangeEnds", {}, 12, 314),
     Caught("ZOOKEEPER-1783", "ConfigurationCurrent", {}, 12, 1211),
-    Caught("ZOOKEEPER-2865", "Join", {}, 13, 6371769),
+    Caught("ZOOKEEPER-2865", "Join", {}, 13, 4204238),
     Caught("new-quorum-alone", "QuorumsIntersect", {}, 7, 82),
     Caught("changes-overlap", "OnePendingChange", {}, 8, 161),
     Caught("cut-change-kept", "CutChangeForgotten", {}, 17, 21380),

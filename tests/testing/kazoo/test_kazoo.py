@@ -11,7 +11,6 @@ import threading
 from collections import defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from unittest.mock import ANY
 
 import pytest
 
@@ -81,7 +80,7 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
         # The client uses a lease of an expired session.
         pytest.param("semaphore", 0, 1, "MutualExclusion", 32, marks=pytest.mark.slow),
         # A new session loses its first connection, and the next server still lists the node of the expired session.
-        ("lock_with_sync", 1, 1, "MutualExclusion", ANY),
+        ("lock_with_sync", 1, 1, "MutualExclusion", 15),
     ],
 )
 def test_kazoo_recipe_has_its_known_violation(
