@@ -308,7 +308,10 @@ def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
         ports = range(first, first + count)
         if not any(port in besides for port in ports) and all(map(_is_port_free, ports)):
             return list(ports)
-    raise UsageError(f"cannot find {count} consecutive free ports from {allowed[0]} to {allowed[-1]}")
+    raise UsageError(
+        f"cannot find {count} consecutive free ports from {allowed[0]} to {allowed[-1]}",
+        hint=f"set {PORTS_VARIABLE} to a range with more free ports, such as 12000-16999",
+    )
 
 
 def _read_port_range() -> range:

@@ -171,7 +171,8 @@ class MissingEvidenceRule(Rule):
             is_majority = 2 * len(detail.supporters & segment.voters) > len(segment.voters)
             # An omission may hide a restart, so that the segment mixes two lists.
             return sid in self._logs.omissions or (is_majority and segment.voters != set(self.members.voters))
-        if finding.kind in ELECTION_FINDINGS and segment.candidates - segment.voters - {sid}:
+        unknown_candidates = segment.peer_candidates - segment.own_candidates - segment.voters - {sid}
+        if finding.kind in ELECTION_FINDINGS and unknown_candidates:
             return True  # a server ignores the votes for a candidate outside its list
         if finding.kind is FindingKind.UNSUPPORTED_DECISION and segment.voters <= set(self.members.voters):
             # A vote for a peer answers that peer's vote, which may precede the election in the log.

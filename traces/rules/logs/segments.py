@@ -79,7 +79,9 @@ class LogSegment:
     gap: Doubt | None  # the gap before the segment; None if the segment begins with a process start
     # Servers that the process treated as voters. It only logs votes from voters, and tries to reach each of them.
     voters: set[int] = field(default_factory=set)
-    candidates: set[int] = field(default_factory=set)  # servers that the logged votes are for
+    # The candidates in the votes of peers, and in the process's own votes.
+    peer_candidates: set[int] = field(default_factory=set)
+    own_candidates: set[int] = field(default_factory=set)
     has_observed: bool = False
     has_led_alone: bool = False  # established an epoch without another supporter
     election_count: int = 0
@@ -185,7 +187,9 @@ class LogSegmentRule(Rule):
             self._record_omission(event)
         segment = self.segments[event.server or 0][-1]
         segment.voters.add(event.sender)
-        segment.candidates.add(event.leader)
+        (segment.own_candidates if event.sender == event.server else segment.peer_candidates).add(
+            event.leader
+        )
 
     def _on_connect_failed(self, event: Unreached, segment: LogSegment) -> None:
         """Record a voter. A server also connects to an observer, to answer its notification."""
