@@ -68,10 +68,12 @@ def validate(transactions: int) -> None:
                 "--json",
                 str(report),
             ],
-            check=True,
+            check=False,  # without an election in the recording, the status is inconclusive
         )
         seconds = time.perf_counter() - begun
         result = json.loads(report.read_text())
+        if result["verdict"] != "conforms":
+            raise AssertionError(result["verdict"])
         peak = int(Path(f"{report}.peak").read_text())
     print(
         f"{result['events']:>10,} events  {result['verdict']:<9} {seconds:6.1f} s  "
