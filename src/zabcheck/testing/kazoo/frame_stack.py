@@ -52,7 +52,7 @@ class Position(NamedTuple):
     live: tuple[str, ...]  # the variables that may be read before they are assigned
 
 
-# Keyed by id(), because Python computes the hash of a code object anew for each lookup.
+# Keyed by id(), because Python recomputes the hash of a code object for each lookup.
 _positions = IdentityCache()
 
 
