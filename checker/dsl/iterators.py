@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 ENDLESS = (itertools.count, itertools.cycle, itertools.repeat)
 MAX_SCANNED_ITEMS = 100
 
+# By the module whose functions a scan follows, then by id(): the objects that have been scanned.
+Scanned = dict[str | None, dict[int, object]]
+
 # The iterators that serve as a domain, by id(): the iterator, the only declaration that may use it, and its items.
 _consumed: dict[int, tuple[object, str, list[Any]]] = {}
 
@@ -68,17 +71,23 @@ def iterate_domain(
         reject_iterator(subject, where)
 
 
-def require_no_shared_iterator(function: object, subject: str, where: str) -> None:
-    """Raise `ContractError` if a user's function, or one that it refers to, can reach an existing iterator."""
+def require_no_shared_iterator(
+    function: object, subject: str, where: str, scanned: Scanned | None = None
+) -> None:
+    """Raise `ContractError` if a user's function, or one that it refers to, can reach an existing iterator.
+
+    Consecutive calls may share ``scanned``, so that common helpers are scanned once.
+    """
+    module = getattr(function, "__module__", None)
     pending: list[tuple[str, Any]] = [("", function)]
-    visited: dict[int, object] = {}
+    visited = {} if scanned is None else scanned.setdefault(module, {})
     while pending:
         name, value = pending.pop()
-        if is_exhaustible(value):
-            reject_iterator(subject, where, name)
         if id(value) not in visited:
+            if is_exhaustible(value):
+                reject_iterator(subject, where, name)
             visited[id(value)] = value
-            pending += _list_references(name, value, getattr(function, "__module__", None))
+            pending += _list_references(name, value, module)
 
 
 def _list_references(name: str, value: Any, module: str | None) -> Iterable[tuple[str, Any]]:

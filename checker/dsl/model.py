@@ -433,8 +433,7 @@ class Model(Generic[C]):
         self._log.require_all_applied()
         if not is_shipped_module(self.scope.__module__):
             self._log.require_all_inherited(self.name, self.properties)
-        for declaration in (*self.transitions.values(), *self.properties.values()):
-            require_repeatable(declaration)
+        require_repeatable(*self.transitions.values(), *self.properties.values())
         for prop in self.properties.values():
             require_known_needs(prop.label, prop.function, prop.needs, self.scope)
         for name, variant in self.variants.items():

@@ -398,9 +398,10 @@ class Channel(Cell[tuple[T, ...]]):
         wanted, bases = list_kind_keys(cast("Hashable", kinds)), self.view(_head_class_name)
         if bases is None:
             return False
-        return any(key in bases for key in wanted) or (
-            has_virtual_members(wanted) and isinstance(self.head, find_classes(wanted))
-        )
+        for key in wanted:
+            if key in bases:
+                return True
+        return has_virtual_members(wanted) and isinstance(self.head, find_classes(wanted))
 
     def take(self, kind: type[R]) -> R:
         """Remove and return the next message if it is an instance of ``kind``; otherwise disable the step."""

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Mapping
 
     from zabcheck.checker.dsl.declarations import Declaration
+    from zabcheck.checker.dsl.iterators import Scanned
 
 F = TypeVar("F", bound="Callable[..., Any]")
 
@@ -129,10 +130,12 @@ def require_ordinary_function(declaration: Declaration) -> None:
         )
 
 
-def require_repeatable(declaration: Declaration) -> None:
-    """Raise `ContractError` if the declared function uses an iterator that its first call would exhaust."""
-    for function in _list_functions(declaration):
-        require_no_shared_iterator(function, declaration.label, declaration.where)
+def require_repeatable(*declarations: Declaration) -> None:
+    """Raise `ContractError` if a declared function uses an iterator that its first call would exhaust."""
+    scanned: Scanned = {}
+    for declaration in declarations:
+        for function in _list_functions(declaration):
+            require_no_shared_iterator(function, declaration.label, declaration.where, scanned)
 
 
 def _list_functions(declaration: Declaration) -> list[Any]:

@@ -74,13 +74,7 @@ class Exact(tuple[Any, ...]):
         return (
             isinstance(other, tuple)
             and len(self) == len(other)
-            and (
-                all(map(is_, self, other))
-                or all(
-                    left is right or is_same_value(left, right)
-                    for left, right in zip(self, other, strict=True)
-                )
-            )
+            and (all(map(is_, self, other)) or _are_same_values([*self], [*other], _make_parts_getter))
         )
 
     def __ne__(self, other: object) -> bool:
@@ -94,21 +88,27 @@ def is_same_value(left: object, right: object, *, compared_only: bool = False) -
 
     With ``compared_only``, skip the attributes that a dataclass's generated ``__eq__`` skips.
     """
-    pairs: list[tuple[Any, Any]] = [(left, right)]
-    make_parts_getter = _make_compared_parts_getter if compared_only else _make_parts_getter
-    while pairs:  # iterative, because values may nest deeper than the recursion limit
-        left, right = pairs.pop()
+    return left is right or _are_same_values(
+        [left], [right], _make_compared_parts_getter if compared_only else _make_parts_getter
+    )
+
+
+def _are_same_values(lefts: list[Any], rights: list[Any], make_parts_getter: Callable[[type], Any]) -> bool:
+    """Compare two lists of equal length pairwise.
+
+    Components are appended to the lists, because values may nest deeper than the recursion limit.
+    """
+    for left, right in zip(lefts, rights):  # noqa: B905 - the keyword doubles the cost of zip()
         if left is right:
             continue
         kind: Any = left.__class__
         if kind is not right.__class__:
             return False
-        get_parts = make_parts_getter(kind)
-        if get_parts:
-            left_parts, right_parts = get_parts(left), get_parts(right)
-            if len(left_parts) != len(right_parts):
+        if get_parts := make_parts_getter(kind):
+            lefts += get_parts(left)
+            rights += get_parts(right)
+            if len(lefts) != len(rights):
                 return False
-            pairs += zip(left_parts, right_parts, strict=True)
         elif left != right:
             return False
         elif kind not in _UNNAMED_TYPES and isinstance(left, SCALAR_TYPES):  # a subclass may redefine !=
@@ -116,7 +116,8 @@ def is_same_value(left: object, right: object, *, compared_only: bool = False) -
                 return False
         elif isinstance(left, frozenset) and isinstance(right, frozenset):
             counterparts = dict(zip(right, right, strict=True))
-            pairs += ((item, counterparts[item]) for item in left)
+            lefts += left
+            rights += map(counterparts.__getitem__, left)
     return True
 
 
@@ -248,19 +249,26 @@ class IdentityCache(dict[Any, Any]):
 
 _encoding_cache = IdentityCache()
 _permutation_cache = IdentityCache()
+_ENCODED_NONE = b"0:0:"
 
 
 def encode_canonical(value: object) -> bytes:
     """Encode a value so that two encodings are equal exactly if the values are the same, in any process."""
-    if is_frozen_dataclass(value):
-        cached = _encoding_cache.get(id(value))
-        return cached[0] if cached else _encoding_cache.store(id(value), _encode_uncached(value), value)
+    if cached := _encoding_cache.get(id(value)):
+        encoding: bytes = cached[0]
+        return encoding
+    kind = type(value)
+    if kind is Id or (kind not in _UNNAMED_TYPES and (isinstance(value, Enum) or is_frozen_dataclass(value))):
+        return _encoding_cache.store(id(value), _encode_uncached(value), value)
     return _encode_uncached(value)
 
 
 def _encode_uncached(value: object) -> bytes:
     """Encode a value as ``tag:length:body``. Checkpoints store hashes of this format, so it must not change."""
     kind: Any = type(value)
+    if kind is int:  # the most frequent case
+        digits = str(value)
+        return f"n:{len(digits)}:{digits}".encode()
     if isinstance(value, Enum):
         letter, body = (
             "e",
@@ -274,10 +282,10 @@ def _encode_uncached(value: object) -> bytes:
         # Omit trailing absent fields, so that adding an optional field leaves fingerprints unchanged.
         for _ in (
             takewhile(find_absent_fields(value).__contains__, reversed(get_field_names(kind)))
-            if letter == "d"
+            if letter == "d" and body.endswith(_ENCODED_NONE)
             else ()
         ):
-            body = body.removesuffix(encode_canonical(None))
+            body = body.removesuffix(_ENCODED_NONE)
     elif isinstance(value, frozenset):
         letter, body = "f", b"".join(sorted(map(encode_canonical, value)))
     elif isinstance(value, bool):
@@ -308,21 +316,24 @@ def hash_field(path: bytes, value: object) -> int:
 
 def permute(value: Any, mapping: Mapping[Id, Id]) -> Any:
     """Return ``value`` with every `Id` in it replaced according to ``mapping``."""
+    kind: Any = type(value)
+    if kind is tuple or kind is frozenset:
+        return kind([permute(item, mapping) for item in value])
     if isinstance(value, Id):
         return mapping.get(value, value)
-    if isinstance(value, Enum):
+    if kind in ATOMIC_TYPES or isinstance(value, Enum):
         return value
     if isinstance(value, (tuple, frozenset)):
-        make = getattr(value, "_make", type(value))  # named tuples have _make
+        make = getattr(value, "_make", kind)  # named tuples have _make
         return make(permute(item, mapping) for item in value)
-    if is_frozen_dataclass(value):
-        key = id(value), id(mapping)
-        if cached := _permutation_cache.get(key):
-            return cached[0]
-        names = (f.name for f in dataclasses.fields(value) if f.init)
-        image = dataclasses.replace(value, **{name: permute(getattr(value, name), mapping) for name in names})
-        return _permutation_cache.store(key, image, value, mapping)
-    return value
+    key = id(value), id(mapping)
+    if cached := _permutation_cache.get(key):
+        return cached[0]
+    if not is_frozen_dataclass(value):
+        return value
+    names = (f.name for f in dataclasses.fields(value) if f.init)
+    image = dataclasses.replace(value, **{name: permute(getattr(value, name), mapping) for name in names})
+    return _permutation_cache.store(key, image, value, mapping)
 
 
 def make_unique_renderer(values: Iterable[Any]) -> Callable[[Any], str]:

@@ -25,8 +25,8 @@ from zabcheck.checker.dsl.primitives import (
 )
 from zabcheck.checker.dsl.values import Exact, make_unique_renderer
 from zabcheck.checker.errors import CheckerError, ContractError, is_model_frame, locate_caller
-from zabcheck.checker.evaluation import ignored_fields
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
+from zabcheck.checker.evaluation.ignored_fields import pending_reads
 from zabcheck.checker.evaluation.model_calls import call_property, call_transition
 from zabcheck.checker.evaluation.state_schema import StateSchema
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
@@ -169,24 +169,29 @@ class attribute_errors_to:  # noqa: N801 - used like a function
         pass
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: object) -> None:
-        if ignored_fields.pending_reads:
-            ignored_fields.pending_reads[0].reject_use()
-        if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
-            return
-        declaration = self._declaration
-        if isinstance(error, RecursionError):
-            raise ContractError(
-                f"{declaration.label} exceeded Python's recursion limit",
-                where=declaration.where,
-                remedy="check the function for unbounded recursion",
-            ) from error
-        frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
-        where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
+        if error is not None or pending_reads:
+            _attribute_error(self._declaration, error)
+
+
+def _attribute_error(declaration: Declaration, error: BaseException | None) -> None:
+    """Implement `attribute_errors_to`. Hot paths call this directly, because a ``with`` block costs three calls."""
+    if pending_reads:
+        pending_reads[0].reject_use()
+    if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
+        return
+    if isinstance(error, RecursionError):
         raise ContractError(
-            f"{declaration.label} raised {type(error).__name__}: {error}",
-            where=where,
-            remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
+            f"{declaration.label} exceeded Python's recursion limit",
+            where=declaration.where,
+            remedy="check the function for unbounded recursion",
         ) from error
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
+    where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
+    raise ContractError(
+        f"{declaration.label} raised {type(error).__name__}: {error}",
+        where=where,
+        remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
+    ) from error
 
 
 @dataclass(frozen=True)
@@ -223,23 +228,29 @@ def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: boo
 
 def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> object:
     """Return a property's result on ``states`` (two for a step property). A false guard makes the result false."""
-    with attribute_errors_to(prop):
+    try:
         try:
             result = call_property(instance, states)
         except NotEnabled:
-            return False
-        if result is True or result is False:
-            return result
-        check_result(result, instance.function, prop.label, lambda: prop.where)
-        # A cell reads the state when it is tested, so its truth is decided here.
-        return result if isinstance(result, because) else bool(result)
+            result = False
+        if result is not True and result is not False:
+            check_result(result, instance.function, prop.label, lambda: prop.where)
+            # A cell reads the state when it is tested, so its truth is decided here.
+            result = result if isinstance(result, because) else bool(result)
+    except BaseException as error:
+        _attribute_error(prop, error)
+        raise
+    if pending_reads:
+        _attribute_error(prop, None)
+    return result
 
 
 def find_false_constraint(constraints: tuple[Transition, ...], state: Any) -> Transition | None:
     """Return the first constraint that is false in ``state``, if any."""
-    return next(
-        (c for c in constraints if not evaluate_property(c, Instance(c.name, c.function, ()), state)), None
-    )
+    for constraint in constraints:
+        if not evaluate_property(constraint, Instance(constraint.name, constraint.function, ()), state):
+            return constraint
+    return None
 
 
 def run_transition(
@@ -250,16 +261,26 @@ def run_transition(
     ``before`` is a read-only proxy of the same state. If a constraint is false, only its self-loop is enabled.
     """
     ignored_writes.clear()
-    false_constraint = find_false_constraint(constraints, before)
-    require(false_constraint is (transition if transition.is_constraint else None))
-    if false_constraint is None:
-        with attribute_errors_to(transition):
-            if (result := call_transition(instance, state)) is not None:
-                raise ContractError(
-                    f"{transition.label} returned {'a state' if is_dataclass(result.__class__) else repr(result)}",
-                    where=transition.where,
-                    remedy="a transition modifies the state in place and returns None; use require() for guards",
-                )
+    if constraints or transition.is_constraint:
+        false_constraint = find_false_constraint(constraints, before)
+        require(false_constraint is (transition if transition.is_constraint else None))
+        if false_constraint is not None:
+            return
+    try:
+        result = call_transition(instance, state)
+    except BaseException as error:
+        if pending_reads or type(error) is not NotEnabled:
+            _attribute_error(transition, error)
+        raise
+    if pending_reads:
+        _attribute_error(transition, None)
+    if result is not None:
+        with attribute_errors_to(transition):  # repr() may run model code
+            raise ContractError(
+                f"{transition.label} returned {'a state' if is_dataclass(result.__class__) else repr(result)}",
+                where=transition.where,
+                remedy="a transition modifies the state in place and returns None; use require() for guards",
+            )
 
 
 def call_model_function(
@@ -367,8 +388,9 @@ class Evaluator:
                 run_transition(
                     self.selection.constraints, transition, instance, self._proxy, self._read_only_proxy
                 )
-                with attribute_errors_to(transition):
-                    self._check_step_properties(state)
+                if self.selection.step_properties:
+                    with attribute_errors_to(transition):
+                        self._check_step_properties(state)
             except NotEnabled as disabled:
                 self._bound_hits += isinstance(disabled, BoundReached)
                 continue
@@ -392,11 +414,10 @@ class Evaluator:
 
     def _check_step_properties(self, before: State) -> None:
         """Evaluate the step properties, and record the false ones in the successor state."""
-        if self.selection.step_properties:
-            self._before_accessor.values = list(before)
-            for prop, instance in self.selection.step_properties:
-                if not evaluate_property(prop, instance, self._before_proxy, self._read_only_proxy):
-                    self._accessor.apply(self.schema.failed_index, _add_member, (prop.name,))
+        self._before_accessor.values = list(before)
+        for prop, instance in self.selection.step_properties:
+            if not evaluate_property(prop, instance, self._before_proxy, self._read_only_proxy):
+                self._accessor.apply(self.schema.failed_index, _add_member, (prop.name,))
 
     def evaluate(self, state: State, prop: Property, instance: Instance) -> object:
         """Return a state predicate's result: true, false, or a `because` with the reason."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.values import Exact
+from zabcheck.checker.dsl.values import Exact, IdentityCache
 from zabcheck.checker.errors import locate_function
 from zabcheck.checker.evaluation.operation_names import OperationNames
 from zabcheck.checker.evaluation.operation_names import get_operation_name as get_operation_name  # noqa: PLC0414 - has an old name here
@@ -44,6 +44,9 @@ class ValueInterner:
         self._projection_slots: dict[tuple[int, str, Exact], int] = {}
         # (projection slot, id of the field's value) -> id of the result.
         self._projection_results: dict[tuple[int, int], int] = {}
+        # The same objects recur, and hashing or comparing one runs Python code, so lookups try id() first.
+        self._value_ids_by_identity = IdentityCache()
+        self._projection_slots_by_identity = IdentityCache()
 
     def intern_state(self, state: Exact) -> StateIds:
         """Return the value ids of a state's fields, assigning new ids as needed."""
@@ -55,8 +58,13 @@ class ValueInterner:
 
     def intern(self, slot: int, value: Any) -> int:
         """Return the id of ``value`` in a slot, assigning one if the value is new."""
-        value_id = self._value_ids[slot].get(Exact((value,)))
-        return self._add_value(slot, value) if value_id is None else value_id
+        value_id: int | None
+        if cached := self._value_ids_by_identity.get((slot, id(value))):
+            value_id = cached[0]
+            return value_id
+        if (value_id := self._value_ids[slot].get(Exact((value,)))) is None:
+            value_id = self._add_value(slot, value)
+        return self._value_ids_by_identity.store((slot, id(value)), value_id, value)
 
     def _add_value(self, slot: int, value: Any) -> int:
         """Assign the next id of a slot to a new value. The table builder extends the ``_add_*`` methods."""
@@ -64,18 +72,28 @@ class ValueInterner:
         self.values[slot].append(value)
         return value_id
 
+    def find_projection_slot(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> int:
+        """Return the slot of a projection of field ``index``, allocating one if the projection is new."""
+        slot: int | None
+        identity = (index, function, *map(id, args))
+        if cached := self._projection_slots_by_identity.get(identity):
+            slot = cached[0]
+            return slot
+        interned = self.schema.check_arguments(index, args)
+        key = (index, self.operation_names[function], interned)
+        if (slot := self._projection_slots.get(key)) is None:
+            slot = self._add_view(*key)
+        self.projections[slot] = (index, function, interned)
+        return self._projection_slots_by_identity.store(identity, slot, args)
+
     def project(
-        self, index: int, function: Callable[..., Any], args: Exact, value_id: int
+        self, index: int, function: Callable[..., Any], args: tuple[Any, ...], value_id: int
     ) -> tuple[int, int]:
         """Return a projection's slot, and the id of its result when field ``index`` holds the value ``value_id``."""
-        key = (index, self.operation_names[function], args)
-        slot = self._projection_slots.get(key)
-        if slot is None:
-            slot = self._add_view(*key)
-        self.projections[slot] = (index, function, args)
+        slot = self.find_projection_slot(index, function, args)
         result_id = self._projection_results.get((slot, value_id))
         if result_id is None:
-            value = self.values[index][value_id]
+            value, args = self.values[index][value_id], self.projections[slot][2]
             result = self.schema.check_result(function, self.schema.call_operation(function, value, args))
             result_id = self._add_result(slot, value_id, result)
         return slot, result_id
@@ -109,11 +127,12 @@ class TrackingAccessor:
     def __init__(self, interner: ValueInterner) -> None:
         self._interner = interner
         self._schema = interner.schema
+        self._values = interner.values
         self.ids: StateIds = ()
         # The reads in order, flattened: slot, value id, slot, value id, ...
         self.path: list[int] = []
         self.fully_read: set[int] = set()
-        self.projected: dict[Any, Any] = {}
+        self._projected_slots: set[int] = set()
         self.assigned: dict[int, Any] = {}
         # Operations are deferred until the field is read, so that they add no dependency on its value.
         self.applied: dict[int, list[Operation]] = {}
@@ -123,7 +142,7 @@ class TrackingAccessor:
         self.ids = ids
         self.path = []
         self.fully_read = set()
-        self.projected = {}
+        self._projected_slots = set()
         self.assigned = {}
         self.applied = {}
 
@@ -133,21 +152,19 @@ class TrackingAccessor:
         if index not in self.fully_read:
             self.fully_read.add(index)
             self.path += (index, value_id)
-        return self._interner.values[index][value_id]
+        return self._values[index][value_id]
 
     def project_original(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Return a projection of a field's value before the step, and log a read of the result only."""
         if index in self.fully_read:
             return self._schema.call_operation(function, self.read_original(index), args)
-        key = (index, function, self._schema.check_arguments(index, args))
-        if key in self.projected:
-            return self.projected[key]
-        slot, result_id = self._interner.project(*key, self.ids[index])
-        result = self.projected[key] = self._interner.values[slot][result_id]
-        self.path += (slot, result_id)
-        return result
+        slot, result_id = self._interner.project(index, function, args, self.ids[index])
+        if slot not in self._projected_slots:
+            self._projected_slots.add(slot)
+            self.path += (slot, result_id)
+        return self._values[slot][result_id]
 
-    def _read_current(self, index: int) -> Any:
+    def read(self, index: int) -> Any:
         """Return a field's value including this step's writes, which forces any deferred operations."""
         if index in self.applied:
             chain = self.applied.pop(index)
@@ -156,8 +173,6 @@ class TrackingAccessor:
             return self.assigned[index]
         return self.read_original(index)
 
-    read = _read_current
-
     def write(self, index: int, value: Any) -> None:
         self.assigned[index] = self._schema.check_value(index, value)
         self.applied.pop(index, None)
@@ -165,13 +180,13 @@ class TrackingAccessor:
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Return a projection of a field's value, including this step's writes."""
         if index in self.assigned or index in self.applied:
-            return self._schema.call_operation(function, self._read_current(index), args)
+            return self._schema.call_operation(function, self.read(index), args)
         return self.project_original(index, function, args)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
         """Apply an operation to a field. Defer it unless the step has already read or assigned the field."""
         if index in self.assigned or index in self.fully_read:
-            self.write(index, self._schema.call_operation(function, self._read_current(index), args))
+            self.write(index, self._schema.call_operation(function, self.read(index), args))
         else:
             self.applied.setdefault(index, []).append((function, self._schema.check_arguments(index, args)))
 

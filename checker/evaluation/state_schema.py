@@ -56,6 +56,7 @@ FAILED_ASSERTIONS = "failed assertions"
 VALUE_TYPES = (
     "None, bool, int, str, bytes, an enum member, an Id, or a tuple, frozenset or frozen dataclass of these"
 )
+_NO_ARGUMENTS = Exact()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -289,6 +290,8 @@ class StateSchema:
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
         """Return ``value`` interned; raise `ContractError` if field ``index`` may not hold it."""
+        if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
+            return value
         try:
             return self._intern_value(value)
         except ValueError as reason:
@@ -300,6 +303,8 @@ class StateSchema:
 
     def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:
         """Validate and intern the arguments of an operation or projection: they end up in the field or in a table."""
+        if not args:
+            return _NO_ARGUMENTS
         return Exact([self.check_value(index, argument) for argument in args])
 
     def check_result(self, function: Callable[..., Any], result: Any) -> Any:
