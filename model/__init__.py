@@ -68,12 +68,15 @@ EXAMPLES = (
 # All bundled models, by their command-line names.
 MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
 
+# Parts of a compositional check, by module. They are not listed, but can be checked and replayed by name.
+COMPONENTS = {"fle-voter": "zookeeper.presets.voter"}
+
 
 def shipped(name: str) -> Model[Any]:
     """Import and return the bundled model ``name``, without loading the others."""
     packages = {"recipes.": RECIPES, "examples.": EXAMPLES, "zookeeper.presets.": PRESETS}
     package = next((package for package, names in packages.items() if name in names), "")
-    module = package + name.replace("-", "_")
+    module = COMPONENTS.get(name) or package + name.replace("-", "_")
     model: Model[Any] = import_module(f"{__name__}.{module}").model
     return model
 

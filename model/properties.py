@@ -249,6 +249,16 @@ PROPERTIES = {
         source="FastLeaderElection.checkLeader; ZOOKEEPER-1514",
         fault="elect a leader with votes from an earlier round",
     ),
+    "VoteAllowed": Entry(
+        "A server sends no vote that is worse than its vote for itself, or that its candidate never cast.",
+        source="FastLeaderElection.totalOrderPredicate",
+        fault="vote for a server with an older history",
+    ),
+    "LeaderEligible": Entry(
+        "A server is elected only if a quorum has entered an election with a vote no better than one of its own.",
+        source="FastLeaderElection.lookForLeader",
+        fault="elect a server that no quorum could have voted for",
+    ),
     "LeaderUpToDate": Entry(
         "A server is elected only if its current epoch and last zxid are at least as recent as those of a "
         "quorum.",
@@ -436,6 +446,14 @@ PROPERTIES = {
     ),
     "LeaderOnlyProposalTruncated": Entry(
         "The leader crashed with a proposal that no other server had, and removed it from its log on rejoining."
+    ),
+    "SecondCommitSurvives": Entry(
+        "After one failover, the new leader also crashed before any follower received a COMMIT, and a later epoch "
+        "started with that transaction."
+    ),
+    "SecondProposalTruncated": Entry(
+        "After one failover, the new leader also crashed, with a proposal that no other server had, and removed it "
+        "from its log on rejoining."
     ),
     "ElectionEnded": Entry("One server leads, and all other running servers follow it."),
     "LongerLogLoses": Entry("A server with a higher zxid follows a leader with a higher epoch."),

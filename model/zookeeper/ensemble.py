@@ -28,6 +28,7 @@ from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Store
 from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Link, Mailbox, Notification, Packet, Role
 from zabcheck.model.zookeeper.state.server import Handler, Membership, Phase, Server
 from zabcheck.model.zookeeper.state.storage import Files
+from zabcheck.model.zookeeper.state.vote_history import CastVotes, VoteHistory
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -67,6 +68,7 @@ class Ghosts:
     # With --election fine: the server started while a leader was serving, and has not yet become a learner.
     late: dict[int, bool]
     at_crash: CrashRecord | None = optional()
+    votes: VoteHistory | None = optional()
 
 
 @dataclass
@@ -138,6 +140,8 @@ class State:
         """
         me = self.servers[sid]
         self.let(me, action)
+        if self.ghosts.votes is not None and me.role is Role.LOOKING:
+            self.ghosts.votes.record(me.vote, self.scope)
         if self.scope.election == "fine":
             self.let(me, ensure_round_started)
             self.drop_futile(sid)
@@ -320,10 +324,11 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
             led=SetOf(frozenset(range(1, epoch + 1))),
             late=dict.fromkeys(sids, False),
             at_crash=CrashRecord(SetOf(frozenset()), SetOf(frozenset())) if scope.records_crashes else None,
+            votes=VoteHistory(CastVotes()) if scope.records_votes else None,
         ),
         changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )
-    if scope.election == "fine":
+    if scope.election != "coarse":
         for sid in sids:
             state.act(sid, lambda _me, _out: None)
     return state

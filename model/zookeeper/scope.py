@@ -88,8 +88,9 @@ class Scope:
     )
     election: str = option(
         "coarse",
-        "election granularity: fine (one step per notification) or coarse (one step per election)",
-        choices=("coarse", "fine"),
+        "election granularity: fine (one step per notification), coarse (one step per election) or abstract "
+        "(one step, with every outcome that delayed votes allow; for safety only)",
+        choices=("coarse", "fine", "abstract"),
     )
     discovery: str = option(
         "fine",
@@ -208,6 +209,11 @@ class Scope:
         """Whether states have the history variable `Ghosts.at_crash`, which adds states."""
         return False
 
+    @property
+    def records_votes(self) -> bool:
+        """Whether states have the history variable `Ghosts.votes`, which adds states."""
+        return self.election == "abstract"
+
     @cached_property
     def missing(self) -> tuple[int, ...]:
         """The ids of the voters that never run (``--absent``)."""
@@ -281,7 +287,12 @@ def nonempty_subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
 
 
 def leader_and_supporters(scope: Scope) -> tuple[tuple[int, tuple[int, ...]], ...]:
-    """Return the domain of (leader, potential quorum containing that leader) pairs."""
+    """Return the domain of (leader, potential quorum containing that leader) pairs.
+
+    In the abstract election each server decides separately, so a leader is its only supporter.
+    """
+    if scope.election == "abstract":
+        return tuple((leader, (leader,)) for leader in scope.voters)
     quorums = (
         sids
         for sids in nonempty_subsets(voter(scope))

@@ -16,6 +16,7 @@ from zabcheck.model.zookeeper.properties.liveness import is_election_complete, i
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.scope import Scope, model
 from zabcheck.model.zookeeper.state.log import make_log
+from zabcheck.model.zookeeper.state.vote_history import CastVotes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -45,6 +46,10 @@ class Start:
                     f"--start {scope.start} needs the step {step}, which is not enabled",
                     hint="use --start cold",
                 )
+        if state.ghosts.votes is not None and scope.start == "serving":
+            # No vote is in transit, but the followers' replies can elect their leader again after its restart.
+            leaders = frozenset(sid for sid, me in state.servers.items() if me.is_leading)
+            state.ghosts.votes.value = CastVotes(leaders)
         return state
 
 
@@ -123,6 +128,7 @@ def _run_startup(state: State, leader: int) -> list[Instance]:
         and not (transition.fault or transition.environment or transition.name in NOT_AT_STARTUP)
         for instance in transition.instantiate(scope)
         if instance.name != "elect" or instance.arguments[0] == leader
+        if instance.name != "join" or instance.arguments[1] == leader
     ]
     steps: list[Instance] = []
     if scope.is_quorum(frozenset(supporters).intersection(scope.voters)):

@@ -18,7 +18,7 @@ from zabcheck.checker.dsl.model import Model
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
-from zabcheck.model import MODEL_NAMES, shipped
+from zabcheck.model import COMPONENTS, MODEL_NAMES, shipped
 
 if TYPE_CHECKING:
     from types import CodeType
@@ -73,7 +73,7 @@ def load_model(source: ModelSource) -> Model[Any]:
     argument = resolve_dotted_name(str(source))
     if is_model_path(argument):
         return load_model_file(Path(argument))
-    if argument not in MODEL_NAMES:
+    if argument not in (*MODEL_NAMES, *COMPONENTS):
         raise UsageError(f"unknown model '{argument}'", hint=_suggest_model(argument))
     return shipped(argument)
 

@@ -35,7 +35,7 @@ from zabcheck.model.zookeeper.state.messages import (
     UpToDate,
 )
 from zabcheck.model.zookeeper.state.server import Phase, Stage
-from zabcheck.model.zookeeper.transitions import narration
+from zabcheck.model.zookeeper.transitions import abstract_election, narration
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -89,6 +89,9 @@ def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> Non
 @model.transition(over=leader_and_supporters)
 def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     """A connected quorum elects its best candidate; this is FastLeaderElection as one step."""
+    if state.scope.election == "abstract":
+        abstract_election.lead(state, leader)
+        return
     require(state.scope.election == "coarse")
     servers = [state.servers[sid] for sid in supporters]
     require(all(me.role is Role.LOOKING for me in servers))
@@ -127,6 +130,9 @@ def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
 @model.transition(over=learner_and_leader)
 def join(state: State, learner: int, leader: int) -> None:
     """A LOOKING server joins a leader that a quorum already follows."""
+    if state.scope.election == "abstract":
+        abstract_election.follow(state, learner, leader)
+        return
     require(state.scope.election == "coarse")
     require(state.servers[learner].role is Role.LOOKING)
     require(state.servers[leader].is_leading)

@@ -11,7 +11,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option, get_scope_overrides
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.limits import run_phase
-from zabcheck.model import MODEL_NAMES
+from zabcheck.model import COMPONENTS, MODEL_NAMES
 from zabcheck.model_loader import load_model
 from zabcheck.option_parsing import parse_search_options
 
@@ -72,7 +72,7 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
                 f"--model: '{path}' defines model '{model.name}', but the result is for model '{name}'"
             )
         return model
-    if name not in MODEL_NAMES:
+    if name not in (*MODEL_NAMES, *COMPONENTS):
         raise UsageError(
             f"'{file}' is a result for model '{name}', which is not built in",
             hint="give the model's Python file with --model",

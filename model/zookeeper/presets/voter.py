@@ -1,0 +1,261 @@
+"""The model ``fle-voter``: the election part of ``check failover --compose``.
+
+It shows that FastLeaderElection never chooses a candidate that is not eligible (`state.vote_history`), by
+rely-guarantee reasoning. One server runs the real handlers. At any time it can receive any notification that
+`is_allowed` permits, which covers delay, loss, duplication, and all faults of the other servers. It must in turn send
+only such notifications, and decide only for an eligible server. By induction over a run of the ensemble, no server is
+the first to break these rules.
+
+Two reductions keep the search small:
+
+- Take any run, and a candidate that is not eligible at its end. Only the candidate's highest vote matters, and the set
+  of servers whose lowest vote is no better. The initial states are the worst cases (`list_premises`), each of which
+  allows all notifications of the orderings that it stands for. A step compares at most three votes, and each vote
+  ranges over `HISTORIES`.
+- A server forgets the recorded votes that cannot count toward its current vote (`_forget_votes`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import product
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import Cell, Model, choose, narrate, override_default, require
+from zabcheck.model.properties import MODEL_GLOSSARY
+from zabcheck.model.transaction import Zxid
+from zabcheck.model.zookeeper import model as zookeeper
+from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.model.zookeeper.ensemble import new_server
+from zabcheck.model.zookeeper.protocol import election
+from zabcheck.model.zookeeper.scope import Scope, describe_release, nonempty_subsets, ordered_voters, voter
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
+from zabcheck.model.zookeeper.state.vote_history import can_support, is_eligible, rank_vote
+from zabcheck.model.zookeeper.transitions.narration import describe_election_state
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.model.zookeeper.state.events import Event
+    from zabcheck.model.zookeeper.state.messages import Packet
+    from zabcheck.model.zookeeper.state.server import Server
+
+# (current epoch, last zxid) pairs. Between two of them, each component can be lower, equal or higher.
+HISTORIES = tuple(product((1, 2), (Zxid(1, 1), Zxid(1, 2))))
+
+
+@dataclass(frozen=True)
+class VoterScope(Scope):
+    """The bounds of ``fle-voter``. Only the voters, the rounds and the switches have an effect."""
+
+    election: str = override_default(Scope, "election", "fine")
+    phases: str = override_default(Scope, "phases", "election")
+    release: str = override_default(Scope, "release", FIXED)
+
+
+@dataclass(frozen=True)
+class Premise:
+    """Bounds on the votes that servers cast for themselves in a run. Any server but the candidate may be eligible."""
+
+    highest: Vote  # of the candidate
+    lowest: tuple[Vote, ...]  # a server without an entry never votes
+
+    def __str__(self) -> str:
+        return f"highest vote {self.highest}, lowest votes [{', '.join(map(str, self.lowest))}]"
+
+
+@dataclass
+class State:
+    """The servers, of which only one ever runs, and the premise, which is constant."""
+
+    scope: Scope
+    servers: dict[int, Server]
+    premise: Cell[Premise]
+
+
+model = Model("fle-voter", "one server's election against any notifications", VoterScope, MODEL_GLOSSARY)
+model.called("release")(describe_release)
+model.variants = {name: replace(v, needs={}, caught_by=()) for name, v in zookeeper.variants.items()}
+model.properties |= {name: zookeeper.properties[name] for name in ("DecisionSupport", "OwnRound")}
+vote_allowed = model.assertion("VoteAllowed")
+leader_eligible = model.assertion("LeaderEligible")
+
+
+def list_votes(scope: Scope, sid: int) -> list[Vote]:
+    """List the votes for server ``sid``, lowest first."""
+    votes = {Vote(sid, zxid, epoch if scope.switches.epoch_files else 0) for epoch, zxid in HISTORIES}
+    return sorted(votes, key=rank_vote)
+
+
+def list_premises(scope: Scope) -> Iterator[Premise]:
+    """Yield a premise for each highest vote, and each maximal set of supporters that is not a quorum."""
+    minorities = [set(sids) for sids in nonempty_subsets(scope.voters) if not scope.is_quorum(frozenset(sids))]
+    maximal = [sids for sids in minorities if not any(sids < other for other in minorities)]
+    for candidate in scope.voters:
+        for supporters in [sids for sids in maximal if candidate in sids] or [{candidate}]:
+            for highest in list_votes(scope, candidate):
+                possible = (
+                    [own for own in list_votes(scope, sid) if sid in supporters or not can_support(own, highest)]
+                    for sid in scope.voters
+                )
+                yield Premise(highest, tuple(votes[0] for votes in possible if votes))
+
+
+def may_lead(premise: Premise, scope: Scope, leader: int) -> bool:
+    """Return whether ``leader`` can be eligible in a run that satisfies the premise."""
+    return leader != premise.highest.leader or is_eligible(scope, premise.highest, premise.lowest)
+
+
+def may_vote(premise: Premise, sender: int, vote: Vote) -> bool:
+    """Return whether ``vote`` is no worse than the sender's lowest, and no better than its candidate's highest."""
+    if vote.leader == premise.highest.leader and rank_vote(vote) > rank_vote(premise.highest):
+        return False
+    return any(own.leader == sender and can_support(own, vote) for own in premise.lowest)
+
+
+def is_allowed(state: State, sender: int, notification: Notification) -> bool:
+    """Return whether ``sender`` may send a notification: the condition that a server relies on and guarantees."""
+    if notification.role is Role.LOOKING:
+        return state.premise.view(may_vote, sender, notification.vote)
+    return state.premise.view(may_lead, state.scope, notification.vote.leader)
+
+
+class CheckingOutbox:
+    """An `Outbox` that checks each notification, and then discards it."""
+
+    def __init__(self, state: State, sid: int) -> None:
+        self._state = state
+        self._sid = sid
+
+    def notify(self, to: int, notification: Notification) -> None:  # noqa: ARG002 - the receiver is arbitrary
+        me = self._state.servers[self._sid]
+        vote_allowed.check(
+            is_allowed(self._state, self._sid, notification),
+            lambda: f"server {me.sid} votes for {notification.vote}, but its vote for itself is {me.vote}",
+        )
+
+    def send(self, to: int, packet: Packet) -> None:
+        """Discard the packet."""
+
+    def open(self, leader: int) -> None:
+        """Do nothing, because the model has no connections."""
+
+    def close(self, peer: int) -> None:
+        """Do nothing, because the model has no connections."""
+
+    def observe(self, event: Event) -> None:
+        """Discard the event."""
+
+
+@model.initial
+def build_initial_states(scope: Scope) -> Iterator[State]:
+    """Yield a state for each premise, in which no server has started."""
+    for premise in list_premises(scope):
+        servers = {sid: new_server(scope, sid) for sid in scope.voters}
+        for me in servers.values():
+            me.role = Role.DOWN
+        yield State(scope, servers, Cell(premise))
+
+
+@model.transition(over=voter)
+def start_election(state: State, server: int) -> None:
+    """A server starts an election in any round, with any history that the premise allows."""
+    require(all(me.role is Role.DOWN for me in state.servers.values()))
+    me, own = state.servers[server], choose(list_votes(state.scope, server))
+    require(state.premise.view(may_vote, server, own))
+    me.role, me.round, me.current_epoch = Role.LOOKING, choose(range(state.scope.rounds)), own.epoch
+    me.tree.set_zxid(own.zxid)
+    election.start_round(me, CheckingOutbox(state, server))
+    narrate(lambda: f"server {server} starts round {me.round} with zxid {own.zxid} and epoch {own.epoch}")
+
+
+@lru_cache(maxsize=8)
+def _list_ballots(scope: Scope) -> tuple[tuple[Vote, int], ...]:
+    """List all (vote, round) pairs."""
+    votes = (vote for sid in scope.voters for vote in list_votes(scope, sid))
+    return tuple(product(votes, range(1, scope.rounds + 1)))
+
+
+def _make_reply(sender: int, vote: Vote, round_: int) -> Notification:
+    """Build the notification of a server whose election has ended."""
+    return Notification(vote, round_, Role.LEADING if vote.leader == sender else Role.FOLLOWING)
+
+
+@model.transition(over=ordered_voters)
+def receive_vote(state: State, receiver: int, sender: int) -> None:
+    """A server receives any allowed notification from a LOOKING server."""
+    require(state.servers[receiver].role is Role.LOOKING)
+    _deliver(state, receiver, {sender: Notification(*choose(_list_ballots(state.scope)), Role.LOOKING)})
+
+
+@model.transition(over=ordered_voters)
+def receive_reply(state: State, receiver: int, sender: int) -> None:
+    """A server receives any allowed notification from a FOLLOWING or LEADING server."""
+    require(state.servers[receiver].role is Role.LOOKING)
+    _deliver(state, receiver, {sender: _make_reply(sender, *choose(_list_ballots(state.scope)))})
+
+
+@model.transition(over=voter)
+def receive_all_replies(state: State, receiver: int) -> None:
+    """A server learns of the same leader from all other servers in a row."""
+    require(state.servers[receiver].role is Role.LOOKING)
+    vote, round_ = choose(_list_ballots(state.scope))
+    senders = (sid for sid in state.scope.voters if sid != receiver)
+    _deliver(state, receiver, {sender: _make_reply(sender, vote, round_) for sender in senders})
+
+
+@model.transition(over=voter)
+def resend_notifications(state: State, server: int) -> None:
+    """A LOOKING server times out and resends its vote."""
+    me = state.servers[server]
+    require(me.role is Role.LOOKING and not me.finalizing)
+    election.resend_vote(me, CheckingOutbox(state, server))
+    narrate(lambda: f"server {server} resends its vote")
+
+
+@model.transition(over=voter)
+def finalize_election(state: State, server: int) -> None:
+    """The finalize wait expires without a better vote."""
+    me = state.servers[server]
+    election.finalize(me, CheckingOutbox(state, server))
+    _check_decision(state, me)
+    narrate(lambda: f"server {server} ends its election {describe_election_state(me)}")
+
+
+def _deliver(state: State, receiver: int, notifications: dict[int, Notification]) -> None:
+    """Handle one notification from each of the given senders. Not enabled unless all are allowed."""
+    require(all(is_allowed(state, sender, notification) for sender, notification in notifications.items()))
+    me = state.servers[receiver]
+    for sender, notification in notifications.items():
+        election.on_notification(me, sender, notification, CheckingOutbox(state, receiver))
+    if me.role is not Role.LOOKING:
+        _check_decision(state, me)
+    elif state.scope.reduced and state.scope.switches.decides_by_quorum:
+        _forget_votes(me)
+    elif state.scope.reduced:
+        me.outofelection.update(dict.fromkeys(state.scope.voters))
+    received = " and ".join(f"'{text}' from server {sender}" for sender, text in notifications.items())
+    narrate(lambda: f"server {receiver} receives {received}, {describe_election_state(me)}")
+
+
+def _forget_votes(me: Server) -> None:
+    """Drop the recorded notifications, except LOOKING servers' votes that equal the server's own.
+
+    A server's vote only improves within a round, so the others can only help it to follow a leader that a notification
+    has announced. That leader is eligible. Each later election is covered by `start_election`.
+    """
+    for sid, notification in me.recvset.items():
+        if notification and (notification.role is not Role.LOOKING or notification.vote != me.proposal):
+            me.recvset[sid] = None
+        me.outofelection[sid] = None
+
+
+def _check_decision(state: State, me: Server) -> None:
+    """Check the leader that a server has chosen, and the reply that it sends from now on."""
+    leader = me.sid if me.leader is None else me.leader
+    leader_eligible.check(
+        state.premise.view(may_lead, state.scope, leader),
+        lambda: f"server {me.sid} chooses server {leader}, but every quorum has a server with a better vote",
+    )
+    CheckingOutbox(state, me.sid).notify(leader, election.make_notification(me))
