@@ -30,6 +30,7 @@ __all__ = [
     "LifecycleEvent",
     "Message",
     "NoteKind",
+    "PartResult",
     "Progress",
     "PropertyResult",
     "PropertyVerdict",
@@ -295,6 +296,21 @@ class TransitionCoverage:
 
 
 @dataclass(frozen=True)
+class PartResult:
+    """The outcome of one of the searches of a compositional check."""
+
+    name: str
+    model: str
+    claim: str
+    """The statement that the search checks."""
+    verdict: PropertyVerdict
+    """``not checked`` if an earlier part did not hold."""
+    distinct_states: int = 0
+    depth: int = 0
+    seconds: float = 0.0
+
+
+@dataclass(frozen=True)
 class CheckResult:
     """The outcome of one exhaustive search or simulation."""
 
@@ -357,11 +373,16 @@ class CheckResult:
     """The number of evaluations that were repeated on plain Python objects and agreed; 0 for a shipped model."""
     assumptions: tuple[str, ...] = ()
     """For a pass, the conditions on which it depends; ``remarks`` includes them."""
+    composition: tuple[PartResult, ...] = ()
+    """The parts of a compositional check. The traces and state counts are those of the last part that ran."""
 
     @property
     def title(self) -> str:
         """The query in command-line form."""
-        return format_title(self.model, self.scope if self.chosen is None else self.chosen, self.variants)
+        bounds = self.scope if self.chosen is None else self.chosen
+        if self.composition:
+            return f"{format_title(self.composition[-1].model, bounds, self.variants)} --compose"
+        return format_title(self.model, bounds, self.variants)
 
 
 @dataclass(frozen=True)

@@ -96,6 +96,8 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
     options = query.options
     if engine not in (None, "native", "interpreted"):
         raise UsageError(f"unknown engine '{engine}'", hint="choose from native, interpreted")
+    if options.compose:
+        raise UsageError("the option 'compose' needs two exhaustive searches", hint="use zabcheck.check")
     if simulation and options.all_violations:
         raise UsageError(
             "a simulation stops at the first violation, so it does not support all_violations",

@@ -11,7 +11,7 @@ from zabcheck.reports.commands.check_summary import (
     describe_verdict,
     label_remarks,
 )
-from zabcheck.reports.commands.guarantees import describe_bounds, describe_guarantees
+from zabcheck.reports.commands.guarantees import describe_bounds, describe_composition, describe_guarantees
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -93,7 +93,12 @@ def build_check_page(result: CheckResult) -> ReportPage:
             notes=tuple(sanitize_line(str(note)) for note in notes),
             clause=clause,
         )
-    remarks = (*describe_guarantees(result), *describe_bounds(result), *label_remarks(result))
+    remarks = (
+        *describe_guarantees(result),
+        *describe_composition(result),
+        *describe_bounds(result),
+        *label_remarks(result),
+    )
     commands = (f"{suggestion.purpose}: `{suggestion.command}`" for suggestion in result.suggestions)
     return ReportPage(
         verdict=result.verdict,

@@ -89,6 +89,7 @@ PROPERTY_RESULT: Keys = (
 TRANSITION_COVERAGE: Keys = ("fired", "evaluations", "sentence", "advice", "where")
 KNOWN_BUG: Keys = ("name", "history", "url")
 SUGGESTION: Keys = ("purpose", "command")
+PART_RESULT: Keys = ("name", "model", "claim", "verdict", "distinct_states", "depth", "seconds")
 CHECK_RESULT: Keys = (
     *("model", "scope", "variants", "engine", "workers", "store", "verdict", "reason"),
     *("distinct_states", "generated_states", "depth", "states_by_depth", "transitions", "properties"),
@@ -96,6 +97,7 @@ CHECK_RESULT: Keys = (
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
     *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
+    JsonKey("composition", PART_RESULT),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")

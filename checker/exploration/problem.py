@@ -58,6 +58,7 @@ class Options:
     """The options of a search: properties (all if empty), limits, workers, store, symmetry, liveness and checkpoints.
 
     With ``all_violations``, the search continues after the first violation and finds a shortest trace to each.
+    With ``compose``, `zabcheck.check` checks the election and Zab of the model ``failover`` separately.
     """
 
     properties: tuple[str, ...] = ()
@@ -72,6 +73,7 @@ class Options:
     resume: Path | None = None
     cache: bool = True
     on_progress: Callable[[Progress], None] | None = None
+    compose: bool = False
 
 
 def _accept_former_positions(init: Callable[..., None]) -> Callable[..., None]:

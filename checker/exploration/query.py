@@ -54,7 +54,7 @@ class Query:
     @property
     def title(self) -> str:
         """The query in command-line form."""
-        return format_title(self.model.name, self.chosen, self.variants)
+        return format_title(self.model.name, self.chosen, self.variants) + " --compose" * self.options.compose
 
     @property
     def chosen(self) -> dict[str, Any]:

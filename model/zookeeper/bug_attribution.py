@@ -26,6 +26,10 @@ MAX_REMARK_LINES, REMARK_WIDTH = 2, 76
 RECONFIG_ONLY_OPTIONS = ("spares", "change", "change_by")
 # Options for which a smaller value allows more behaviors.
 SMALLER_IS_WIDER = ("window", "counter")
+ABSTRACT_COUNTEREXAMPLE = (
+    "this counterexample uses the abstract election, so the vote-by-vote election may not realize it; "
+    "to confirm it, check with --election coarse or fine, and without --compose"
+)
 
 
 @model.remarks
@@ -35,6 +39,8 @@ def attribute_known_bugs(
     """Yield the known bugs behind a violation, then a remark on the release's bugs that the bounds hide."""
     causes = {bug.name: bug for bug in _find_causing_bugs(scope, violated)} if violated else {}
     yield from causes.values()
+    if violated and scope.election == "abstract":
+        yield Remark(RemarkKind.WARNING, ABSTRACT_COUNTEREXAMPLE)
     hidden = [
         f"{bug.name} ({' '.join(options)})"
         for bug in _list_active_release_bugs(scope)
@@ -142,5 +148,5 @@ def _list_missing_options(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
 def _covers(name: str, value: Any, needed: int | str) -> bool:
     """Return whether ``value`` of option ``name`` explores every behavior that ``needed`` does."""
     if isinstance(needed, str):
-        return value in (needed, "fine", "all", "any")
+        return value in (needed, "fine", "abstract", "all", "any")
     return bool(value <= needed if name in SMALLER_IS_WIDER else value >= needed)

@@ -9,6 +9,7 @@ from rich.text import Text
 from zabcheck.checker.result import NoteKind, RemarkKind
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
+    describe_composition,
     describe_guarantees,
     describe_vacuous,
     list_exercised,
@@ -54,7 +55,12 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     return Summary(
         result.verdict,
         describe_verdict(result),
-        (*describe_known_bugs(result.known_bugs), *describe_guarantees(result), *describe_bounds(result)),
+        (
+            *describe_known_bugs(result.known_bugs),
+            *describe_guarantees(result),
+            *describe_composition(result),
+            *describe_bounds(result),
+        ),
         (lambda console: _show_traces(console, result, trace)) if trace else None,
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         Field("Search", _describe_search_size(result, walks)),
@@ -97,6 +103,10 @@ def list_known_bug_remarks(result: CheckResult) -> tuple[str, ...]:
 
 def describe_verdict(result: CheckResult) -> str:
     """Return the headline: the checked system, and the property that it violates or those that hold."""
+    return _describe_outcome(result) + " (compositional check)" * bool(result.composition)
+
+
+def _describe_outcome(result: CheckResult) -> str:
     subject, trace = sanitize_line(result.subject or result.title), result.counterexample
     if trace:
         violated = result.properties[trace.property]
@@ -188,6 +198,9 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
     duration = format_duration(result.seconds)
     if walks:
         return f"{format_count(result.generated_states, 'step')}, {duration} ({walks})"
+    if result.composition:
+        states = sum(part.distinct_states for part in result.composition)
+        return f"{format_count(states, 'distinct state')} in total, {duration}"
     reduction = " after symmetry reduction" if result.symmetric_states else ""
     return f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
 

@@ -13,7 +13,7 @@ from zabcheck.reports.commands.check_summary import (
     label_remarks,
     summarize_check,
 )
-from zabcheck.reports.commands.guarantees import describe_guarantees
+from zabcheck.reports.commands.guarantees import describe_composition, describe_guarantees
 from zabcheck.reports.text.humanize import (
     format_bytes,
     format_count,
@@ -57,6 +57,7 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
     fields = (
         *describe_known_bugs(result.known_bugs),
         *describe_guarantees(result),
+        *describe_composition(result),
         *([Field("Bounds", format_flags(result.scope))] if result.scope else []),
         *label_remarks(result),
         *(Field("Note", note) for note in result.notes),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
@@ -20,6 +21,14 @@ def describe_guarantees(result: CheckResult) -> Iterator[Field]:
         yield Field("Guarantee", f"{claim} ({name})")
         if goal and goal.sentence:
             yield Field("Evidence", goal.sentence)
+
+
+def describe_composition(result: CheckResult) -> Iterator[Field]:
+    """Describe each part of a compositional check, with its verdict and size."""
+    for part in result.composition:
+        size = f"{format_count(part.distinct_states, 'state')}, {format_duration(part.seconds)}"
+        suffix = "" if part.verdict == "not checked" else f", {size} (checks that {part.claim})"
+        yield Field(part.name.capitalize(), part.verdict + suffix)
 
 
 def list_exercised(result: CheckResult) -> dict[str, str]:
@@ -43,5 +52,5 @@ def describe_vacuous(names: Sequence[str]) -> str:
 def list_context(result: CheckResult) -> tuple[str, ...]:
     """List the sentences that accompany a result in pages and CI reports."""
     commands = (f"{suggestion.purpose}: {suggestion.command}" for suggestion in result.suggestions)
-    fields = (*describe_guarantees(result), *describe_bounds(result))
+    fields = (*describe_guarantees(result), *describe_composition(result), *describe_bounds(result))
     return (*map(str, fields), *result.remarks, *commands)

@@ -88,6 +88,10 @@ def run_and_explain(
     """
     from zabcheck.root_cause import add_root_causes  # noqa: PLC0415 - imports the engines
 
+    if query.options.compose and simulation is None:
+        from zabcheck.composition import run_composition  # noqa: PLC0415 - imports the model
+
+        return run_composition(query, lambda part: run_and_explain(part, engine))
     result = None
     if simulation is None and (priority := _select_priority_properties(query)):
         options = dataclasses.replace(query.options, properties=priority)
@@ -254,6 +258,17 @@ def prepare_query(
     variant: str | Sequence[str] = (),
 ) -> Query:
     """Build the query that `check` runs, resolving a ``zoo.cfg`` in the scope. Arguments and errors are the same."""
+    query = _build_query_with_zoo_cfg(model, scope, options, variant)
+    if query.options.compose:
+        from zabcheck.composition import prepare_composition  # noqa: PLC0415 - imports the model
+
+        return prepare_composition(query)
+    return query
+
+
+def _build_query_with_zoo_cfg(
+    model: Model[Any], scope: object, options: Options | None, variant: str | Sequence[str]
+) -> Query:
     if not (isinstance(scope, Mapping) and scope.get("quorum") and accepts_zoo_cfg(model)):
         return build_query(model, scope, options, variant)
     from zabcheck.formats.config.zoo_cfg import read_ensemble  # noqa: PLC0415 - needed only with a zoo.cfg

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 # Options that select properties and configure the search. Omitted ones take the command line's default.
 SEARCH_OPTIONS = (
-    *("property", "all_violations", "workers", "store", "symmetry", "no_liveness", "no_cache"),
+    *("property", "all_violations", "workers", "store", "symmetry", "no_liveness", "no_cache", "compose"),
     *("max_depth", "max_states", "max_seconds", "max_memory"),
 )
 
@@ -55,6 +55,7 @@ def parse_search_options(values: Mapping[str, Any]) -> Options:
         checkpoint=Path(checkpoint) if checkpoint else None,
         resume=Path(resume) if resume else None,
         cache=not values.get("no_cache"),
+        compose=bool(values.get("compose")),
     )
 
 

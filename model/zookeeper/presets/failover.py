@@ -108,11 +108,14 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
 
 
 @model.goal(name="UnannouncedCommitSurvives", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
-def has_kept_unannounced_commit(state: State) -> bool:
+def has_kept_unannounced_commit(state: State, first_epoch: int = 0) -> bool:
     """Return whether a commit that only a crashed leader knew of is in a later epoch's initial history."""
     ghosts = state.ghosts
     at_risk = sorted(ghosts.at_crash.unannounced.value) if ghosts.at_crash else ()
-    return any(txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history for txn in at_risk)
+    return any(
+        first_epoch <= txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history
+        for txn in at_risk
+    )
 
 
 @model.goal(
@@ -120,7 +123,7 @@ def has_kept_unannounced_commit(state: State) -> bool:
     needs=NEEDS_ALL_PHASES,
     reached_with=LEADER_CHANGE_BOUNDS | {"servers": 3},
 )
-def has_truncated_leader_only_proposal(state: State) -> bool:
+def has_truncated_leader_only_proposal(state: State, first_epoch: int = 0) -> bool:
     """Return whether a proposal that only a crashed leader had is gone from every voter's log.
 
     All voters must have joined a later epoch, because P2 constrains a log only from then on.
@@ -132,5 +135,27 @@ def has_truncated_leader_only_proposal(state: State) -> bool:
         if sid in state.scope.voters and sid not in state.scope.missing
     ]
     return any(
-        all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers) for txn in at_risk
+        all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers)
+        for txn in at_risk
+        if txn.zxid.epoch >= first_epoch
     )
+
+
+# Only a compositional check completes with two crashes.
+NEEDS_SECOND_FAILOVER = NEEDS_ALL_PHASES | {"crashes": 2, "election": "abstract", "start": "serving"}
+SECOND_FAILOVER_BOUNDS: dict[str, int | str] = {"transactions": 1, "epochs": 4, "servers": 3}
+
+
+def _get_second_epoch(scope: Scope) -> int:
+    """Return the epoch after that of a serving initial state."""
+    return 3 if scope.history else 2
+
+
+@model.goal(name="SecondCommitSurvives", needs=NEEDS_SECOND_FAILOVER, reached_with=SECOND_FAILOVER_BOUNDS)
+def has_kept_second_commit(state: State) -> bool:
+    return has_kept_unannounced_commit(state, _get_second_epoch(state.scope))
+
+
+@model.goal(name="SecondProposalTruncated", needs=NEEDS_SECOND_FAILOVER, reached_with=SECOND_FAILOVER_BOUNDS)
+def has_truncated_second_proposal(state: State) -> bool:
+    return has_truncated_leader_only_proposal(state, _get_second_epoch(state.scope))

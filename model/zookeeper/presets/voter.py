@@ -78,8 +78,8 @@ model = Model("fle-voter", "one server's election against any notifications", Vo
 model.called("release")(describe_release)
 model.variants = {name: replace(v, needs={}, caught_by=()) for name, v in zookeeper.variants.items()}
 model.properties |= {name: zookeeper.properties[name] for name in ("DecisionSupport", "OwnRound")}
-vote_allowed = model.assertion("VoteAllowed")
 leader_eligible = model.assertion("LeaderEligible")
+vote_allowed = model.assertion("VoteAllowed")
 
 
 def list_votes(scope: Scope, sid: int) -> list[Vote]:
@@ -90,13 +90,19 @@ def list_votes(scope: Scope, sid: int) -> list[Vote]:
 
 def list_premises(scope: Scope) -> Iterator[Premise]:
     """Yield a premise for each highest vote, and each maximal set of supporters that is not a quorum."""
-    minorities = [set(sids) for sids in nonempty_subsets(scope.voters) if not scope.is_quorum(frozenset(sids))]
+    minorities = [
+        set(sids) for sids in nonempty_subsets(scope.voters) if not scope.is_quorum(frozenset(sids))
+    ]
     maximal = [sids for sids in minorities if not any(sids < other for other in minorities)]
     for candidate in scope.voters:
         for supporters in [sids for sids in maximal if candidate in sids] or [{candidate}]:
             for highest in list_votes(scope, candidate):
                 possible = (
-                    [own for own in list_votes(scope, sid) if sid in supporters or not can_support(own, highest)]
+                    [
+                        own
+                        for own in list_votes(scope, sid)
+                        if sid in supporters or not can_support(own, highest)
+                    ]
                     for sid in scope.voters
                 )
                 yield Premise(highest, tuple(votes[0] for votes in possible if votes))
@@ -231,10 +237,8 @@ def _deliver(state: State, receiver: int, notifications: dict[int, Notification]
         election.on_notification(me, sender, notification, CheckingOutbox(state, receiver))
     if me.role is not Role.LOOKING:
         _check_decision(state, me)
-    elif state.scope.reduced and state.scope.switches.decides_by_quorum:
-        _forget_votes(me)
     elif state.scope.reduced:
-        me.outofelection.update(dict.fromkeys(state.scope.voters))
+        _forget_votes(me)
     received = " and ".join(f"'{text}' from server {sender}" for sender, text in notifications.items())
     narrate(lambda: f"server {receiver} receives {received}, {describe_election_state(me)}")
 
@@ -245,9 +249,11 @@ def _forget_votes(me: Server) -> None:
     A server's vote only improves within a round, so the others can only help it to follow a leader that a notification
     has announced. That leader is eligible. Each later election is covered by `start_election`.
     """
+    # With ZOOKEEPER-975, it matters that a server has voted at all.
+    blank = None if me.scope.switches.decides_by_quorum else Notification(election.NULL_VOTE, 0, Role.LOOKING)
     for sid, notification in me.recvset.items():
         if notification and (notification.role is not Role.LOOKING or notification.vote != me.proposal):
-            me.recvset[sid] = None
+            me.recvset[sid] = blank
         me.outofelection[sid] = None
 
 

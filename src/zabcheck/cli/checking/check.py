@@ -13,8 +13,13 @@ from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS
-from zabcheck.cli.arguments import CommandParser, add_option
-from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.checking.search_runner import (
+    add_output_options,
+    benefits_from_composition,
+    find_trace_query,
+    search_and_report,
+)
 from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
 from zabcheck.cli.limits import build_optional, with_limits
@@ -63,6 +68,10 @@ def build_parser() -> CommandParser:
     help_text = "store a fingerprint of each visited state, or the exact state (default: fingerprint)"
     add_option(search, "--store", help_text, choices=("fingerprint", "exact"), default="fingerprint")
     add_option(search, "--symmetry", "enable symmetry reduction; needs the native engine and fingerprints")
+    help_text = (
+        "check the election and Zab separately, which reaches larger bounds (model failover; safety only)"
+    )
+    add_option(search, "--compose", help_text)
     add_option(search, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
     add_option(
         search, "--no-cache", "do not read or write cached transition tables and automatic checkpoints"
@@ -102,6 +111,11 @@ def _run_search(arguments: Sequence[str]) -> int:
         )
     if not args.quiet:
         _suggest_smaller_search(query)
+        if benefits_from_composition(query) and (query.scope.crashes > 1 or query.scope.servers > 3):
+            print_stderr(
+                "zabcheck: note: this search is unlikely to finish. To check safety by composition, run:"
+            )
+            print_stderr(f"  {format_command(args, '--compose')}")
     result = search_and_report(args, query)
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
@@ -143,14 +157,18 @@ def _write_regression_test(
     def relative_to_test(path: str) -> str:
         return os.path.relpath(os.path.realpath(path), Path(os.path.realpath(destination.name)).parent)
 
-    initial = 0
+    initial, query = 0, find_trace_query(query, result)
     if result.counterexample:
         stepper = Stepper(query.model, query.scope, variants=query.variants)
         initial = stepper.find_initial_index(result.counterexample.initial) or 0
     files = {name: relative_to_test(path) for name, path in query.files.items()}
     source = generate_regression_test(
         dataclasses.replace(result, scope=result.scope | files),
-        relative_to_test(args.model) if is_model_path(args.model) else args.model,
+        relative_to_test(args.model)
+        if is_model_path(args.model)
+        else result.model
+        if result.composition
+        else args.model,
         initial,
     )
     if source is None:

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
+from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option, format_command
 from zabcheck.cli.limits import build_optional
@@ -73,6 +74,28 @@ def search_and_report(
     return result
 
 
+def benefits_from_composition(query: Query) -> bool:
+    """Return whether ``query`` is a direct check that ``--compose`` could replace."""
+    if query.model.name != "failover" or query.options.compose or query.options.resume:
+        return False
+    from zabcheck.composition import prepare_composition
+
+    try:
+        prepare_composition(query)
+    except UsageError:
+        return False
+    return bool(query.scope.election == "fine")
+
+
+def find_trace_query(query: Query, result: CheckResult) -> Query:
+    """Return the query in which the result's trace replays: for a compositional check, that of one part."""
+    if not result.composition:
+        return query
+    from zabcheck.composition import find_reported_query
+
+    return find_reported_query(query, result)
+
+
 def _report_result(
     args: argparse.Namespace,
     query: Query,
@@ -103,14 +126,19 @@ def _report_result(
     if writer.needs_diagram:
         page = build_optional("the diagram", lambda: build_check_page(result), lambda: None)
     try:
-        writer.write(document, [suite], page, lambda: _record_trace_events(result, query))
+        writer.write(
+            document, [suite], page, lambda: _record_trace_events(result, find_trace_query(query, result))
+        )
         if charts is not None:
             writer.save(charts, render_statistics_svg(result).encode("utf-8", "replace"))
     finally:
         # A search can take hours, so its result is printed even if a report could not be written.
         written = [("Wrote", ", ".join(writer.written_paths))] if writer.written_paths else []
+        is_too_large = result.verdict == "incomplete" and not simulation and benefits_from_composition(query)
+        composed = [("Compose", format_command(args, "--compose"))] if is_too_large else []
         summary = dataclasses.replace(
-            summarize_check(result, walks), next_commands=(*written, *_suggest_commands(args, result))
+            summarize_check(result, walks),
+            next_commands=(*written, *composed, *_suggest_commands(args, result)),
         )
         writer.show(lambda console: show_result(console, result, walks=walks), page, summary)
 
@@ -119,7 +147,7 @@ def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
     """List the properties that ``--bug`` skips once the bug's own property is violated."""
     from zabcheck.checker.result import PropertyResult
 
-    if query.options.properties or len(result.properties) != 1:
+    if query.options.properties or result.composition or len(result.properties) != 1:
         return result
     note = "only the bug's own property was checked; use --property or --all-violations"
     skipped = {

@@ -64,6 +64,11 @@ def replay_on_apache(
         ServerError: The host failed. This says nothing about conformance.
     """
     scope = evaluator.scope
+    if scope.election == "abstract":
+        raise UsageError(
+            "a trace of the abstract election does not replay on Apache ZooKeeper",
+            hint="repeat the check without --compose, with `--election coarse` or `--election fine`",
+        )
     if scope.reconfigurations and (scope.election, scope.discovery, scope.grain) != (
         "coarse",
         "fine",

@@ -46,6 +46,8 @@ def explain_unsupported(scope: Scope) -> str:
     """Return why the in-process ensemble cannot replay runs of ``scope``; empty if it can."""
     if scope.reconfigurations:
         return "the in-process ensemble does not support reconfiguration; use `--on apache`"
+    if scope.election == "abstract":
+        return "real servers cannot follow the abstract election"
     if not scope.switches.logs_what_was_proposed:
         return "the variant corrupts transactions in a way that real servers cannot encode"
     return ""

@@ -1,0 +1,158 @@
+"""Runs ``check failover --compose`` as two searches, and combines their results.
+
+`zabcheck.model.zookeeper.presets.composition` defines the parts. The election part runs first. The combined result is
+that of the last part that ran, with a summary of both.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.property_catalog import AliasedDict
+from zabcheck.checker.dsl.scope import format_flags, list_main_bounds, list_options
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.watchdog import enforce_limits
+from zabcheck.checker.result import PartResult, PropertyResult, Remark, RemarkKind
+from zabcheck.model.zookeeper.presets import composition, failover, voter
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult, PropertyVerdict
+
+ELECTION_CLAIM = "votes elect only eligible leaders"
+ZAB_CLAIM = "Zab is safe with any eligible leader"
+NOT_PRESERVED = "not preserved by composition; omit --compose"
+BROKEN_INTERFACE = (
+    "the trace shows one server against arbitrary notifications, so an ensemble may not realize it, and it need not "
+    "lose data; to search for a real run, omit --compose"
+)
+
+
+def prepare_composition(query: Query) -> Query:
+    """Return ``query`` with the bounds that a compositional check needs; raise `UsageError` if it is not valid."""
+    if query.model is not failover.model:
+        raise UsageError(
+            f"--compose does not apply to the model '{query.model.name}'",
+            hint="omit --compose, or check the model 'failover'",
+        )
+    for name in query.options.properties:
+        if name in composition.SKIPPED_PROPERTIES:
+            raise UsageError(
+                f"property '{name}' cannot be selected with --compose, which checks the safety of Zab",
+                hint="omit --compose",
+            )
+    changes = composition.adjust_bounds(query.scope, query.given)
+    remarks = (f"using {format_flags(changes)} to check by composition",) if changes else ()
+    return replace(
+        query, scope=replace(query.scope, **changes), remarks=(*query.remarks, *remarks), earlier=()
+    )
+
+
+def build_election_query(query: Query) -> Query:
+    """Return the query of the election part. Checkpoints and witnesses apply only to the Zab part."""
+    options = replace(
+        query.options,
+        compose=False,
+        properties=composition.INTERFACE_PROPERTIES if query.options.properties else (),
+        witness=None,
+        checkpoint=None,
+        resume=None,
+    )
+    return replace(query, model=voter.model, scope=composition.make_voter_scope(query.scope), options=options)
+
+
+def build_zab_query(query: Query) -> Query:
+    """Return the query of the Zab part."""
+    return replace(
+        query,
+        model=composition.make_zab_model(query.scope),
+        scope=replace(query.scope, election="abstract"),
+        options=replace(query.options, compose=False, liveness=False),
+    )
+
+
+def find_reported_query(query: Query, result: CheckResult) -> Query:
+    """Return the query of the part to which the result's trace belongs."""
+    return build_election_query(query) if result.model == voter.model.name else build_zab_query(query)
+
+
+def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckResult:
+    """Check both parts with ``run``. They share the time limit; the other limits apply to each."""
+    zab_query = build_zab_query(query)
+    with enforce_limits(query.options.limits):
+        election = run(replace(build_election_query(query), given=frozenset(), remarks=()))
+        zab = run(zab_query) if election.verdict == "holds" else None
+    parts = (
+        _summarize_part("election", voter.model.name, ELECTION_CLAIM, election),
+        _summarize_part("zab", failover.model.name, ZAB_CLAIM, zab),
+    )
+    result = _merge_parts(query, election, zab) if zab else _report_election(zab_query, election)
+    remarks = tuple(_list_remarks(query, result))
+    return replace(
+        result,
+        composition=parts,
+        seconds=sum(part.seconds for part in parts),
+        remarks=(*result.remarks, *map(str, remarks)),
+        typed_remarks=(*result.typed_remarks, *remarks),
+        assumptions=(*result.assumptions, *(composition.ASSUMPTIONS if result.verdict == "holds" else ())),
+    )
+
+
+def _summarize_part(name: str, model: str, claim: str, result: CheckResult | None) -> PartResult:
+    if result is None:
+        return PartResult(name, model, claim, "not checked")
+    return PartResult(
+        name, model, claim, result.verdict, result.distinct_states, result.depth, result.seconds
+    )
+
+
+def _merge_parts(query: Query, election: CheckResult, zab: CheckResult) -> CheckResult:
+    """Add to the Zab part's result the properties that it skipped, unless the caller selected properties."""
+    if query.options.properties:
+        return zab
+    unpreserved = _describe_undecided(query, composition.UNPRESERVED_PROPERTIES, "not checked", NOT_PRESERVED)
+    properties = AliasedDict(query.model.glossary, {**unpreserved, **zab.properties, **election.properties})
+    return replace(zab, properties=properties)
+
+
+def _report_election(zab_query: Query, election: CheckResult) -> CheckResult:
+    """Describe a check that ended in the election part. A violation keeps that part's model, so that it replays."""
+    names = zab_query.options.properties or tuple(zab_query.model.guarantees)
+    undecided = _describe_undecided(zab_query, names, "incomplete", "the Zab part was not checked")
+    result = replace(
+        election,
+        properties=AliasedDict(zab_query.model.glossary, {**election.properties, **undecided}),
+        chosen=zab_query.chosen,
+        subject=zab_query.subject,
+        remarks=(*election.remarks, *zab_query.remarks),
+    )
+    if election.verdict == "violated":
+        return result
+    scope = zab_query.varied_scope
+    values = {f.name: getattr(scope, f.name) for f in list_options(type(scope))} | dict(zab_query.files)
+    return replace(result, model=zab_query.model.name, scope=values, bounds=list_main_bounds(scope))
+
+
+def _describe_undecided(
+    query: Query, names: tuple[str, ...], verdict: PropertyVerdict, note: str
+) -> dict[str, PropertyResult]:
+    declared = (query.model.properties[name] for name in names)
+    return {
+        p.name: PropertyResult(verdict, p.kind.value, p.sentence, note=note, where=p.where) for p in declared
+    }
+
+
+def _list_remarks(query: Query, result: CheckResult) -> Iterator[Remark]:
+    """Yield the caveats of the composition. The model itself labels a counterexample of the Zab part."""
+    if result.model == voter.model.name:
+        yield Remark(RemarkKind.WARNING, BROKEN_INTERFACE)
+    if result.witness:
+        yield Remark(RemarkKind.WARNING, "the vote-by-vote election may not realize this witness")
+    if result.verdict == "holds":
+        if not query.options.properties:
+            yield Remark(RemarkKind.NOT_COVERED, f"liveness, Deadlock and NoFalseElection ({NOT_PRESERVED})")
+        for text in composition.ASSUMPTIONS:
+            yield Remark(RemarkKind.ASSUMPTION, f"the composition assumes that {text}", text)

@@ -1,0 +1,236 @@
+"""Compositional checking of `failover`: both parts against the vote-by-vote model, and the mutants that they catch."""
+
+from dataclasses import dataclass, replace
+from itertools import product
+
+import pytest
+
+import zabcheck
+from zabcheck.checker import Limits, Options, UsageError, check
+from zabcheck.model.transaction import Zxid
+from zabcheck.model.zookeeper.ensemble import Disk, boot
+from zabcheck.model.zookeeper.presets import failover, voter
+from zabcheck.model.zookeeper.presets.failover import FailoverScope
+from zabcheck.model.zookeeper.protocol import election
+from zabcheck.model.zookeeper.scope import server
+from zabcheck.model.zookeeper.state.log import make_log
+from zabcheck.model.zookeeper.state.messages import Role, Vote
+from zabcheck.model.zookeeper.state.vote_history import CastVotes, VoteHistory, can_support
+
+
+
+def compose(scope=None, variant=(), **options):
+    return zabcheck.check("failover", scope, Options(compose=True, **options), variant=variant)
+
+
+def list_verdicts(result):
+    return [part.verdict for part in result.composition]
+
+
+def collect(model, scope, project, **limits):
+    """Return ``project(state)`` for all reachable states. The engine evaluates each distinct set of reads."""
+    seen = set()
+    model = model.make_preset("collector", "", type(scope))
+    model.invariant(name="Collect")(lambda state: seen.add(project(state)) or True)
+    result = check(model, scope, Options(("Collect",), Limits(**limits)))
+    assert limits or result.verdict == "holds"
+    return seen
+
+
+def project_histories(state):
+    """Return the epochs, logs and commits of a state."""
+    ghosts = state.ghosts
+    servers = tuple((me.accepted_epoch, me.current_epoch, me.disk.log) for me in state.servers.values())
+    return servers, ghosts.established_epoch, ghosts.initial_history, ghosts.committed.value
+
+
+def get_chosen_leader(me):
+    return me.sid if me.role is Role.LEADING else me.leader
+
+
+@dataclass(frozen=True)
+class RecordingScope(FailoverScope):
+    """The vote-by-vote model with the history variable of the abstract election."""
+
+    records_votes = True
+
+
+def check_interface(scope, variant=None, **limits):
+    model = failover.model.make_preset("oracle", "", RecordingScope)
+
+    @model.invariant(name="Interface", over=server)
+    def is_allowed(state, sid):
+        leader = get_chosen_leader(state.servers[sid])
+        return leader is None or state.ghosts.votes.allows(leader)
+
+    return check(model, scope, Options(("Interface",), Limits(**limits)), variant=variant)
+
+
+# The interface
+
+
+def test_a_server_is_eligible_once_a_quorum_has_cast_no_better_vote():
+    scope, history = FailoverScope(), VoteHistory(CastVotes())
+    steps = [
+        (Vote(3, Zxid(1, 1), 1), set()),
+        (Vote(1, Zxid(1, 2), 1), {1}),
+        (Vote(2, Zxid(1, 1), 1), {1, 3}),  # a tie, which the higher id wins
+        (Vote(3, Zxid(1, 2), 2), {1, 3}),
+        (Vote(2, Zxid(1, 1), 2), {1, 2, 3}),  # supported by the earlier votes of the others
+    ]
+    for vote, eligible in steps:
+        history.record(vote, scope)
+        assert {sid for sid in scope.voters if history.allows(sid)} == eligible
+
+
+@pytest.mark.parametrize("servers", [2, 3, 4])
+def test_a_premise_covers_every_ordering_in_which_a_server_is_not_eligible(servers):
+    scope = voter.VoterScope(servers=servers)
+    premises = list(voter.list_premises(scope))
+    assert not any(voter.may_lead(premise, scope, premise.highest.leader) for premise in premises)
+    for lowest in product(*(voter.list_votes(scope, sid) for sid in scope.voters)):
+        for highest in lowest:
+            if 2 * sum(can_support(own, highest) for own in lowest) <= servers:
+                assert any(
+                    premise.highest == highest and all(_is_covered(premise, own) for own in lowest)
+                    for premise in premises
+                )
+
+
+def _is_covered(premise, own):
+    return any(floor.leader == own.leader and can_support(floor, own) for floor in premise.lowest)
+
+
+@pytest.mark.slow
+def test_the_vote_by_vote_failover_chooses_only_eligible_leaders():
+    assert check_interface({"transactions": 0}).verdict == "holds"
+
+
+def test_the_oracle_rejects_an_election_by_server_id():
+    assert check_interface({}, "vote-order=sid").verdict == "violated"
+
+
+def test_the_full_election_chooses_exactly_the_eligible_leaders_in_every_ordering():
+    model = failover.model.make_preset("orderings", "", RecordingScope)
+    disks = [Disk(epoch, make_log()) for epoch in (1, 2, 3)]
+    model._initial = lambda scope: [
+        boot(scope, dict(zip(scope.sids, chosen, strict=True))) for chosen in product(disks, repeat=3)
+    ]
+    scope = RecordingScope(phases="election", start="cold", history=0, crashes=0, rounds=1, epochs=9)
+
+    def project(state):
+        epochs = tuple(me.current_epoch for me in state.servers.values())
+        leaders = frozenset(map(get_chosen_leader, state.servers.values())) - {None}
+        return epochs, state.ghosts.votes.value.eligible, leaders
+
+    seen = collect(model, scope, project)
+    chosen = {(epochs, sid) for epochs, _, leaders in seen for sid in leaders}
+    assert chosen == {(epochs, sid) for epochs, eligible, _ in seen for sid in eligible}
+    assert len(chosen) == 2 * 27
+
+
+# The reductions
+
+
+@pytest.mark.slow
+def test_the_abstract_election_reaches_all_histories_of_the_vote_by_vote_election():
+    scope = FailoverScope()
+    fine = collect(failover.model, scope, project_histories, states=2_000_000)
+    assert fine <= collect(failover.model, replace(scope, election="abstract"), project_histories)
+    assert not fine <= collect(failover.model, replace(scope, election="coarse"), project_histories)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", [{}, {"crashes": 0, "partitions": 1}, {"crashes": 0, "timeouts": 1}])
+def test_deferring_decisions_keeps_all_histories(bounds):
+    scope = FailoverScope(election="abstract", **bounds)
+    full = collect(failover.model, replace(scope, reduced=False), project_histories)
+    assert collect(failover.model, scope, project_histories) == full
+
+
+def test_forgetting_votes_keeps_all_outcomes(monkeypatch):
+    monkeypatch.setattr(voter, "HISTORIES", voter.HISTORIES[:1])
+
+    def project(state):
+        running = [me for me in state.servers.values() if me.role is not Role.DOWN]
+        return state.premise.value, *((me.sid, me.proposal, get_chosen_leader(me)) for me in running)
+
+    scope = voter.VoterScope(rounds=2)
+    full = collect(voter.model, replace(scope, reduced=False), project)
+    assert collect(voter.model, scope, project) == full
+
+
+# Verdicts
+
+
+@pytest.mark.slow
+def test_both_guarantees_hold_across_two_failovers():
+    result = compose({"crashes": 2, "rounds": 1}, properties=("P1s", "P2"))
+    assert (result.verdict, list_verdicts(result), result.vacuous) == ("holds", ["holds", "holds"], ())
+    goals = [result.properties[name].coverage_goal for name in ("P1s", "P2")]
+    assert [(goal.name, goal.reached) for goal in goals] == [
+        ("SecondCommitSurvives", True),
+        ("SecondProposalTruncated", True),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("variants", "caught_by"),
+    [
+        (["vote-by-sid"], "VoteAllowed"),
+        (["vote-order=zxid-sid", "checks-recency=no"], "VoteAllowed"),
+        (["ZOOKEEPER-1419"], "VoteAllowed"),
+        (["ZOOKEEPER-975"], "DecisionSupport"),
+        (["ZOOKEEPER-1514"], "OwnRound"),
+    ],
+)
+@pytest.mark.slow
+def test_the_election_part_catches_election_mutants(variants, caught_by):
+    result = compose({"rounds": 2}, variants)
+    assert list_verdicts(result) == ["violated", "not checked"]
+    assert result.counterexample.property == caught_by
+    assert result.properties["P1s"].verdict == "incomplete"
+
+
+def test_the_election_part_catches_a_decision_without_a_quorum(monkeypatch):
+    monkeypatch.setattr(election, "has_quorum", lambda _me, _votes: True)
+    assert compose({"rounds": 1}, properties=("P1s",)).counterexample.property == "LeaderEligible"
+
+
+ZAB_VARIANTS = [name for name in failover.CAUGHT_VARIANTS if name not in ("vote-by-sid", "ZOOKEEPER-975")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("variant", sorted(ZAB_VARIANTS, key=lambda name: name != "no-trunc"))
+def test_the_zab_part_catches_the_other_variants(variant):
+    caught_by = failover.model.variants[variant].caught_by[0]
+    result = compose({"rounds": 1}, variant, properties=(caught_by,))
+    assert list_verdicts(result) == ["holds", "violated"]
+    assert result.counterexample.property == caught_by
+    assert any("may not realize" in remark for remark in result.remarks)
+
+
+@pytest.mark.parametrize(("depth", "verdicts"), [(2, ["incomplete", "not checked"]), (9, ["holds", "incomplete"])])
+def test_a_limit_in_either_part_makes_the_check_inconclusive(depth, verdicts):
+    result = compose({"servers": 2, "rounds": 1}, limits=Limits(depth=depth))
+    assert (result.verdict, result.model, list_verdicts(result)) == ("incomplete", "failover", verdicts)
+    assert result.properties["P1s"].verdict == "incomplete"
+    assert not result.assumptions
+
+
+@pytest.mark.parametrize(
+    "scope",
+    [{"observers": 1}, {"reconfigurations": 1}, {"election": "coarse"}, {"discovery": "coarse"}, {"phases": "election"}],
+)
+def test_an_unsupported_scope_is_a_usage_error(scope):
+    with pytest.raises(UsageError, match=f"--compose needs --{next(iter(scope))}"):
+        compose(scope)
+
+
+def test_liveness_other_models_and_the_plain_checker_are_usage_errors():
+    with pytest.raises(UsageError, match="'Recovery' cannot be selected"):
+        compose(properties=("Recovery",))
+    with pytest.raises(UsageError, match="does not apply to the model 'zab'"):
+        zabcheck.check("zab", options=Options(compose=True))
+    with pytest.raises(UsageError, match="two exhaustive searches"):
+        check(failover.model, options=Options(compose=True))
