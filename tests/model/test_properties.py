@@ -12,11 +12,12 @@ from tests.traces.story import legal
 from zabcheck.checker import Options, check
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.stepping.stepper import Stepper
-from zabcheck.model import models, properties
+from zabcheck.model import COMPONENTS, models, properties, shipped
 from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
 from zabcheck.traces.step_matching.adapter import REFINEMENT_PROPERTY
 
-MODEL_PROPERTIES: list[Any] = [prop for model in models().values() for prop in model.properties.values()]
+MODELS = [*models().values(), *map(shipped, COMPONENTS)]
+MODEL_PROPERTIES: list[Any] = [prop for model in MODELS for prop in model.properties.values()]
 RECORDING_PROPERTIES: list[Any] = [
     REFINEMENT_PROPERTY,
     *(result.property for result in legal().outcome().properties),

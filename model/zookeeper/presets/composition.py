@@ -52,6 +52,8 @@ def adjust_bounds(scope: FailoverScope, given: Collection[str]) -> dict[str, int
     """
     failovers = {"rounds": scope.crashes + 1, "epochs": scope.crashes + 2}
     wanted = {name: max(needed, getattr(scope, name)) for name, needed in failovers.items()} | _OVERRIDDEN
+    if scope.servers > 3:  # a spare epoch, for a leader that fails in discovery, multiplies the states
+        wanted["epochs"] = failovers["epochs"]
     changes = {
         name: value for name, value in wanted.items() if name not in given and value != getattr(scope, name)
     }

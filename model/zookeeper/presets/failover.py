@@ -142,7 +142,12 @@ def has_truncated_leader_only_proposal(state: State, first_epoch: int = 0) -> bo
 
 
 # Only a compositional check completes with two crashes.
-NEEDS_SECOND_FAILOVER = NEEDS_ALL_PHASES | {"crashes": 2, "election": "abstract", "start": "serving"}
+NEEDS_SECOND_FAILOVER: dict[str, int | str] = {
+    **NEEDS_ALL_PHASES,
+    "crashes": 2,
+    "election": "abstract",
+    "start": "serving",
+}
 SECOND_FAILOVER_BOUNDS: dict[str, int | str] = {"transactions": 1, "epochs": 4, "servers": 3}
 
 

@@ -27,9 +27,15 @@ def test_every_report_of_a_pass_gives_both_parts_and_the_assumptions(zabcheck):
         ("election", "holds"),
         ("zab", "holds"),
     ]
-    assert (result["properties"]["LeaderEligible"], result["properties"]["Recovery"]) == ("holds", "not checked")
+    assert (result["properties"]["LeaderEligible"], result["properties"]["Recovery"]) == (
+        "holds",
+        "not checked",
+    )
     assert len(result["assumptions"]) == 3
-    for text in (outcome.out, *(Path(name).read_text(encoding="utf-8") for name in ("r.html", "r.xml", "r.md"))):
+    for text in (
+        outcome.out,
+        *(Path(name).read_text(encoding="utf-8") for name in ("r.html", "r.xml", "r.md")),
+    ):
         assert all(f"holds, {part['distinct_states']:,} states" in text for part in result["composition"])
         assert "a recorded vote counts only toward its own candidate" in text
 
@@ -54,7 +60,11 @@ def test_the_time_limit_makes_the_check_inconclusive(zabcheck):
 
 @pytest.mark.parametrize(
     ("options", "hints"),
-    [(("--crashes", "2"), (True, True)), ((), (False, True)), (("--crashes", "2", "--observers", "1"), (False, False))],
+    [
+        (("--crashes", "2"), (True, True)),
+        ((), (False, True)),
+        (("--crashes", "2", "--observers", "1"), (False, False)),
+    ],
 )
 def test_a_direct_check_suggests_composition_where_it_applies(zabcheck, options, hints):
     outcome = zabcheck("check", "failover", *options, "--max-depth", "2")

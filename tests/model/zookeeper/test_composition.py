@@ -18,7 +18,6 @@ from zabcheck.model.zookeeper.state.messages import Role, Vote
 from zabcheck.model.zookeeper.state.vote_history import CastVotes, VoteHistory, can_support
 
 
-
 def compose(scope=None, variant=(), **options):
     return zabcheck.check("failover", scope, Options(compose=True, **options), variant=variant)
 
@@ -113,9 +112,11 @@ def test_the_oracle_rejects_an_election_by_server_id():
 def test_the_full_election_chooses_exactly_the_eligible_leaders_in_every_ordering():
     model = failover.model.make_preset("orderings", "", RecordingScope)
     disks = [Disk(epoch, make_log()) for epoch in (1, 2, 3)]
-    model._initial = lambda scope: [
-        boot(scope, dict(zip(scope.sids, chosen, strict=True))) for chosen in product(disks, repeat=3)
-    ]
+    model.initial(
+        lambda scope: [
+            boot(scope, dict(zip(scope.sids, chosen, strict=True))) for chosen in product(disks, repeat=3)
+        ]
+    )
     scope = RecordingScope(phases="election", start="cold", history=0, crashes=0, rounds=1, epochs=9)
 
     def project(state):
@@ -210,7 +211,9 @@ def test_the_zab_part_catches_the_other_variants(variant):
     assert any("may not realize" in remark for remark in result.remarks)
 
 
-@pytest.mark.parametrize(("depth", "verdicts"), [(2, ["incomplete", "not checked"]), (9, ["holds", "incomplete"])])
+@pytest.mark.parametrize(
+    ("depth", "verdicts"), [(2, ["incomplete", "not checked"]), (9, ["holds", "incomplete"])]
+)
 def test_a_limit_in_either_part_makes_the_check_inconclusive(depth, verdicts):
     result = compose({"servers": 2, "rounds": 1}, limits=Limits(depth=depth))
     assert (result.verdict, result.model, list_verdicts(result)) == ("incomplete", "failover", verdicts)
@@ -220,7 +223,13 @@ def test_a_limit_in_either_part_makes_the_check_inconclusive(depth, verdicts):
 
 @pytest.mark.parametrize(
     "scope",
-    [{"observers": 1}, {"reconfigurations": 1}, {"election": "coarse"}, {"discovery": "coarse"}, {"phases": "election"}],
+    [
+        {"observers": 1},
+        {"reconfigurations": 1},
+        {"election": "coarse"},
+        {"discovery": "coarse"},
+        {"phases": "election"},
+    ],
 )
 def test_an_unsupported_scope_is_a_usage_error(scope):
     with pytest.raises(UsageError, match=f"--compose needs --{next(iter(scope))}"):
