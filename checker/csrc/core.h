@@ -152,9 +152,10 @@ typedef struct RowClassifier {
 
 #define MAX_CLASSIFIERS 4 /* per tree: four 16-bit class ids fill one cache key */
 
-/* The interned rows of one block. The first three arrays are indexed by row id. */
+/* The interned rows of one block. The first four arrays are indexed by row id. */
 typedef struct {
     Vec128 *hashes;     /* per row and permutation: XOR of the hashes of the row's values */
+    u16 *hash_prefixes; /* per row: the top 16 bits of each of these hashes; see prefix_count */
     Vec128 *candidates; /* per row: a mask without the instances that this row alone proves idle */
     u32 *ids;           /* per row: one value id for each field */
     u32 field_count, row_count, row_capacity;
@@ -425,6 +426,11 @@ void visited_insert_batch(const Core *core, const u64 *keys, size_t count, bool 
 /* search/state_keys.c */
 /* Returns an upper bound on the words of a key, given that a row id takes at most 31 bits. */
 static inline u32 max_key_words(const Core *core) { return core->block_count / 2 + 2; }
+#define PREFIX_GROUP 32 /* hash prefixes that are processed together: one CPU cache line */
+/* Returns the number of hash prefixes per row, including padding. They do not pay off for a small symmetry group. */
+static inline size_t prefix_count(const Core *core) {
+    return core->permutation_count <= 6 ? 0 : (core->permutation_count + PREFIX_GROUP - 1) / PREFIX_GROUP * PREFIX_GROUP;
+}
 void keys_choose_layout(Core *core);
 void keys_widen_if_needed(Core *core);
 void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *stabilizer_sizes);

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.values import Exact, hash_field, permute
+from zabcheck.checker.dsl.values import Exact, permute
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
 if TYPE_CHECKING:
@@ -112,18 +112,6 @@ class PartitionedSchema(StateSchema):
             for slot, target in zip(slots, self.slots[targets[index]], strict=True):
                 targets[slot] = target
         return targets
-
-    def hash_value(self, key: bytes, slot: int, value: Any, mapping: Mapping[Id, Id]) -> int:
-        """Return the 128-bit hash of a field's value, permuted by ``mapping``, at the position named by ``key``.
-
-        A part hashes to the XOR of its members, so the fingerprint does not depend on which part holds a member.
-        """
-        if len(self.slots.get(self.owner[slot], ())) < 2:
-            return hash_field(key, permute(value, mapping) if mapping else value)
-        result = 0
-        for member in value:
-            result ^= hash_field(key, permute(member, mapping) if mapping else member)
-        return result
 
     def split_state(self, state: Exact) -> Exact:
         """Convert a state of the original schema to one value per field of this schema."""

@@ -45,6 +45,7 @@ from zabcheck.checker.evaluation.symmetry import (
     make_asymmetry_error,
     select_test_permutations,
 )
+from zabcheck.checker.native_engine.value_hashes import ValueHasher
 
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
@@ -125,9 +126,7 @@ class TableBuilder(ValueInterner):
         # For each enabled branch of the last evaluation: the (field, new value id) pairs that it changed.
         self._last_changes: set[frozenset[tuple[int, int]]] = set()
         self._block_of = block_of
-        self._permuted_keys = [
-            [self.schema.fields[i].key for i in self.schema.permute_fields(mapping)] for mapping in mappings
-        ]
+        self._hasher = ValueHasher(schema, mappings)
         # By field and value id: the 128-bit hashes under all permutations, concatenated.
         self._hashes: dict[tuple[int, int], int] = {}
         self._projection_tables: dict[int, int] = {}
@@ -199,11 +198,9 @@ class TableBuilder(ValueInterner):
         """Intern a new value. The core also gets the hashes of a field's value, but not of a projection's."""
         if slot < len(self.schema.fields):
             self.journal.append(("value", slot, value))
-            hashes = b"".join(
-                self.partitions.hash_value(keys[slot], slot, value, mapping).to_bytes(16, "little")
-                for keys, mapping in zip(self._permuted_keys, self._mappings, strict=True)
-            )
-            self._hashes[slot, self.core.add_value(slot, hashes)] = int.from_bytes(hashes, "little")
+            hashes = self._hasher.hash_images(slot, value)
+            value_id = self.core.add_value(slot, hashes.to_bytes(16 * len(self._mappings), "little"))
+            self._hashes[slot, value_id] = hashes
         return super()._add_value(slot, value)
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:

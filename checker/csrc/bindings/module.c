@@ -84,7 +84,7 @@ static void core_destroy(Core *core) {
     for (u32 b = 0; core->blocks && b < core->block_count; b++) {
         Block *block = &core->blocks[b];
         free(block->fields), free(block->hashes), free(block->candidates), free(block->ids);
-        free(block->index), free(block->rooted_trees);
+        free(block->hash_prefixes), free(block->index), free(block->rooted_trees);
         for (u32 r = 0; block->remote_rows && r < core->rank_count; r++) free(block->remote_rows[r].items);
         free(block->remote_rows);
     }

@@ -20,7 +20,51 @@ static inline void sum_hashes(const Core *core, const u32 *rows, size_t first, s
         const Vec128 *row_hashes = core->blocks[b].hashes + rows[b] * permutations + first;
         for (size_t p = 0; p < count; p++) sums[p] ^= row_hashes[p];
     }
-    for (size_t p = 0; p < count; p++) memcpy(hashes + first + p, &sums[p], sizeof(Hash));
+    for (size_t p = 0; p < count; p++) memcpy(hashes + p, &sums[p], sizeof(Hash));
+}
+
+typedef int16_t PrefixVector __attribute__((vector_size(16), may_alias));
+#define PREFIX_LANES 8
+#define GROUP_VECTORS (PREFIX_GROUP / PREFIX_LANES)
+
+/* Computes the top 16 bits of a state's hash under every permutation, and returns the least. The sign bits are flipped,
+ * because SSE2 compares only signed numbers. */
+static inline int16_t sum_prefixes(const Core *core, const u32 *rows, PrefixVector *prefixes) {
+    size_t count = prefix_count(core);
+    PrefixVector least = (PrefixVector){0} + INT16_MAX;
+    for (size_t first = 0; first < count; first += PREFIX_GROUP) {
+        PrefixVector sums[GROUP_VECTORS];
+        for (size_t v = 0; v < GROUP_VECTORS; v++) sums[v] = (PrefixVector){0} + INT16_MIN;
+        for (size_t b = 0; b < core->block_count; b++) {
+            const PrefixVector *group = (const void *)(core->blocks[b].hash_prefixes + rows[b] * count + first);
+            for (size_t v = 0; v < GROUP_VECTORS; v++) sums[v] ^= group[v];
+        }
+        for (size_t v = 0; v < GROUP_VECTORS; v++) {
+            PrefixVector is_less = sums[v] < least;
+            least = (sums[v] & is_less) | (least & ~is_less);
+            prefixes[first / PREFIX_LANES + v] = sums[v];
+        }
+    }
+    int16_t result = least[0];
+    for (size_t lane = 1; lane < PREFIX_LANES; lane++) result = least[lane] < result ? least[lane] : result;
+    return result;
+}
+
+/* Lists the permutations under which a state's hash has the least prefix, and returns their number. The least hash is
+ * among them. There is usually one, unless the state has symmetries of its own. */
+static inline u32 find_least_prefixes(const Core *core, const u32 *rows, u32 *permutations) {
+    PrefixVector prefixes[prefix_count(core) / PREFIX_LANES];
+    int16_t least = sum_prefixes(core, rows, prefixes);
+    u32 count = 0;
+    for (u32 first = 0; first < core->permutation_count; first += PREFIX_LANES) {
+        PrefixVector is_least = prefixes[first / PREFIX_LANES] == least;
+        if (!vec_any((Vec128)is_least)) continue;
+        for (u32 p = first; p < first + PREFIX_LANES && p < core->permutation_count; p++) {
+            permutations[count] = p;
+            count += is_least[p - first] & 1;
+        }
+    }
+    return count;
 }
 
 /* Returns the fingerprint of a state: its least hash under all permutations of the symmetric ids.
@@ -30,16 +74,24 @@ static inline void sum_hashes(const Core *core, const u32 *rows, size_t first, s
  * checks. If `stabilizer_size` is not NULL, it receives the number of permutations that map the state to itself.
  */
 Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size) {
-    u32 permutations = core->permutation_count, p = 0, least = 0, stabilizers = 1;
-    Hash hash[permutations];
-    for (; p + 6 <= permutations; p += 6) sum_hashes(core, rows, p, 6, hash);
-    for (; p < permutations; p++) sum_hashes(core, rows, p, 1, hash);
-    for (p = 1; p < permutations; p++) {
-        least = hash_less(hash[p], hash[least]) ? p : least;
-        stabilizers += hash_equal(hash[p], hash[0]);
+    u32 count = core->permutation_count, least = 0;
+    Hash hashes[count];
+    if (prefix_count(core)) {
+        u32 permutations[count + 1];
+        count = find_least_prefixes(core, rows, permutations);
+        for (u32 i = 0; i < count; i++) sum_hashes(core, rows, permutations[i], 1, hashes + i);
+    } else if (count == 6) {
+        sum_hashes(core, rows, 0, 6, hashes);
+    } else {
+        for (u32 p = 0; p < count; p++) sum_hashes(core, rows, p, 1, hashes + p);
     }
-    if (stabilizer_size) *stabilizer_size = stabilizers;
-    return hash[least];
+    for (u32 i = 1; i < count; i++) least = hash_less(hashes[i], hashes[least]) ? i : least;
+    if (stabilizer_size) {
+        /* The permutations that yield any one image form a coset of the stabilizer. */
+        *stabilizer_size = 0;
+        for (u32 i = 0; i < count; i++) *stabilizer_size += hash_equal(hashes[i], hashes[least]);
+    }
+    return hashes[least];
 }
 
 /* The round function of mix_key. */

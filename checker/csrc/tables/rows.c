@@ -33,6 +33,8 @@ static void grow_rows(Core *core, Block *block) {
     block->row_capacity = block->row_count ? block->row_count * 2 : 1;
     core->row_bytes += row_width(block->row_capacity) - row_width(block->row_count);
     block->hashes = grow_row_array(core, block->hashes, block, core->permutation_count * sizeof(Vec128));
+    if (prefix_count(core))
+        block->hash_prefixes = grow_row_array(core, block->hash_prefixes, block, prefix_count(core) * sizeof(u16));
     block->candidates = grow_row_array(core, block->candidates, block, core->mask_words * sizeof(u64));
     block->ids = grow_row_array(core, block->ids, block, block->field_count * sizeof(u32));
     for (RowClassifier *classifier = block->classifiers; classifier; classifier = classifier->next)
@@ -66,6 +68,9 @@ u32 row_intern(Core *core, u32 block_id, const u32 *ids, bool exclusive) {
     for (u32 i = 0; i < block->field_count; i++)
         for (size_t p = 0; p < permutations; p++)
             hash[p] ^= core->fields[block->fields[i]].hashes[ids[i] * permutations + p];
+    /* The padding repeats the first prefix, so it does not affect the minimum. */
+    for (size_t p = 0, count = prefix_count(core); p < count; p++)
+        block->hash_prefixes[row * count + p] = (u16)(hash[p < permutations ? p : 0][1] >> 48);
     memcpy(row_ids(block, row), ids, bytes);
     memset(block->candidates + (size_t)row * core->mask_words / 2, 0xff, core->mask_words * sizeof(u64));
     index_insert(core, block, row);
