@@ -12,6 +12,8 @@ STOP_MEMORY: int
 # A write either sets a field to a value id or maps its value through a lookup table.
 WRITE_SET: int
 WRITE_APPLY: int
+# A result of Core.find_next_read.
+PATH_COMPLETE: int
 # Why Core.simulate returned.
 WALK_TIME: int
 WALK_MISS: int
@@ -99,6 +101,10 @@ class Core:
     def add_leaf(self, ops: Sequence[int], /) -> int: ...
     # Add a path that ends in a leaf, -1 (false) or -2 (true); return false if it contradicts an earlier path.
     def add_path(self, tree: int, path: Sequence[int], outcome: int, /) -> bool: ...
+    # Return the slot that the tree reads at the end of a path, PATH_COMPLETE at an outcome, or else another negative.
+    def find_next_read(self, tree: int, path: Sequence[int], /) -> int: ...
+    # Evaluate the tree after every step that changes one of the fields.
+    def watch_fields(self, tree: int, fields: Sequence[int], /) -> None: ...
     def add_initial(self, ids: Ids, /) -> None: ...
 
     # Breadth-first search.

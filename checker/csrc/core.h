@@ -438,6 +438,9 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size);
 
 /* tables/decision_trees.c */
 int tree_add_path(Core *core, u32 tree, const int64_t *path, size_t steps, TreeRef outcome);
+enum { PATH_COMPLETE = -1, PATH_UNKNOWN = -2 };
+int64_t tree_find_next_read(const Core *core, u32 tree, const int64_t *path, size_t steps);
+void watch_slot(Core *core, u32 slot, u32 bit);
 u32 core_add_slot(Core *core, u32 field, bool projection);
 u32 core_add_map(Core *core, u32 field);
 void map_set(Core *core, u32 map, u32 from_id, u32 to_id);

@@ -8,18 +8,19 @@ commutes with every permutation.
 from __future__ import annotations
 
 from collections import Counter
-from functools import cache, partial
+from functools import partial
 from itertools import chain, pairwise, permutations, product
 from math import factorial, gcd, prod
-from operator import call
-from typing import TYPE_CHECKING, Any
+from operator import getitem
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from zabcheck.checker.dsl.values import Exact, Id, is_same_value, permute, render
+from zabcheck.checker.dsl.values import Exact, Id, permute, render
 from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Sequence
 
+    from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import StateIds, ValueInterner
     from zabcheck.checker.evaluation.selection import Selection
@@ -27,10 +28,13 @@ if TYPE_CHECKING:
 # Canonicalization tries every permutation, which does not pay off for more ids.
 MAX_PERMUTED_IDS = 6
 
-# With more ids, model functions are tested under a subset of the permutations.
+# With more ids, `select_test_permutations` generates only a subgroup.
 MAX_IDS_FULLY_COMPARED = 4
 
-# (field index, projection function or None for the whole value, the function's arguments)
+K = TypeVar("K")
+V = TypeVar("V")
+
+# Importable since release 0.1.0.
 FieldRead = tuple[int, "Callable[..., Any] | None", Exact]
 NO_ARGUMENTS = Exact()
 
@@ -88,100 +92,105 @@ def make_asymmetry_error(name: str, detail: str = "") -> UsageError:
     )
 
 
-def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
-    """Return the permutations under which model functions are tested for symmetry, without the identity.
+def select_generators(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
+    """Return permutations that generate the group: for each set of ids, a swap and a rotation."""
+    return _select_orders(mappings, _list_generating_orders)
 
-    Each permutes a single set of ids, and together they move any id to any position of its set.
-    """
+
+def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
+    """Return generators of a smaller group, which can still move any id to any position of its set."""
+    return _select_orders(mappings, _list_test_orders)
+
+
+def _select_orders(
+    mappings: list[dict[Id, Id]], list_orders: Callable[[tuple[Id, ...]], list[tuple[Id, ...]]]
+) -> list[dict[Id, Id]]:
+    """Return the permutations, other than the identity, that put a single set of ids into one of the listed orders."""
     identity = mappings[0]
     orbits = {source: {mapping[source] for mapping in mappings} for source in identity}
     kinds = {tuple(other for other in identity if other in orbits[source]) for source in identity}
     images = {
         tuple({**identity, **dict(zip(kind, image, strict=True))}.values())
         for kind in kinds
-        for image in _list_test_orders(kind)
+        for image in list_orders(kind)
     }
     return [mapping for mapping in mappings[1:] if tuple(mapping.values()) in images]
 
 
-def _list_test_orders(ids: tuple[Id, ...]) -> Iterable[tuple[Id, ...]]:
-    """Return all orders of a few ids; for more, the affine maps i -> k*i + c, which move any id to any position."""
+def _list_generating_orders(ids: tuple[Id, ...]) -> list[tuple[Id, ...]]:
+    return [(*ids[1::-1], *ids[2:]), (*ids[1:], ids[0])]
+
+
+def _list_test_orders(ids: tuple[Id, ...]) -> list[tuple[Id, ...]]:
+    """Return generators of all orders of a few ids; for more, of the affine maps i -> k*i + c."""
     count = len(ids)
     if count <= MAX_IDS_FULLY_COMPARED:
-        return permutations(ids)
-    return (
-        tuple(ids[(k * i + c) % count] for i in range(count))
-        for k in range(1, count)
-        if gcd(k, count) == 1
-        for c in range(count)
-    )
+        return _list_generating_orders(ids)
+    factors = [k for k in range(2, count) if gcd(k, count) == 1]
+    return [(*ids[1:], ids[0]), *(tuple(ids[k * i % count] for i in range(count)) for k in factors)]
+
+
+class LazyMap(dict[K, V]):
+    """A memoized function. A lookup is faster than a call through `functools.cache`."""
+
+    def __init__(self, compute: Callable[[K], V]) -> None:
+        super().__init__()
+        self._compute = compute
+
+    def __missing__(self, key: K) -> V:
+        result = self[key] = self._compute(key)
+        return result
 
 
 class InternedPermutation:
-    """One permutation of ids, lifted to interned states, field reads and instances."""
+    """One permutation of ids, lifted to interned states and to instances."""
 
     def __init__(self, interner: ValueInterner, selection: Selection, mapping: dict[Id, Id]) -> None:
         self._interner = interner
-        self._mapping = mapping
-        self._inverse = {target: source for source, target in mapping.items()}
-        self._field_map = interner.schema.permute_fields(mapping)
-        self._inverse_field_map = interner.schema.permute_fields(self._inverse)
-        self._value_maps = [cache(partial(self._permute_value, slot)) for slot in range(len(self._field_map))]
-        self._projection_preimages: dict[tuple[int, int], FieldRead] = {}
-        instances = selection.instances
-        index_by_call: dict[Any, int] = {}
-        for number, instance in enumerate(instances):
-            for arguments in (instance.arguments, _to_multiset(instance.arguments)):
-                index_by_call.setdefault((instance.name, instance.function, arguments), number)
+        self.mapping = mapping
+        self.field_map = interner.schema.permute_fields(mapping)
+        fields = range(len(self.field_map))
+        self._sources = sorted(fields, key=self.field_map.__getitem__)
+        # By field and value id: the id of the value's image, in the image of the field.
+        self.value_maps = [LazyMap(partial(self._permute_value, index)) for index in fields]
+        self._source_maps = [self.value_maps[index] for index in self._sources]
         # For each instance, the index of its image.
-        self.instance_map: list[int] = []
-        for instance in instances:
-            arguments = permute(instance.arguments, mapping)
-            image = index_by_call.get((instance.name, instance.function, arguments))
-            if image is None:
-                image = index_by_call.get((instance.name, instance.function, _to_multiset(arguments)))
-            if image is None:
-                present, missing = (
-                    ", ".join(map(render, given)) for given in (instance.arguments, arguments)
-                )
-                raise make_asymmetry_error(
-                    f"the domain of '{instance.name}'", f"it includes {present} but not {missing}"
-                )
-            self.instance_map.append(image)
+        self.instance_map = _permute_instances(selection.instances, mapping)
 
-    def _permute_value(self, slot: int, value_id: int) -> int:
-        """Return the id of a value's image, interned in the image of its field."""
-        value = permute(self._interner.values[slot][value_id], self._mapping)
-        return self._interner.intern(self._field_map[slot], value)
+    def _permute_value(self, index: int, value_id: int) -> int:
+        value = permute(self._interner.values[index][value_id], self.mapping)
+        return self._interner.intern(self.field_map[index], value)
 
     def permute_state(self, ids: StateIds) -> StateIds:
         """Return the image of a state."""
-        value_ids = list(map(call, self._value_maps, ids))
-        return tuple(map(value_ids.__getitem__, self._inverse_field_map))
+        return tuple(map(getitem, self._source_maps, [ids[index] for index in self._sources]))
 
-    def permute_changes(self, changes: Iterable[tuple[int, int]]) -> frozenset[tuple[int, int]]:
-        """Return the image of a step's writes, given as ``(field index, value id)`` pairs."""
-        return frozenset(
-            (self._field_map[slot], self._value_maps[slot](value_id)) for slot, value_id in changes
-        )
 
-    def find_read_preimage(self, slot: int, value_id: int, ids: StateIds) -> FieldRead:
-        """Return the read in state ``ids`` that corresponds to reading ``slot`` in the state's image.
-
-        ``value_id`` is the result in the image. Raise `UsageError` if a projection is not symmetric.
-        """
-        if slot < len(ids):
-            return self._inverse_field_map[slot], None, NO_ARGUMENTS
-        interner = self._interner
-        index, function, args = interner.projections[slot]
-        index = self._inverse_field_map[index]
-        if cached := self._projection_preimages.get((slot, ids[index])):
-            return cached
-        args = permute(args, self._inverse)
-        projection_slot, result_id = interner.project(index, function, args, ids[index])
-        if not is_same_value(
-            permute(interner.values[projection_slot][result_id], self._mapping),
-            interner.values[slot][value_id],
-        ):
-            raise make_asymmetry_error(f"the view function '{function.__qualname__}'")
-        return self._projection_preimages.setdefault((slot, ids[index]), (index, function, args))
+def _permute_instances(instances: Sequence[Instance], mapping: dict[Id, Id]) -> list[int]:
+    """Return the index of each instance's image; raise `UsageError` unless this permutes the instances."""
+    # By call: the instances that make it, since a domain may repeat its arguments.
+    by_arguments: dict[Any, list[int]] = {}
+    by_multiset: dict[Any, list[int]] = {}
+    for number, instance in enumerate(instances):
+        function = instance.name, instance.function
+        by_arguments.setdefault((function, instance.arguments), []).append(number)
+        by_multiset.setdefault((function, _to_multiset(instance.arguments)), []).append(number)
+    images: dict[int, int] = {}
+    taken: set[int] = set()
+    for index, to_key in ((by_arguments, lambda arguments: arguments), (by_multiset, _to_multiset)):
+        for number, instance in enumerate(instances):
+            if number not in images:
+                key = (instance.name, instance.function), to_key(permute(instance.arguments, mapping))
+                if unused := [image for image in index.get(key, ()) if image not in taken]:
+                    images[number] = unused[0]
+                    taken.add(unused[0])
+    for number, instance in enumerate(instances):
+        if number not in images:
+            present, missing = (
+                ", ".join(map(render, given))
+                for given in (instance.arguments, permute(instance.arguments, mapping))
+            )
+            raise make_asymmetry_error(
+                f"the domain of '{instance.name}'", f"it includes {present} but not {missing}"
+            )
+    return [images[number] for number in range(len(instances))]

@@ -92,6 +92,7 @@ class DistributedCore:
         self.local_shard: Shard = world.call_deferred(self._core_id, "open", arguments)
         self.ranks: int = world.comm.size
         self.sample_rows = self.local_shard.sample_rows
+        self.find_next_read = self.local_shard.find_next_read
         # By level and rank: the position in the edge log at which the steps from that level start.
         self._edge_log_offsets: list[list[int]] = []
         weakref.finalize(self, world.call_deferred, self._core_id, "close", ())

@@ -38,6 +38,9 @@ CORE_PROPERTY_KINDS = {
     PropertyKind.EVENTUALLY: 3,
 }
 
+# The paths for symmetric images that retain as much memory as the budget reserves for one evaluation.
+IMAGE_PATHS_PER_EVALUATION = 3
+
 
 class NativeSession:
     """A native core and the `TableBuilder` that fills its tables, for one problem and one state layout."""
@@ -167,7 +170,9 @@ class NativeSession:
     @property
     def memory_limit(self) -> int:
         """The number of bytes that the core may allocate."""
-        return self._budget.bytes_for_core(self.evaluations)
+        symmetry = self.builder.symmetry
+        images = symmetry.image_path_count // IMAGE_PATHS_PER_EVALUATION if symmetry else 0
+        return self._budget.bytes_for_core(self.evaluations + images)
 
     @property
     def evaluations(self) -> int:

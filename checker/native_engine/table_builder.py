@@ -40,11 +40,8 @@ from zabcheck.checker.evaluation.read_tracking import (
     TrackingAccessor,
     ValueInterner,
 )
-from zabcheck.checker.evaluation.symmetry import (
-    InternedPermutation,
-    make_asymmetry_error,
-    select_test_permutations,
-)
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.native_engine.symmetry_check import SymmetryChecker
 from zabcheck.checker.native_engine.value_hashes import ValueHasher
 
 if TYPE_CHECKING:
@@ -53,7 +50,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.values import Exact, Id
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
-    from zabcheck.checker.evaluation.symmetry import FieldRead
     from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
     from zabcheck.checker.native_engine.state_layout import Layout
 
@@ -117,32 +113,27 @@ class TableBuilder(ValueInterner):
         # Set if a step that changes only ignored fields may affect fairness; see ignored_fields.affects_fairness.
         self.may_hide_steps = False
         self._mappings = mappings
-        self._symmetric_images = [
-            InternedPermutation(self, self.selection, mapping)
-            for mapping in select_test_permutations(mappings)
-        ]
-        # Reads to record before the function runs, because it makes them in a symmetric image of the state.
-        self._forced_reads: list[FieldRead] = []
-        # For each enabled branch of the last evaluation: the (field, new value id) pairs that it changed.
-        self._last_changes: set[frozenset[tuple[int, int]]] = set()
         self._block_of = block_of
         self._hasher = ValueHasher(schema, mappings)
         # By field and value id: the 128-bit hashes under all permutations, concatenated.
         self._hashes: dict[tuple[int, int], int] = {}
         self._projection_tables: dict[int, int] = {}
+        # By projection slot: the field, the function's name and its arguments.
+        self.view_keys: dict[int, tuple[int, str, Exact]] = {}
         self._effect_tables: dict[Any, int] = {}
         self._effect_entries: dict[tuple[int, int], int] = {}
         self._ops: dict[Any, int] = {}
         self._leaves: dict[Any, int] = {}
         self.leaf_writes: dict[int, tuple[Write, ...]] = {}
-        # By lookup table: the operations that fill it, and a transition that uses them.
-        self._operations: dict[int, tuple[list[Operation], Declaration]] = {}
+        # By lookup table: its field, the operations that fill it, and a transition that uses them.
+        self.effect_operations: dict[int, tuple[int, list[Operation], Declaration]] = {}
         self._tracker = TrackingAccessor(self)
         self._state_proxy = self.schema.build_proxy(self._tracker)
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._tracker))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(PreStateAccessor(self._tracker)))
         self._choices = ChoiceEnumerator()
-        self._recheck_samples: list[tuple[int, StateIds, list[FieldRead], list[tuple[Path, int]]]] = []
+        self._recheck_samples: list[tuple[int, StateIds, list[tuple[Path, int]]]] = []
+        self.symmetry = SymmetryChecker(self, mappings) if len(mappings) > 1 else None
 
     def required_layout(self, states: int = 0) -> Layout | None:
         """Return the layout to restart with, or ``None`` if the current one is adequate.
@@ -163,6 +154,9 @@ class TableBuilder(ValueInterner):
         """Apply the updates of an earlier run to a core whose tables are empty."""
         for tag, *arguments in journal[1:]:
             getattr(self, f"_add_{tag}")(*arguments)
+        if self.symmetry:  # the earlier run checked them
+            self.symmetry.unchecked_results.clear()
+            self.symmetry.unchecked_entries.clear()
 
     def inherit_counters(self, previous_builder: TableBuilder) -> None:
         """Take over the counters, names and recheck samples of the builder whose journal this one replays."""
@@ -207,6 +201,7 @@ class TableBuilder(ValueInterner):
         """Register a projection of field ``index`` and return its slot."""
         self.journal.append(("view", index, function, args))
         slot = super()._add_view(index, function, args)
+        self.view_keys[slot] = index, function, args
         _, self._projection_tables[slot] = self.core.add_projection(index)
         return slot
 
@@ -215,6 +210,8 @@ class TableBuilder(ValueInterner):
         self.journal.append(("result", slot, value_id, result))
         result_id = super()._add_result(slot, value_id, result)
         self.core.set_map(self._projection_tables[slot], value_id, result_id)
+        if self.symmetry:
+            self.symmetry.unchecked_results.append((slot, value_id))
         return result_id
 
     def _add_effect(self, index: int, chain: tuple[tuple[str, Exact], ...]) -> int:
@@ -228,6 +225,8 @@ class TableBuilder(ValueInterner):
         self.journal.append(("entry", table, value_id, after))
         self._effect_entries[table, value_id] = after
         self.core.set_map(table, value_id, after)
+        if self.symmetry:
+            self.symmetry.unchecked_entries.append((table, value_id))
 
     def _add_leaf(self, *writes: Write) -> int:
         """Add a leaf and return its id. Only the core groups writes by block, so a journal fits any grouping."""
@@ -250,6 +249,19 @@ class TableBuilder(ValueInterner):
         self.journal.append(("outcome", tree, path, outcome))
         if outcome == TRUE:
             self.satisfied_trees.add(tree)
+
+    add_path = _add_outcome
+
+    def _add_inherited(self, tree: int, path: Path, outcome: int) -> None:
+        """Record an outcome on which a resumed search rests. It stays out of the tree until its images are checked."""
+        self.journal.append(("inherited", tree, path, outcome))
+
+    def _add_dependencies(self, tree: int, fields: frozenset[int]) -> None:
+        """Make the core evaluate a predicate after any change to ``fields``, even if its tree does not read them."""
+        self.journal.append(("dependencies", tree, fields))
+        self.core.watch_fields(tree, sorted(fields))
+
+    add_dependencies = _add_dependencies
 
     def _add_bound(self, path: Path) -> None:
         """Record a path that ended in a false `require_bound`."""
@@ -282,15 +294,6 @@ class TableBuilder(ValueInterner):
         if name in self.selection.assertions:
             self._tracker.apply(self.schema.failed_index, _add_member, (name,))
 
-    def _start_tracking(self, ids: StateIds) -> None:
-        """Reset the tracker to a state and record the reads that its symmetric images require."""
-        self._tracker.begin(ids)
-        for index, function, args in self._forced_reads:
-            if function is None:
-                self._tracker.read_original(index)
-            else:
-                self._tracker.project_original(index, function, args)
-
     def _evaluate_transition(
         self, instance: Instance, ids: StateIds, branch: list[int] | None
     ) -> list[tuple[Path, int]]:
@@ -302,7 +305,7 @@ class TableBuilder(ValueInterner):
         previous = set_step_context(self)
         try:
             for _ in self._choices.iterate_runs() if branch is None else (None,):
-                self._start_tracking(ids)
+                tracker.begin(ids)
                 if self.selection.clears_failed_assertions:
                     tracker.write(self.schema.failed_index, frozenset())
                 checked_assertions.clear()
@@ -347,7 +350,7 @@ class TableBuilder(ValueInterner):
     def _evaluate_stuttering(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
         """Evaluate a step property on a stuttering step, to check that it holds and to find the fields it reads."""
         prop, instance = self.selection.step_properties[number]
-        self._start_tracking(ids)
+        self._tracker.begin(ids)
         if not evaluate_property(prop, instance, self._read_only_proxy, self._read_only_proxy):
             raise ContractError(
                 f"step {prop.label} is false for a stuttering step",
@@ -362,12 +365,12 @@ class TableBuilder(ValueInterner):
 
     def _field_of(self, slot: int) -> int:
         """Return the model's field that a slot reads, directly or through a part or a projection."""
-        return self.partitions.owner[self.projections[slot][0] if slot in self.projections else slot]
+        return self.partitions.owner[self.view_keys[slot][0] if slot in self.view_keys else slot]
 
     def _intern_leaf(self, ids: StateIds, declared: Transition) -> int:
         """Return the id of the leaf that holds the writes of the step just taken."""
         tracker = self._tracker
-        writes, changes = [], set()
+        writes, changed = [], []
         for index in sorted({*tracker.assigned, *tracker.applied}):
             if index in tracker.assigned:
                 value_id = self.intern(index, tracker.assigned[index])
@@ -375,43 +378,45 @@ class TableBuilder(ValueInterner):
                     continue
                 write = (index, _core.WRITE_SET, value_id)
             else:
-                table = self._intern_effect(index, tracker.applied[index], ids[index], declared)
+                table = self.intern_effect(index, tracker.applied[index], declared)
                 write = (index, _core.WRITE_APPLY, table)
-                value_id = self._effect_entries[table, ids[index]]
+                value_id = self._apply_effect(table, ids[index], declared)
             if value_id != ids[index]:
-                changes.add((index, value_id))
+                changed.append(index)
             writes.append(write)
-        self._last_changes.add(frozenset(changes))
         if ignored_fields.affects_fairness(declared, self._choices.taken):
             # A write to a field that the step did not read may leave other states unchanged.
-            self.may_hide_steps |= tracker.fully_read.isdisjoint(index for index, _ in changes)
+            self.may_hide_steps |= tracker.fully_read.isdisjoint(changed)
         leaf = self._leaves.get(tuple(writes))
         return self._add_leaf(*writes) if leaf is None else leaf
 
-    def _intern_effect(self, index: int, chain: list[Operation], value_id: int, declared: Declaration) -> int:
-        """Return the lookup table of a chain of operations, after ensuring that it has an entry for ``value_id``."""
-        name = (index, tuple((self.operation_names[function], args) for function, args in chain))
+    def intern_effect(self, index: int, chain: list[Operation], declared: Declaration) -> int:
+        """Return the lookup table of a chain of operations on field ``index``."""
+        name = (index, tuple([(self.operation_names[function], args) for function, args in chain]))
         table = self._effect_tables.get(name)
         if table is None:
             table = self._add_effect(*name)
-            self._operations[table] = chain, declared
+        if table not in self.effect_operations:
+            self.effect_operations[table] = index, chain, declared
+        return table
+
+    def _apply_effect(self, table: int, value_id: int, declared: Declaration) -> int:
+        """Return a lookup table's entry for ``value_id``, adding it if necessary."""
         if (table, value_id) not in self._effect_entries:
+            index, chain, _ = self.effect_operations[table]
             value = self.apply_operations(index, chain, self.values[index][value_id], declared.where)
             self._add_entry(table, value_id, self.intern(index, value))
-        return table
+        return self._effect_entries[table, value_id]
 
     def _evaluate_predicate(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
         """Return the single path of a state predicate, with the outcome `TRUE` or `FALSE`."""
         prop, instance = self.selection.predicates[number]
-        self._start_tracking(ids)
+        self._tracker.begin(ids)
         holds = evaluate_property(prop, instance, self._read_only_proxy)
-        if holds:
-            self._last_changes.add(frozenset())
         return [(tuple(self._tracker.path), TRUE if holds else FALSE)]
 
-    def _evaluate(self, tree: int, ids: StateIds, branch: list[int] | None = None) -> list[tuple[Path, int]]:
+    def evaluate(self, tree: int, ids: StateIds, branch: list[int] | None = None) -> list[tuple[Path, int]]:
         """Run the instance of any tree in a state and return its (path, outcome) pairs, without adding them."""
-        self._last_changes = set()
         transitions = self.selection.transitions
         if tree < len(transitions):
             return self._evaluate_transition(transitions[tree], ids, branch)
@@ -428,14 +433,26 @@ class TableBuilder(ValueInterner):
         Raises:
             ContractError: The function is not deterministic, or does not commute with the symmetry group.
         """
-        image_changes = self._evaluate_symmetric_images(tree, ids)
-        outcomes = self._evaluate(tree, ids)
-        if any(
-            expected != {image.permute_changes(changes) for changes in self._last_changes}
-            for image, expected in image_changes
-        ):
-            raise make_asymmetry_error(self._declaration_of(tree).label)
-        name = self._declaration_of(tree).name
+        try:
+            outcomes = self.evaluate(tree, ids)
+            self._count_miss(tree, ids, outcomes)
+            if self.symmetry:
+                self.symmetry.add_outcomes(tree, ids, outcomes)
+            else:
+                for path, outcome in outcomes:
+                    self._add_outcome(tree, path, outcome)
+        except StopSearch:
+            self._check_new_entries()  # the journal is about to be saved
+            raise
+        self._check_new_entries()
+
+    def _check_new_entries(self) -> None:
+        if self.symmetry:
+            self.symmetry.check_new_entries()
+
+    def _count_miss(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+        """Count an evaluation, and repeat it if it is sampled."""
+        name = self.get_declaration(tree).name
         self.evaluations[name] = self.evaluations.get(name, 0) + 1
         self.miss_count += 1
         if not self.recent_states or self.recent_states[-1] != ids:
@@ -443,59 +460,46 @@ class TableBuilder(ValueInterner):
         if self.miss_count < ALWAYS_RECHECK_COUNT or self.miss_count % 64 == 0:
             self._recheck(tree, ids, outcomes)
             if len(self._recheck_samples) < MAX_RECHECK_SAMPLES:
-                self._recheck_samples.append((tree, ids, self._forced_reads, outcomes))
-        for path, outcome in outcomes:
-            self._add_outcome(tree, path, outcome)
+                self._recheck_samples.append((tree, ids, outcomes))
 
     def memoize_branch(self, tree: int, ids: StateIds, branch: list[int]) -> tuple[Path, int]:
-        """Evaluate an instance with fixed options for its choices, and add that one path to the tables."""
+        """Evaluate an instance with fixed options for its choices, and record that one path.
+
+        The state need not be reachable, so its symmetric images are not evaluated.
+        """
         self.evaluator.poll()
-        self._evaluate_symmetric_images(tree, ids)
-        ((path, outcome),) = self._evaluate(tree, ids, branch)
-        self._add_outcome(tree, path, outcome)
+        ((path, outcome),) = self.evaluate(tree, ids, branch)
+        (self._add_inherited if self.symmetry else self._add_outcome)(tree, path, outcome)
         return path, outcome
+
+    def list_writes(self, outcomes: list[tuple[Path, int]]) -> list[tuple[Write, ...]]:
+        """Return the writes of each outcome other than `FALSE`."""
+        return [
+            () if outcome == TRUE else self.leaf_writes[outcome]
+            for _, outcome in outcomes
+            if outcome != FALSE
+        ]
 
     def apply_write(self, write: Write, value_id: int) -> int:
         """Return the id of a field's value after a write that this builder has evaluated."""
-        index, kind, argument = write
+        _, kind, argument = write
         if kind == _core.WRITE_SET:
             return argument
-        chain, declared = self._operations[argument]
+        declared = self.effect_operations[argument][2]
         with attribute_errors_to(declared):
-            return self._effect_entries[self._intern_effect(index, chain, value_id, declared), value_id]
-
-    def _evaluate_symmetric_images(
-        self, tree: int, ids: StateIds
-    ) -> list[tuple[InternedPermutation, set[frozenset[tuple[int, int]]]]]:
-        """Evaluate an instance in the symmetric images of a state; return each image with the changes made there.
-
-        The reads made in the images are mapped back and forced into this state's path. A memoized outcome then
-        applies only to states for which the comparison with the images would give the same result.
-        """
-        self._forced_reads, reads, image_changes = [], {}, []
-        for image in self._symmetric_images:
-            permuted_ids = image.permute_state(ids)
-            outcomes = self._evaluate(image.instance_map[tree], permuted_ids)
-            image_changes.append((image, self._last_changes))
-            for path, _ in outcomes:
-                for slot, value_id in zip(path[::2], path[1::2], strict=True):
-                    if slot >= 0 and (image, slot) not in reads:
-                        reads[image, slot] = image.find_read_preimage(slot, value_id, ids)
-        self._forced_reads = list(dict.fromkeys(reads.values()))
-        return image_changes
+            return self._apply_effect(argument, value_id, declared)
 
     def _recheck(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         """Repeat an evaluation and raise `ContractError` unless it yields the same ``outcomes``."""
-        if self._evaluate(tree, ids) != outcomes:
+        if self.evaluate(tree, ids) != outcomes:
             raise self._make_nondeterminism_error(tree)
 
     def recheck_samples(self) -> None:
         """Repeat the sampled evaluations, to detect a function whose result depends on hidden state."""
-        for tree, ids, reads, outcomes in self._recheck_samples:
-            self._forced_reads = reads
+        for tree, ids, outcomes in self._recheck_samples:
             self._recheck(tree, ids, outcomes)
 
-    def _declaration_of(self, tree: int) -> Declaration:
+    def get_declaration(self, tree: int) -> Declaration:
         """Return the transition or property to which a decision tree belongs."""
         transitions = self.selection.transitions
         if tree < len(transitions):
@@ -503,7 +507,7 @@ class TableBuilder(ValueInterner):
         return (self.selection.predicates + self.selection.step_properties)[tree - len(transitions)][0]
 
     def _make_nondeterminism_error(self, tree: int) -> ContractError:
-        declared = self._declaration_of(tree)
+        declared = self.get_declaration(tree)
         return ContractError(
             f"{declared.label} is not deterministic: it behaved differently after reading the same values",
             where=declared.where,

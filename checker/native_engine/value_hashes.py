@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 class _IdCollector(dict[Id, Id]):
     """The identity permutation, which records the ids that it is applied to."""
 
-    def get(self, key: Id, _default: object = None) -> Id:  # type: ignore[override]
+    def get(self, key: Id, _default: object = None) -> Id:
         return self.setdefault(key, key)
 
 
@@ -38,7 +38,9 @@ class ValueHasher:
         result = 0
         for item in value if is_part else (value,):
             images = map(bytes.__add__, self._keys[slot], self._encode_images(item))
-            result ^= int.from_bytes(b"".join([blake2b(data, digest_size=16).digest() for data in images]), "little")
+            result ^= int.from_bytes(
+                b"".join([blake2b(data, digest_size=16).digest() for data in images]), "little"
+            )
         return result
 
     def _encode_images(self, value: Any) -> list[bytes]:

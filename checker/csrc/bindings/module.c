@@ -269,6 +269,38 @@ static PyObject *Core_add_path(CoreObject *self, PyObject *args) {
     return PyBool_FromLong(result == 0);
 }
 
+/* Returns the slot that a tree reads at the end of a path, or a PATH_* code. */
+static PyObject *Core_find_next_read(CoreObject *self, PyObject *args) {
+    unsigned tree;
+    PyObject *sequence;
+    Py_ssize_t count;
+    const Core *core = &self->core;
+    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence) ||
+        !check_index(tree, core->transition_count + core->predicate_count, "tree"))
+        return NULL;
+    int64_t *path = parse_int64_array(sequence, &count);
+    if (!path) return NULL;
+    int64_t slot = tree_find_next_read(core, tree, path, (size_t)count / 2);
+    free(path);
+    return PyLong_FromLongLong(slot);
+}
+
+/* Makes a change to any of the fields cause an evaluation of the tree. */
+static PyObject *Core_watch_fields(CoreObject *self, PyObject *args) {
+    unsigned tree;
+    PyObject *sequence;
+    Py_ssize_t count;
+    Core *core = &self->core;
+    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence) ||
+        !check_index(tree, core->transition_count + core->predicate_count, "tree"))
+        return NULL;
+    u32 *fields = parse_u32_array(sequence, &count);
+    for (Py_ssize_t i = 0; fields && i < count && check_index(fields[i], core->field_count, "field"); i++)
+        watch_slot(core, fields[i], core->trees[tree].bit);
+    free(fields);
+    return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
+}
+
 /* ---- Breadth-first search ---- */
 
 /* Converts a sequence of value ids, one per field, to a malloc'ed array of row ids. Returns NULL on a Python error. */
@@ -602,6 +634,8 @@ static PyMethodDef methods[] = {
     {"add_leaf", (PyCFunction)Core_add_leaf, METH_VARARGS, "add_leaf(ops) -> leaf"},
     {"add_path", (PyCFunction)Core_add_path, METH_VARARGS,
      "add_path(tree, [slot, id, ...], outcome) -> whether consistent"},
+    {"find_next_read", (PyCFunction)Core_find_next_read, METH_VARARGS, "find_next_read(tree, path) -> slot or code"},
+    {"watch_fields", (PyCFunction)Core_watch_fields, METH_VARARGS, "watch_fields(tree, fields)"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},
     {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log_parents)"},
     {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> size of the level"},
@@ -681,6 +715,7 @@ PyMODINIT_FUNC PyInit__core(void) {
         {"WRITE_APPLY", WRITE_APPLY}, {"WALK_TIME", WALK_TIME},     {"WALK_MISS", WALK_MISS},
         {"WALK_HIT", WALK_HIT},       {"WALK_DONE", WALK_DONE},     {"ROLE_FAULT", ROLE_FAULT},
         {"ROLE_UNFAIR", ROLE_UNFAIR}, {"ROLE_FAIR", ROLE_FAIR},     {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
+        {"PATH_COMPLETE", PATH_COMPLETE},
     };
     for (size_t i = 0; i < sizeof constants / sizeof *constants; i++)
         PyModule_AddIntConstant(module, constants[i].name, constants[i].value);

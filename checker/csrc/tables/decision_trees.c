@@ -133,7 +133,7 @@ static void node_add_edge(Core *core, u32 index, u32 id, TreeRef target) {
 /* Records that an instance reads `slot` on a path to its idle outcome, so that a step that changes the slot sets the
  * instance's bit in the successor's mask. Reads on other paths need no watch: such a transition keeps its bit, and
  * such a predicate has already been decided. */
-static void watch_slot(Core *core, u32 slot, u32 bit) {
+void watch_slot(Core *core, u32 slot, u32 bit) {
     Field *info = &core->fields[core->slots[slot].field];
     size_t words = core->mask_words;
     u32 index = 0;
@@ -189,4 +189,19 @@ int tree_add_path(Core *core, u32 index, const int64_t *path, size_t steps, Tree
         id = (u32)path[2 * i + 1];
     }
     return 0;
+}
+
+/* Returns the slot that a tree reads at the end of a path, PATH_COMPLETE if the path leads to an outcome, or
+ * PATH_UNKNOWN. A contradiction counts as unknown, because tree_add_path reports it. */
+int64_t tree_find_next_read(const Core *core, u32 index, const int64_t *path, size_t steps) {
+    TreeRef ref = core->trees[index].root;
+    for (size_t i = 0; i < steps; i++) {
+        int64_t slot = path[2 * i];
+        if (!(ref & (slot < 0 ? REF_CHOICE : REF_READ))) return PATH_UNKNOWN;
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        if (node->slot != (slot < 0 ? -slot : slot)) return PATH_UNKNOWN;
+        ref = node_follow(node, (u32)path[2 * i + 1]);
+    }
+    if (ref & REF_READ) return core->nodes[ref & REF_INDEX].slot;
+    return ref == REF_UNKNOWN || ref & REF_CHOICE ? PATH_UNKNOWN : PATH_COMPLETE;
 }

@@ -42,6 +42,7 @@ class StoredTables:
         self.leaves: list[dict[int, Write]] = []
         self.entries: list[tuple[int, Path, int]] = []
         self.effects: dict[int, dict[int, int]] = defaultdict(dict)
+        self.dependencies: dict[int, set[int]] = defaultdict(set)
         self._viewed_fields: list[int] = []
         preimages: dict[int, dict[Exact, set[int]]] = defaultdict(lambda: defaultdict(set))
         for record in journal:
@@ -56,8 +57,10 @@ class StoredTables:
                     self.effects[table][before] = after
                 case ("leaf", *writes):
                     self.leaves.append({write[0]: write for write in writes})
-                case ("outcome", tree, path, outcome):
+                case ("outcome" | "inherited", tree, path, outcome):
                     self.entries.append((tree, path, outcome))
+                case ("dependencies", tree, fields):
+                    self.dependencies[tree] |= fields
         self._preimages = {slot: list(map(frozenset, sets.values())) for slot, sets in preimages.items()}
         self._domains = {table: frozenset(effect) for table, effect in self.effects.items()}
         self._intersect = cache(frozenset.intersection)
@@ -123,6 +126,10 @@ class TableVerifier:
                 raise StaleCheckpointError(f"the stored results of {name} cannot be verified") from error
             if not agrees:
                 raise TableMismatchError(f"{name} behaves differently")
+        # With symmetry the trees are still empty, so they do not show which changes affect a stored state's predicates.
+        for tree, fields in stored.dependencies.items():
+            if builder.symmetry and tree >= len(selection.transitions):
+                builder.add_dependencies(tree, frozenset(fields))
 
     def _verify_entry(self, tree: int, stored_path: Path, stored_outcome: int) -> bool:
         """Return whether the model yields the stored choices and outcome in every state that the entry applies to."""
@@ -139,6 +146,7 @@ class TableVerifier:
                 tree, tuple(state), [option for _, option in choices]
             )
             regions += self._narrow(region, path)
+            self._stored.dependencies[tree].update(region)
             if _list_choices(path) != choices or not self._compare_outcomes(region, stored_outcome, outcome):
                 return False
         return True

@@ -1,0 +1,284 @@
+"""Checks that the memoized model commutes with the symmetry group.
+
+A *region* is a set of reads, and stands for all states that agree with them. On a miss, the checker enumerates the
+orbit of the missed instance and its region. For each member of the orbit and each generator of the group, it checks
+that the member's image reads nothing outside the image of the region, and makes the image of the member's writes. If
+not, it adds the offending reads to the region and starts again. Projections and effects are checked likewise, for the
+orbit of each argument.
+
+Two generators per set of ids suffice because the orbit is closed: any permutation is a product of generators, and
+each step of that product leads from a checked member to a checked member. Testing the generators only in the missed
+state would be unsound.
+
+Every member then becomes a path of its instance's tree: the function's own reads, followed by the rest of the region.
+The core therefore applies an outcome only to states for which it was checked.
+"""
+
+from __future__ import annotations
+
+import sys
+from functools import reduce
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from zabcheck.checker import _core
+from zabcheck.checker.dsl.values import is_same_value, permute
+from zabcheck.checker.evaluation.symmetry import (
+    InternedPermutation,
+    LazyMap,
+    make_asymmetry_error,
+    select_generators,
+    select_test_permutations,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from zabcheck.checker.dsl.values import Id
+    from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.checker.native_engine.table_builder import Path, TableBuilder, Write
+
+# A slot and a value id.
+Read = tuple[int, int]
+Region = frozenset[Read]
+# The writes of each enabled branch. A true predicate has one branch without writes.
+Effects = frozenset[frozenset["Write"]]
+
+# A function that reads all of many ids has up to N! images per miss. Once the journal's length times the order of the
+# group exceeds this, only the subgroup of `select_test_permutations` is checked.
+FULL_GROUP_BUDGET = 30_000_000
+
+
+class _Evaluation(NamedTuple):
+    outcomes: list[tuple[Path, int]]
+    reads: Region
+    effects: Effects
+
+
+class _Member(NamedTuple):
+    """An instance with a region, one state of that region, and the evaluation that holds in all of the region."""
+
+    tree: int
+    region: Region
+    ids: StateIds
+    evaluation: _Evaluation
+
+
+class _Generator(InternedPermutation):
+    """A generator of the group, lifted to the builder's projections, effects and leaves."""
+
+    def __init__(self, builder: TableBuilder, mapping: dict[Id, Id]) -> None:
+        super().__init__(builder, builder.selection, mapping)
+        self._builder = builder
+        self._reads: dict[Read, Read] = {}
+        self._writes = LazyMap(self._permute_write)
+        self.effects = LazyMap(self._permute_effects)
+
+    def permute_region(self, region: Region, ids: StateIds) -> Region:
+        """Return the image of a region that contains the state ``ids``."""
+        for slot, value_id in sorted(region.difference(self._reads)):
+            self._reads[slot, value_id] = (
+                (self.field_map[slot], self.value_maps[slot][value_id])
+                if slot < len(ids)
+                else self.check_projection(slot, ids[self._builder.projections[slot][0]])
+            )
+        return frozenset(map(self._reads.__getitem__, region))
+
+    def check_projection(self, slot: int, value_id: int) -> Read:
+        """Return the image of a projection's read of a value; raise `UsageError` if it is not symmetric."""
+        builder = self._builder
+        index, function, args = builder.projections[slot]
+        _, result_id = builder.project(index, function, args, value_id)
+        image_slot, image_id = builder.project(
+            self.field_map[index], function, permute(args, self.mapping), self.value_maps[index][value_id]
+        )
+        expected = permute(builder.values[slot][result_id], self.mapping)
+        if not is_same_value(expected, builder.values[image_slot][image_id]):
+            raise make_asymmetry_error(f"the view function '{function.__qualname__}'")
+        return image_slot, image_id
+
+    def check_effect(self, table: int, value_id: int) -> None:
+        """Raise `UsageError` unless an effect on a value commutes with this generator."""
+        index, _, declared = self._builder.effect_operations[table]
+        write, values = (index, _core.WRITE_APPLY, table), self.value_maps[index]
+        result_id = self._builder.apply_write(write, value_id)
+        if self._builder.apply_write(self._writes[write], values[value_id]) != values[result_id]:
+            raise make_asymmetry_error(declared.label)
+
+    def _permute_write(self, write: Write) -> Write:
+        index, kind, argument = write
+        if kind == _core.WRITE_SET:
+            return self.field_map[index], kind, self.value_maps[index][argument]
+        _, chain, declared = self._builder.effect_operations[argument]
+        image = [(function, permute(args, self.mapping)) for function, args in chain]
+        return (
+            self.field_map[index],
+            kind,
+            self._builder.intern_effect(self.field_map[index], image, declared),
+        )
+
+    def _permute_effects(self, effects: Effects) -> Effects:
+        return frozenset(frozenset(map(self._writes.__getitem__, sorted(writes))) for writes in effects)
+
+
+class SymmetryChecker:
+    """Adds paths to a builder's trees, after checking them under the symmetry group ``mappings``."""
+
+    def __init__(self, builder: TableBuilder, mappings: list[dict[Id, Id]]) -> None:
+        self._builder, self._mappings = builder, mappings
+        self._generators = [_Generator(builder, mapping) for mapping in select_generators(mappings)]
+        self._is_within_budget = True
+        # The new entries of projections and effects, as (slot or lookup table, value id).
+        self.unchecked_results: list[tuple[int, int]] = []
+        self.unchecked_entries: list[tuple[int, int]] = []
+        # The paths that were added for images of a miss.
+        self.image_path_count = 0
+        # By tree: the evaluations for the current miss.
+        self._evaluations: dict[int, list[_Evaluation]] = {}
+
+    def add_outcomes(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+        """Check and memoize the outcomes of an instance in a state; raise `UsageError` if they are not symmetric."""
+        if self._is_within_budget and len(self._builder.journal) * len(self._mappings) > FULL_GROUP_BUDGET:
+            self._is_within_budget = False
+            self._generators = [
+                _Generator(self._builder, m) for m in select_test_permutations(self._mappings)
+            ]
+        # A known path misses if it meets a value that a projection or an effect has not been applied to.
+        if not all(self._follow_path(tree, path, ids)[1] for path, _ in outcomes):
+            root = self._summarize(outcomes)
+            self._evaluations = {tree: [root]}
+            orbit = self._close_orbit(_Member(tree, root.reads, ids, root))
+            for member in orbit:
+                self._add_member(member)
+                self.image_path_count += len(member.evaluation.outcomes)
+            region = next(m.region for m in orbit if m.tree == tree and self._contains(m.region, ids))
+            self._add_member(_Member(tree, region, ids, root))
+        else:
+            self._add_member(_Member(tree, frozenset(), ids, self._summarize(outcomes)))
+
+    def check_new_entries(self) -> None:
+        """Check the new entries of projections and effects. This adds their images, which are checked in turn."""
+        while self.unchecked_results or self.unchecked_entries:
+            pending = self.unchecked_results or self.unchecked_entries
+            check = _Generator.check_projection if self.unchecked_results else _Generator.check_effect
+            entry = pending.pop()
+            for generator in self._generators:
+                check(generator, *entry)
+
+    def _close_orbit(self, root: _Member) -> list[_Member]:
+        """Return the orbit of a subregion of ``root`` that contains its state, with every step checked."""
+        while isinstance(result := self._try_closing_orbit(root), _Member):
+            root = result
+        return result
+
+    def _try_closing_orbit(self, root: _Member) -> list[_Member] | _Member:
+        """Return the orbit of ``root``, or else a member of the orbit with the additional reads that it needs."""
+        orbit, members = [root], {(root.tree, root.region): root}
+        for member in orbit:
+            for generator in self._generators:
+                key = generator.instance_map[member.tree], generator.permute_region(member.region, member.ids)
+                image = members.get(key)
+                if image is None:
+                    ids = generator.permute_state(member.ids)
+                    image = members[key] = _Member(*key, ids, self._evaluate(*key, ids))
+                    if not image.evaluation.reads <= image.region:
+                        return image._replace(region=image.region | image.evaluation.reads)
+                    orbit.append(image)
+                expected = generator.effects[member.evaluation.effects]
+                if expected != image.evaluation.effects:
+                    ids = generator.permute_state(member.ids)
+                    if reads := self._reconcile(expected, image._replace(ids=ids)):
+                        return image._replace(region=image.region | reads, ids=ids)
+        return orbit
+
+    def _evaluate(self, tree: int, region: Region, ids: StateIds) -> _Evaluation:
+        """Evaluate an instance in a state of ``region``, unless an earlier evaluation holds in all of the region."""
+        earlier = self._evaluations.setdefault(tree, [])
+        for evaluation in earlier:
+            if evaluation.reads <= region:
+                return evaluation
+        self._builder.evaluator.poll()
+        earlier.append(self._summarize(self._builder.evaluate(tree, ids)))
+        return earlier[-1]
+
+    def _summarize(self, outcomes: list[tuple[Path, int]]) -> _Evaluation:
+        pairs = (read for path, _ in outcomes for read in zip(path[::2], path[1::2], strict=True))
+        return _Evaluation(
+            outcomes,
+            frozenset([read for read in pairs if read[0] >= 0]),
+            frozenset(map(frozenset, self._builder.list_writes(outcomes))),
+        )
+
+    def _reconcile(self, expected: Effects, member: _Member) -> Region:
+        """Compare writes that differ in form, such as two orders of insertion into a set, by their results.
+
+        The results are known only for fields that the region fixes. Return the reads of further fields that are needed
+        for the comparison; none if the results are equal. Raise `UsageError` if they differ.
+        """
+        actual, ids = member.evaluation.effects, member.ids
+        all_expected, all_actual = frozenset().union(*expected), frozenset().union(*actual)
+        for writes in (all_expected ^ all_actual, all_expected | all_actual):
+            if reads := frozenset((index, ids[index]) for index, _, _ in writes) - member.region:
+                return reads
+            if self._resolve_writes(expected, member) == self._resolve_writes(actual, member):
+                return frozenset()
+        raise make_asymmetry_error(self._builder.get_declaration(member.tree).label)
+
+    def _resolve_writes(self, effects: Effects, member: _Member) -> Effects:
+        """Replace each write to a field that the region fixes by its result, or omit it if nothing changes."""
+
+        def resolve(writes: Iterable[Write]) -> Iterator[Write]:
+            for write in sorted(writes):
+                before = member.ids[write[0]]
+                if (write[0], before) not in member.region:
+                    yield write
+                elif (after := self._builder.apply_write(write, before)) != before:
+                    yield write[0], _core.WRITE_SET, after
+
+        return frozenset(frozenset(resolve(writes)) for writes in effects)
+
+    def _contains(self, region: Region, ids: StateIds) -> bool:
+        return all(self._read(slot, ids) == value_id for slot, value_id in sorted(region))
+
+    def _read(self, slot: int, ids: StateIds) -> int:
+        """Return the id of a slot's value in a state."""
+        if slot < len(ids):
+            return ids[slot]
+        builder = self._builder
+        if slot not in builder.projections:  # known only from a journal
+            index, name, args = builder.view_keys[slot]
+            builder.projections[slot] = index, _import_function(name), args
+        index, function, args = builder.projections[slot]
+        return builder.project(index, function, args, ids[index])[1]
+
+    def _follow_path(self, tree: int, path: Path, ids: StateIds) -> tuple[Path, bool]:
+        """Extend a path by the reads that the tree makes after it; also return whether they lead to an outcome."""
+        while (slot := self._builder.core.find_next_read(tree, path)) >= 0:
+            path += (slot, self._read(slot, ids))
+        return path, slot == _core.PATH_COMPLETE
+
+    def _add_member(self, member: _Member) -> None:
+        """Add each branch of a member to its tree, followed by the remaining reads of its region."""
+        for own_path, outcome in member.evaluation.outcomes:
+            path, is_complete = self._follow_path(member.tree, own_path, member.ids)
+            if not is_complete:
+                for slot, value_id in sorted(
+                    member.region.difference(zip(path[::2], path[1::2], strict=True))
+                ):
+                    path += self._make_replayable(slot, value_id, member.ids)
+            self._builder.add_path(member.tree, path, outcome)
+
+    def _make_replayable(self, slot: int, value_id: int, ids: StateIds) -> Read:
+        """Return a read that `_read` can repeat from a journal: the given one, or else that of its whole field."""
+        if slot >= len(ids):
+            index, function, _ = self._builder.projections[slot]
+            if _import_function(self._builder.view_keys[slot][1]) is not function:
+                return index, ids[index]
+        return slot, value_id
+
+
+def _import_function(name: str) -> Any:
+    """Return the function of a loaded module that `OperationNames` calls ``name``, or ``None``."""
+    module, _, qualified_name = name.partition(":")
+    return reduce(
+        lambda owner, part: getattr(owner, part, None), qualified_name.split("."), sys.modules.get(module)
+    )
