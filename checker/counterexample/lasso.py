@@ -25,10 +25,13 @@ GraphPath = list[tuple[int, int]]
 
 
 class LivenessGraph(Protocol):
-    """The state graph of a finished search, with states numbered in discovery order."""
+    """The state graph of a finished search, with states numbered level by level."""
 
-    # True if the trigger of the instance last passed to find_violation() holds in some state.
+    # True if the trigger of the instance last queried holds in some state.
     is_triggered: bool
+
+    def has_violation(self, liveness: LivenessInstance) -> bool:
+        """Return whether `find_violation` would find a state without ``exempt_bounds``; this may take less time."""
 
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
@@ -39,10 +42,7 @@ class LivenessGraph(Protocol):
         """
 
     def mark_bounds(self) -> bool:
-        """Mark the states in which a bound disables a step; return whether any may exist.
-
-        Call `find_violation` first.
-        """
+        """Mark the states in which a bound disables a step; return whether any may exist."""
 
     def add_possible_loops(self) -> tuple[LivenessGraph, str] | None:
         """Return a copy with self-loops for steps that may change only ignored fields, and one of those fields.

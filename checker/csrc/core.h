@@ -268,7 +268,7 @@ typedef struct {
 typedef struct {
     u32 count;
     u32 *rows[BATCH_SIZE];
-    ParentLink parent_links[BATCH_SIZE]; /* valid only while the parent log is open */
+    ParentLink parent_links[BATCH_SIZE]; /* valid only with a parent log or Worker.consume_successors */
 } StateBatch;
 
 /* The private state of one search thread, aligned to avoid false sharing. */
@@ -298,12 +298,15 @@ typedef struct Worker {
     u64 orbit_states;  /* sum of the orbit sizes of the new states */
     PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */
     u32 *hit_rows, hit_capacity;
+    u64 batch_position; /* the parent position of the first state of the expanding batch */
     u64 parent; /* parent, branch and instance make up the ParentLink of the successor being built */
     u32 branch, instance;
     bool has_new_hit; /* set by record_hit, cleared by simulate */
     bool all_known;   /* result of for_each_leaf: false if there was a miss */
     u32 leaf_count;   /* result of count_leaves */
-    void *context;    /* for use by a LeafCallback */
+    /* If set, replaces advance_pipeline. Successors then carry their parents and instances. */
+    void (*consume_successors)(struct Worker *worker);
+    void *context; /* for use by consume_successors */
 } Worker;
 
 /* A range of states in one chunk; the granularity of work stealing. */
@@ -405,6 +408,7 @@ void *core_realloc(Core *core, void *old, size_t old_bytes, size_t new_bytes);
 void *arena_alloc(Core *core, size_t bytes);
 void arena_free_all(Core *core);
 void core_free(Core *core, void *memory, size_t size);
+void *buffer_reserve(Core *core, Buffer *buffer, size_t item_bytes, size_t count);
 void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes);
 double monotonic_seconds(void);
 void core_lock(void);

@@ -108,16 +108,25 @@ void core_free(Core *core, void *memory, size_t size) {
     core->allocated -= size;
 }
 
-/* Appends an uninitialized item and returns its address. The buffer must belong to the calling thread. */
-void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes) {
-    if ((buffer->count + 1) * item_bytes > buffer->capacity) {
-        size_t capacity = buffer->capacity ? buffer->capacity * 2 : item_bytes * 64;
+/* Makes room for `count` more items and returns the address of the first. The buffer must belong to the calling
+ * thread. */
+void *buffer_reserve(Core *core, Buffer *buffer, size_t item_bytes, size_t count) {
+    if ((buffer->count + count) * item_bytes > buffer->capacity) {
+        size_t capacity = buffer->capacity ? buffer->capacity : item_bytes * 64;
+        while (capacity < (buffer->count + count) * item_bytes) capacity *= 2;
         core_lock();
         buffer->items = core_realloc_zeroed(core, buffer->items, buffer->capacity, capacity);
         core_unlock();
         buffer->capacity = capacity;
     }
-    return buffer->items + item_bytes * buffer->count++;
+    return buffer->items + item_bytes * buffer->count;
+}
+
+/* Appends an uninitialized item and returns its address. */
+void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes) {
+    void *item = buffer_reserve(core, buffer, item_bytes, 1);
+    buffer->count++;
+    return item;
 }
 
 double monotonic_seconds(void) {

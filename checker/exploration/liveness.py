@@ -54,11 +54,11 @@ def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[
 
 def _find_violation(stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance) -> int | None:
     """Find a state that violates ``liveness`` without reaching a bound. Bounds are examined only if they matter."""
-    state = graph.find_violation(liveness)
-    if state is not None and graph.mark_bounds():
-        state = graph.find_violation(liveness, exempt_bounds=True)
-        if state is None:
-            stats.bounded.add(liveness.prop.name)
+    if not graph.has_violation(liveness):
+        return None
+    state = graph.find_violation(liveness, exempt_bounds=graph.mark_bounds())
+    if state is None:
+        stats.bounded.add(liveness.prop.name)
     return state
 
 

@@ -72,6 +72,10 @@ class InterpretedGraph:
         graph._edges = edges  # noqa: SLF001 - same class
         return graph, next(iter(self._possible_loops.values()))
 
+    def has_violation(self, liveness: LivenessInstance) -> bool:
+        """Return whether any state violates ``liveness``, without an exemption at the bounds."""
+        return self.find_violation(liveness) is not None
+
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return the first state that violates ``liveness``, or ``None``; see `LivenessGraph.find_violation`."""
         goals = self._find_satisfying_states(liveness.goal).union(

@@ -17,7 +17,7 @@ Trie: TypeAlias = "dict[Read | None, Trie]"  # the key None ends a path
 
 
 def encode_trie(paths: Iterable[tuple[int, ...]]) -> list[int]:
-    """Merge paths of flattened (slot, value id) pairs into a trie, in the layout of `graph_mark_bounds`."""
+    """Merge paths of flattened (slot, value id) pairs into a trie, in the layout of ``csrc/liveness/labels.c``."""
     # A negative slot is a choice, which any state allows.
     conjunctions = [
         {read for read in zip(path[::2], path[1::2], strict=True) if read[0] >= 0} for path in paths

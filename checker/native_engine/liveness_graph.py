@@ -3,25 +3,34 @@
 from __future__ import annotations
 
 from bisect import bisect
-from itertools import pairwise
+from contextlib import contextmanager
+from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
-from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.diagnostics import StopCause, StopReason
-from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
 from zabcheck.checker.native_engine.bound_trie import encode_trie
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.native_engine.bfs import NativeSearch
+    from zabcheck.checker.native_engine.session import NativeSession
 
-# States and edges have 32-bit numbers.
+# States have 32-bit numbers.
 MAX_STATES = 2**32 - 2
+# The labels that one pass over the graph can extend to their closures; MAX_TARGETS in csrc/liveness/graph.h.
+CLOSURES_PER_PASS = 8
+
+
+def is_triggered(session: NativeSession, liveness: LivenessInstance) -> bool:
+    """Return whether the trigger of ``liveness`` is absent, or was true in a state in which it was evaluated."""
+    transitions = len(session.problem.selection.transitions)
+    return liveness.when is None or transitions + liveness.when in session.builder.satisfied_trees
 
 
 class NativeGraph:
@@ -31,23 +40,34 @@ class NativeGraph:
         self._search = search
         self._session = search.session
         self.is_triggered = False
-        self._has_marked_bounds = False
-        self._level_starts = [0]
-        for size in search.level_sizes:
-            self._level_starts.append(self._level_starts[-1] + size)
-        states = self._level_starts[-1]
-        if states > MAX_STATES:
+        self._level_starts = [0, *accumulate(search.level_sizes)]
+        if self._level_starts[-1] > MAX_STATES:
             raise self._too_large_stop
-        try:
-            self._graph = _core.Graph(
-                search.session.local_core, self._list_transition_roles(), states, self._session.memory_limit
-            )
-        except MemoryError:
-            raise self._too_large_stop from None
+        predicates = search.problem.selection.predicates
+        labelled = [number for number, (prop, _) in enumerate(predicates) if prop.kind in LIVENESS_KINDS]
+        self._label_of = {predicate: label for label, predicate in enumerate(labelled)}
+        self._at_bound, self._reaches_bound = len(labelled), len(labelled) + 1
+        with self._limit_memory():
+            while not self._build():
+                del self._graph  # release its memory before the next attempt
+            self._graph.set_labels(labelled, encode_trie(self._session.builder.bound_paths))
+        self._run_phase(self._graph.label, "evaluating the liveness predicates")
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
-        self._run_phase(self._graph.build, "building the liveness graph")
-        if self._graph.state_count() != states:
-            raise ReplayError("the liveness graph and the search have different numbers of states")
+        # The labels that recoveries need as closures and that are not yet extended, in the order of their use.
+        self._pending_closures = [self._reaches_bound] * self.mark_bounds() + [
+            self._label_of[goal]
+            for liveness in search.problem.selection.liveness_instances
+            for goal in (liveness.goal, liveness.strict_goal)
+            if goal is not None and liveness.prop.kind is PropertyKind.RECOVERY
+        ]
+
+    def _build(self) -> bool:
+        """Build the states and edges. Return false if new rows outgrew the packing, which the next attempt widens."""
+        session = self._session
+        self._graph = _core.Graph(
+            session.local_core, self._list_transition_roles(), self._search.level_sizes, session.memory_limit
+        )
+        return self._run_phase(self._graph.build, "building the liveness graph") == _core.STOP_NONE
 
     def _list_transition_roles(self) -> list[int]:
         """Return the core's fault or fairness code for each transition instance."""
@@ -62,47 +82,58 @@ class NativeGraph:
         limit = self._search.problem.options.limits.memory
         return StopSearch(StopReason(StopCause.GRAPH_TOO_LARGE, limit or None))
 
-    def _run_phase(self, advance: Callable[[float, int], int], phase: str) -> None:
-        """Call ``advance`` until it reports completion, resolving misses and polling the limits in between."""
+    @contextmanager
+    def _limit_memory(self) -> Iterator[None]:
+        """Stop the search if the core refuses an allocation."""
+        try:
+            yield
+        except MemoryError:
+            raise self._too_large_stop from None
+
+    def _run_phase(self, advance: Callable[[float, int], int], phase: str) -> int:
+        """Call ``advance`` until it ends, resolving misses and polling the limits in between; return its last code."""
         problem = self._search.problem
         self._search.phase = phase
         problem.poll_now()
-        reason = _core.STOP_TIME
-
-        def next_miss() -> tuple[int, tuple[int, ...]] | None:
-            nonlocal reason
-            reason = advance(POLL_INTERVAL, self._session.memory_limit)
-            return self._graph.last_miss() if reason == _core.STOP_MISSES else None
-
-        while reason != _core.STOP_NONE:
+        while (reason := advance(POLL_INTERVAL, self._session.memory_limit)) in (
+            _core.STOP_TIME,
+            _core.STOP_MISSES,
+        ):
             problem.poll()
-            self._session.resolve_misses(next_miss)
-            if reason == _core.STOP_MEMORY:
-                raise self._too_large_stop
+            self._session.resolve_misses(self._graph.next_miss)
+        if reason == _core.STOP_MEMORY:
+            raise self._too_large_stop
+        return reason
+
+    def has_violation(self, liveness: LivenessInstance) -> bool:
+        """Return whether any state violates a liveness property, without an exemption at the bounds."""
+        return self._decide(liveness, exempt_bounds=False, stops_early=True) is not None
 
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state of the lowest level that violates a liveness property, or ``None`` if the property holds.
 
-        With ``exempt_bounds``, the states marked by `mark_bounds` count as goals.
+        With ``exempt_bounds``, the states in which a bound disables a step count as goals.
         """
-        self._graph.set_query(
-            liveness.prop.kind is PropertyKind.RECOVERY, liveness.goal, liveness.when, exempt_bounds
-        )
-        self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
-        transitions = len(self._search.problem.selection.transitions)
-        self.is_triggered = (
-            liveness.when is None or transitions + liveness.when in self._session.builder.satisfied_trees
-        )
-        candidates = (self._graph.find_violation(first, end) for first, end in pairwise(self._level_starts))
-        return next((state for state in candidates if state is not None), None)
+        return self._decide(liveness, exempt_bounds=exempt_bounds, stops_early=False)
+
+    def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool, stops_early: bool) -> int | None:
+        phase, goal = f"checking {liveness.prop.name}", self._label_of[liveness.goal]
+        is_recovery = liveness.prop.kind is PropertyKind.RECOVERY
+        exempt = (self._reaches_bound if is_recovery else self._at_bound) if exempt_bounds else None
+        trigger = None if liveness.when is None else self._label_of[liveness.when]
+        with self._limit_memory():
+            while goal in self._pending_closures:
+                self._graph.set_closure(self._pending_closures[:CLOSURES_PER_PASS])
+                self._run_phase(self._graph.decide, phase)
+                del self._pending_closures[:CLOSURES_PER_PASS]
+            self._graph.set_query(is_recovery, goal, exempt, trigger, stops_early)
+        self._run_phase(self._graph.decide, phase)
+        self.is_triggered = is_triggered(self._session, liveness)
+        return self._graph.find_violation()
 
     def mark_bounds(self) -> bool:
-        """Find the states in which a bound disables a step, once; return whether there may be any."""
-        paths = self._session.builder.bound_paths
-        if paths and not self._has_marked_bounds:
-            self._graph.mark_bounds(encode_trie(paths))
-            self._has_marked_bounds = True
-        return bool(paths)
+        """Return whether a bound may disable a step in some state. Those states are already labelled."""
+        return bool(self._session.builder.bound_paths)
 
     def add_possible_loops(self) -> None:
         """Return ``None``: the interpreter decides liveness if steps that change only ignored fields matter."""

@@ -20,91 +20,81 @@ static void Graph_dealloc(GraphObject *self) {
 
 /* Attaches an empty graph to a core whose search is complete. */
 static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
-    static char *keywords[] = {"core", "roles", "states", "memory_limit", NULL};
-    PyObject *owner, *sequence;
-    unsigned states;
+    static char *keywords[] = {"core", "roles", "level_sizes", "memory_limit", NULL};
+    PyObject *owner, *role_list, *size_list;
     unsigned long long memory_limit;
-    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OIK", keywords, CoreType, &owner, &sequence, &states,
+    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OOK", keywords, CoreType, &owner, &role_list, &size_list,
                                      &memory_limit))
         return -1;
-    Py_ssize_t count;
-    u32 *roles = parse_u32_array(sequence, &count);
-    if (!roles) return -1;
+    Py_ssize_t role_count, level_count;
+    u32 *roles = parse_u32_array(role_list, &role_count);
+    u32 *level_sizes = roles ? parse_u32_array(size_list, &level_count) : NULL;
     Core *core = &((CoreObject *)owner)->core;
-    bool valid = count == (Py_ssize_t)core->transition_count && core->roots_assigned && !self->owner;
-    if (valid) {
+    if (level_sizes && role_count == (Py_ssize_t)core->transition_count && level_count && core->roots_assigned &&
+        !self->owner) {
         Py_INCREF(owner);
         self->owner = (CoreObject *)owner;
         core->memory_limit = memory_limit;
-        if (!graph_open(&self->graph, core, roles, states)) PyErr_NoMemory();
-    } else {
+        if (!graph_open(&self->graph, core, roles, level_sizes, (u32)level_count)) PyErr_NoMemory();
+    } else if (level_sizes) {
         PyErr_SetString(PyExc_ValueError, "build a graph once, after a search, with one role per transition");
     }
-    free(roles);
+    free(roles), free(level_sizes);
     return PyErr_Occurred() ? -1 : 0;
 }
 
-/* Runs graph_build or graph_decide for one time slice, without the GIL. */
-static PyObject *run_phase(GraphObject *self, PyObject *args, bool build) {
+/* Returns false with a ValueError set unless the method is called in the right order. */
+static bool check_order(bool is_ready, const char *requirement) {
+    if (!is_ready) PyErr_Format(PyExc_ValueError, "call %s first", requirement);
+    return is_ready;
+}
+
+typedef enum { PHASE_BUILD, PHASE_LABEL, PHASE_DECIDE } Phase;
+
+/* Runs a phase for one time slice, without the GIL; returns a STOP_* code. */
+static PyObject *run_phase(GraphObject *self, PyObject *args, Phase phase) {
     double seconds;
     unsigned long long memory_limit;
     if (!PyArg_ParseTuple(args, "dK", &seconds, &memory_limit)) return NULL;
     CoreObject *owner = self->owner;
+    Graph *graph = &self->graph;
     owner->core.memory_limit = memory_limit;
     int outcome;
     Py_BEGIN_ALLOW_THREADS
-    outcome = build ? graph_build(&self->graph, owner->initial_rows, owner->initial_count, seconds)
-                    : graph_decide(&self->graph, seconds);
+    outcome = phase == PHASE_BUILD   ? graph_build(graph, owner->initial_rows, owner->initial_count, seconds)
+              : phase == PHASE_LABEL ? graph_label(graph, seconds)
+                                     : graph_decide(graph, seconds);
     Py_END_ALLOW_THREADS
-    if (outcome == STOP_FULL) return PyErr_Format(PyExc_ValueError, "the graph has more states than the search found");
+    if (outcome == STOP_FULL) return PyErr_Format(PyExc_ValueError, "the graph and the search have different states");
     return PyLong_FromLong(outcome);
 }
 
-/* Continues building the graph for one time slice; returns a STOP_* code. */
-static PyObject *Graph_build(GraphObject *self, PyObject *args) { return run_phase(self, args, true); }
+static PyObject *Graph_build(GraphObject *self, PyObject *args) { return run_phase(self, args, PHASE_BUILD); }
 
-/* Continues deciding the query for one time slice; returns a STOP_* code. */
-static PyObject *Graph_decide(GraphObject *self, PyObject *args) { return run_phase(self, args, false); }
-
-/* Asks whether `goal` stays reachable (a recovery), or is reached by every fair run, wherever `when` holds. */
-static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
-    int is_recovery, exempt_bounds;
-    unsigned goal;
-    PyObject *when;
-    if (!PyArg_ParseTuple(args, "pIOp", &is_recovery, &goal, &when, &exempt_bounds)) return NULL;
-    u32 condition = when == Py_None ? NO_ID : (u32)PyLong_AsUnsignedLong(when);
-    u32 predicates = self->owner->core.predicate_count;
-    if (PyErr_Occurred() || !check_index(goal, predicates, "predicate")) return NULL;
-    if (when != Py_None && !check_index(condition, predicates, "predicate")) return NULL;
-    graph_set_query(&self->graph, is_recovery, goal, condition, exempt_bounds);
-    Py_RETURN_NONE;
+static PyObject *Graph_label(GraphObject *self, PyObject *args) {
+    return check_order(self->graph.labels, "set_labels()") ? run_phase(self, args, PHASE_LABEL) : NULL;
 }
 
-/* Returns the tree and the state that caused STOP_MISSES. */
-static PyObject *Graph_last_miss(GraphObject *self, PyObject *Py_UNUSED(unused)) {
-    Graph *graph = &self->graph;
-    graph_read_state(graph, graph->missed_state, graph->scratch_rows);
-    return build_miss_tuple(graph->core, graph->missed_tree, graph->scratch_rows);
+static PyObject *Graph_decide(GraphObject *self, PyObject *args) {
+    return check_order(self->graph.marks, "set_closure() or set_query()") ? run_phase(self, args, PHASE_DECIDE) : NULL;
 }
 
-/* Returns the state in [first, end) with the least fingerprint that violates the decided query. */
-static PyObject *Graph_find_violation(GraphObject *self, PyObject *args) {
-    unsigned from, to;
-    if (!PyArg_ParseTuple(args, "II", &from, &to) || !check_index(to, (size_t)self->graph.state_count + 1, "state"))
-        return NULL;
-    u32 least = graph_find_violation(&self->graph, from, to);
-    if (least == NO_ID) Py_RETURN_NONE;
-    return PyLong_FromUnsignedLong(least);
+static PyObject *Graph_next_miss(GraphObject *self, PyObject *Py_UNUSED(unused)) {
+    const Core *core = self->graph.core;
+    const Miss *miss = graph_next_miss(&self->graph);
+    if (!miss) Py_RETURN_NONE;
+    return build_miss_tuple(core, miss->instance + (miss->kind == MISS_PREDICATE) * core->transition_count, miss->rows);
 }
 
-/* Converts an argument to a state number. Returns -1 with an exception set if it is out of range. */
-static int64_t parse_state(const GraphObject *self, PyObject *number) {
-    Py_ssize_t state = PyLong_AsSsize_t(number);
-    if (PyErr_Occurred() || !check_index(state, self->graph.state_count, "state")) return -1;
-    return state;
+/* Converts a sequence of indexes below `end` to a malloc'ed array. Returns NULL with an exception set on failure. */
+static u32 *parse_indexes(PyObject *sequence, Py_ssize_t *count, size_t end, const char *description) {
+    u32 *indexes = parse_u32_array(sequence, count);
+    for (Py_ssize_t i = 0; indexes && i < *count; i++)
+        if (!check_index(indexes[i], end, description)) free(indexes), indexes = NULL;
+    return indexes;
 }
 
-/* Returns whether graph_mark_bounds can traverse the trie without looping or reading out of bounds. */
+/* Returns whether labels.c can traverse the trie without looping or reading out of bounds. */
 static bool is_valid_trie(const Core *core, const u32 *trie, Py_ssize_t words) {
     bool valid = words % 3 == 0;
     for (Py_ssize_t node = 0; valid && node < words; node += 3) {
@@ -114,20 +104,69 @@ static bool is_valid_trie(const Core *core, const u32 *trie, Py_ssize_t words) {
     return valid;
 }
 
-/* Marks the states that match a trie from bound_trie.encode_trie. Requires an earlier call of decide. */
-static PyObject *Graph_mark_bounds(GraphObject *self, PyObject *sequence) {
-    Py_ssize_t words;
-    u32 *trie = parse_u32_array(sequence, &words);
-    if (!trie) return NULL;
-    bool valid = self->graph.marks && is_valid_trie(self->graph.core, trie, words);
-    if (valid) {
-        Py_BEGIN_ALLOW_THREADS
-        graph_mark_bounds(&self->graph, trie, (size_t)words);
-        Py_END_ALLOW_THREADS
-    }
-    free(trie);
-    if (!valid) return PyErr_Format(PyExc_ValueError, "mark_bounds() needs a finished decide() and a valid trie");
+static PyObject *Graph_set_labels(GraphObject *self, PyObject *args) {
+    Graph *graph = &self->graph;
+    PyObject *predicate_list, *trie_list;
+    Py_ssize_t count, words;
+    if (!PyArg_ParseTuple(args, "OO", &predicate_list, &trie_list)) return NULL;
+    if (!check_order(graph->level == graph->level_count, "build()")) return NULL;
+    u32 *predicates = parse_indexes(predicate_list, &count, graph->core->predicate_count, "predicate");
+    u32 *trie = predicates ? parse_u32_array(trie_list, &words) : NULL;
+    if (trie && (graph->labels || !is_valid_trie(graph->core, trie, words)))
+        PyErr_SetString(PyExc_ValueError, "set the labels once, with a valid trie");
+    else if (trie && !graph_set_labels(graph, predicates, (u32)count, trie, (size_t)words))
+        PyErr_NoMemory();
+    free(predicates), free(trie);
+    return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
+}
+
+static size_t count_labels(const Graph *graph) { return graph->labels ? graph->predicate_count + (size_t)2 : 0; }
+
+static PyObject *Graph_set_closure(GraphObject *self, PyObject *sequence) {
+    Py_ssize_t count;
+    u32 *labels = parse_indexes(sequence, &count, count_labels(&self->graph), "label");
+    if (labels && check_index(count - 1, MAX_TARGETS, "target") && !graph_set_closure(&self->graph, labels, (u32)count))
+        PyErr_NoMemory();
+    free(labels);
+    return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
+}
+
+/* Converts a label's index, or None, to the label or NULL. Returns false with an exception set on failure. */
+static bool parse_label(const Graph *graph, PyObject *number, Label *label) {
+    *label = NULL;
+    if (number == Py_None) return true;
+    Py_ssize_t index = PyLong_AsSsize_t(number);
+    if (PyErr_Occurred() || !check_index(index, count_labels(graph), "label")) return false;
+    *label = graph->labels[index];
+    return true;
+}
+
+static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
+    Graph *graph = &self->graph;
+    int is_recovery, stops_early;
+    PyObject *numbers[3];
+    Label labels[3];
+    if (!PyArg_ParseTuple(args, "pO!OOp", &is_recovery, &PyLong_Type, numbers, numbers + 1, numbers + 2, &stops_early))
+        return NULL;
+    for (u32 i = 0; i < 3; i++)
+        if (!parse_label(graph, numbers[i], &labels[i])) return NULL;
+    if (!graph_set_query(graph, is_recovery, labels[0], labels[1], labels[2], stops_early)) return PyErr_NoMemory();
     Py_RETURN_NONE;
+}
+
+static PyObject *Graph_find_violation(GraphObject *self, PyObject *Py_UNUSED(unused)) {
+    if (!check_order(self->graph.goal && self->graph.pass == PASS_COMPLETE, "set_query() and decide()")) return NULL;
+    u32 state = graph_find_violation(&self->graph);
+    if (state == NO_ID) Py_RETURN_NONE;
+    return PyLong_FromUnsignedLong(state);
+}
+
+/* Converts an argument to a state number. Returns -1 with an exception set if it is out of range. */
+static int64_t parse_state(const GraphObject *self, PyObject *number) {
+    if (!check_order(self->graph.goal, "set_query()")) return -1;
+    Py_ssize_t state = PyLong_AsSsize_t(number);
+    if (PyErr_Occurred() || !check_index(state, self->graph.state_count, "state")) return -1;
+    return state;
 }
 
 /* Returns the outgoing edges as (transition instance, target state). */
@@ -136,8 +175,10 @@ static PyObject *Graph_edges(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     if (state < 0) return NULL;
     PyObject *edges = PyList_New(0);
-    for (u32 e = graph->first_edge[state]; edges && e < graph->first_edge[state + 1]; e++)
-        list_append_steal(&edges, Py_BuildValue("II", graph->edge_instance[e], graph->edge_target[e]));
+    for (EdgeCursor cursor = open_edges(graph, (u32)state); edges && cursor.next < cursor.end;) {
+        u32 instance, target = read_edge(graph, &cursor, &instance);
+        list_append_steal(&edges, Py_BuildValue("II", instance, target));
+    }
     return edges;
 }
 
@@ -145,14 +186,13 @@ static PyObject *Graph_edges(GraphObject *self, PyObject *number) {
 static PyObject *Graph_value_ids(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     if (state < 0) return NULL;
-    graph_read_state(&self->graph, (u32)state, self->graph.scratch_rows);
-    return rows_to_value_ids(self->graph.core, self->graph.scratch_rows);
+    return rows_to_value_ids(self->graph.core, graph_read_state(&self->graph, (u32)state));
 }
 
-/* Returns whether the state reaches a fair component while avoiding the goal; for a recovery, the goal. */
+/* Returns whether the state reaches a fair component while avoiding the goal. */
 static PyObject *Graph_reaches_target(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
-    return state < 0 ? NULL : PyBool_FromLong(self->graph.marks[state] & MARK_REACHES);
+    return state < 0 ? NULL : PyBool_FromLong(self->graph.marks[state] & MARK_TARGETS);
 }
 
 /* Returns the number of the state's component if a fair run can stay in that component. */
@@ -163,22 +203,19 @@ static PyObject *Graph_fair_component(GraphObject *self, PyObject *number) {
     return PyLong_FromUnsignedLong(self->graph.rindex[state]);
 }
 
-static PyObject *Graph_state_count(GraphObject *self, PyObject *Py_UNUSED(unused)) {
-    return PyLong_FromUnsignedLong(self->graph.state_count);
-}
-
 static PyMethodDef methods[] = {
     {"build", (PyCFunction)Graph_build, METH_VARARGS, "build(seconds, memory_limit) -> stop reason"},
-    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, when or None, exempt_bounds)"},
-    {"mark_bounds", (PyCFunction)Graph_mark_bounds, METH_O, "mark_bounds(trie)"},
+    {"set_labels", (PyCFunction)Graph_set_labels, METH_VARARGS, "set_labels(predicates, trie)"},
+    {"label", (PyCFunction)Graph_label, METH_VARARGS, "label(seconds, memory_limit) -> stop reason"},
+    {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
+    {"set_closure", (PyCFunction)Graph_set_closure, METH_O, "set_closure(labels)"},
+    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, exempt, trigger, early)"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> stop reason"},
-    {"last_miss", (PyCFunction)Graph_last_miss, METH_NOARGS, "last_miss() -> (tree, ids)"},
-    {"find_violation", (PyCFunction)Graph_find_violation, METH_VARARGS, "find_violation(first, end) -> state or None"},
+    {"find_violation", (PyCFunction)Graph_find_violation, METH_NOARGS, "find_violation() -> state or None"},
     {"edges", (PyCFunction)Graph_edges, METH_O, "edges(state) -> [(instance, state)]"},
     {"value_ids", (PyCFunction)Graph_value_ids, METH_O, "value_ids(state) -> value ids"},
     {"reaches_target", (PyCFunction)Graph_reaches_target, METH_O, "reaches_target(state) -> bool"},
     {"fair_component", (PyCFunction)Graph_fair_component, METH_O, "fair_component(state) -> number or None"},
-    {"state_count", (PyCFunction)Graph_state_count, METH_NOARGS, "state_count() -> states"},
     {NULL, NULL, 0, NULL},
 };
 

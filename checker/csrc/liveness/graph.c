@@ -1,218 +1,164 @@
-/* Builds the state graph by a second breadth-first search, which stores every state and its outgoing edges.
- *
- * States are numbered in discovery order, as in the interpreted engine. Fault steps discover states but add no edge,
- * and neither do steps that leave the state unchanged.
- */
+/* Allocates the graph, and runs a task on a range of its states with all workers. */
+#define _GNU_SOURCE
 #include "liveness/graph.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
-#define CLOCK_INTERVAL 4096 /* states and successors between deadline checks */
+#include "search/worker.h"
 
-/* Like core_realloc_zeroed, and also charges the graph's own counter. */
-void *graph_realloc(Graph *graph, void *old, size_t old_bytes, size_t new_bytes) {
-    graph->allocated += new_bytes - old_bytes;
-    return core_realloc_zeroed(graph->core, old, old_bytes, new_bytes);
+#define INDEX_LOAD 0.8
+#define UNIT_STATES (8 * BATCH_SIZE) /* states that a worker claims at once */
+#define HUGE_PAGE_BYTES ((size_t)2 << 20)
+
+bool graph_fits(const Graph *graph, size_t bytes) { return core_fits(graph->core, graph->core->allocated + bytes); }
+
+/* Allocates zeroed memory that counts towards the limit. Its pages stay uncommitted until they are written. */
+void *graph_alloc(Graph *graph, size_t bytes) {
+    u8 *memory = calloc(bytes ? bytes : 1, 1);
+    if (!memory) exit_out_of_memory(bytes);
+#ifdef MADV_HUGEPAGE
+    size_t skipped = -(uintptr_t)memory % HUGE_PAGE_BYTES;
+    if (bytes >= skipped + HUGE_PAGE_BYTES) madvise(memory + skipped, bytes - skipped, MADV_HUGEPAGE);
+#endif
+    graph->allocated += bytes, graph->core->allocated += bytes;
+    return memory;
 }
 
-bool graph_fits(const Graph *graph, size_t bytes) {
-    return graph->core->allocated + bytes <= graph->core->memory_limit;
+void graph_free(Graph *graph, void *memory, size_t bytes) {
+    graph->allocated -= bytes;
+    core_free(graph->core, memory, bytes);
 }
 
-/* Frees the core's visited set and frontier, and allocates a graph for exactly `states` states. Returns false if
- * they do not fit in memory. */
-bool graph_open(Graph *graph, Core *core, const u32 *roles, u32 states) {
-    visited_close(core, &core->visited);
-    frontier_clear(core);
-    *graph = (Graph){.core = core,
-                     .state_capacity = states,
-                     .wide_rows = core->symmetric,
-                     .index_capacity = (u64)states * 3 / 2 + 64};
-    for (u32 b = 0; b < core->block_count; b++)
-        graph->wide_rows |=
-            core->blocks[b].row_count > UINT16_MAX + 1u; /* with symmetry, this search may still add rows */
-    graph->stride = core->block_count * (u32)(graph->wide_rows ? sizeof(u32) : sizeof(u16));
-    size_t row_bytes = (size_t)states * graph->stride, index_bytes = graph->index_capacity * sizeof(u64);
-    size_t offset_bytes = ((size_t)states + 1) * sizeof(u32), mask_bytes = core->transition_words * sizeof(u64);
-    if (!graph_fits(graph, row_bytes + index_bytes + offset_bytes)) return false;
-    graph->roles = graph_realloc(graph, NULL, 0, core->transition_count);
+static void set_roles(Graph *graph, const u32 *roles) {
+    const Core *core = graph->core;
     u64 **masks[] = {&graph->fair,           &graph->strongly_fair, &graph->taken, &graph->enabled_in_some,
                      &graph->enabled_in_all, &graph->enabled};
-    u64 *storage = graph_realloc(graph, NULL, 0, mask_bytes * 6);
+    u64 *storage = graph_alloc(graph, 6 * core->transition_words * sizeof(u64));
     for (u32 m = 0; m < 6; m++) *masks[m] = storage + m * core->transition_words;
+    graph->roles = graph_alloc(graph, core->transition_count);
     for (u32 t = 0; t < core->transition_count; t++) {
         graph->roles[t] = (u8)roles[t];
         if (roles[t] >= ROLE_FAIR) graph->fair[t / 64] |= (u64)1 << t % 64;
         if (roles[t] == ROLE_STRONGLY_FAIR) graph->strongly_fair[t / 64] |= (u64)1 << t % 64;
     }
-    graph->rows = graph_realloc(graph, NULL, 0, row_bytes);
-    graph->scratch_rows = graph_realloc(graph, NULL, 0, core->block_count * sizeof(u32));
-    graph->index = graph_realloc(graph, NULL, 0, index_bytes);
-    graph->first_edge = graph_realloc(graph, NULL, 0, offset_bytes);
+}
+
+/* Frees the core's visited set and frontier, and allocates a graph with levels of exactly these sizes. Returns false
+ * if it does not fit in memory. */
+bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_sizes, u32 level_count) {
+    visited_close(core, &core->visited);
+    frontier_clear(core);
+    *graph = (Graph){.core = core, .level_count = level_count, .mask_bytes = core->transition_count / 8 + 1};
+    graph->level_starts = graph_alloc(graph, ((size_t)level_count + 2) * sizeof(u32));
+    for (u32 l = 0; l < level_count; l++) graph->level_starts[l + 1] = graph->state_count += level_sizes[l];
+    graph->level_starts[level_count + 1] = graph->state_count;
+    set_roles(graph, roles);
+    states_choose_layout(graph);
+    edges_choose_layout(graph);
+    size_t count = graph->state_count;
+    graph->index_capacity = (u64)((double)count / INDEX_LOAD) + 64;
+    size_t state_bytes = count * graph->stride + sizeof(u64), index_bytes = graph->index_capacity * sizeof(u32);
+    size_t group_bytes = (count / GROUP_SIZE + 1) * sizeof(u8 *);
+    if (!graph_fits(graph, state_bytes + index_bytes + group_bytes)) return false;
+    graph->states = graph_alloc(graph, state_bytes);
+    graph->index = graph_alloc(graph, index_bytes);
+    graph->groups = graph_alloc(graph, group_bytes);
+    graph->scratch_rows = graph_alloc(graph, core->block_count * sizeof(u32));
+    graph->workers = alloc_isolated(core->worker_count, sizeof(GraphWorker));
+    for (u32 w = 0; w < core->worker_count; w++) {
+        graph->workers[w].graph = graph;
+        graph->workers[w].keys = alloc_isolated((size_t)BATCH_SIZE * graph->word_count, sizeof(u64));
+    }
     return true;
 }
 
+static void free_buffer(Core *core, Buffer *buffer) { core_free(core, buffer->items, buffer->capacity); }
+
 void graph_close(Graph *graph) {
-    if (!graph->core) return;
-    core_free(graph->core, graph->successors.items, graph->successors.capacity);
-    graph->core->allocated -= graph->allocated;
-    free(graph->roles), free(graph->fair), free(graph->rows), free(graph->scratch_rows), free(graph->index);
-    free(graph->first_edge), free(graph->edge_target), free(graph->edge_instance), free(graph->marks),
-        free(graph->rindex);
-    free(graph->saved_rindex), free(graph->frames), free(graph->stack);
+    Core *core = graph->core;
+    if (!core) return;
+    for (u32 w = 0; graph->workers && w < core->worker_count; w++) {
+        GraphWorker *worker = &graph->workers[w];
+        free_buffer(core, &worker->edges), free_buffer(core, &worker->encoded), free_buffer(core, &worker->deferred);
+        for (u8 *slab; (slab = worker->slab); free(slab)) memcpy(&worker->slab, slab, sizeof slab);
+        free(worker->keys);
+    }
+    for (u32 l = 0; graph->labels && l < graph->predicate_count + 2; l++) free(graph->labels[l]);
+    free_buffer(core, &graph->frames), free_buffer(core, &graph->stack);
+    void *arrays[] = {graph->workers,      graph->roles,      graph->fair,       graph->level_starts,
+                      graph->states,       graph->words,      graph->row_shifts, graph->row_widths,
+                      graph->scratch_rows, graph->index,      graph->groups,     graph->masks[0],
+                      graph->masks[1],     graph->labels,     graph->label_of,
+                      graph->predicate_mask, graph->bound_trie, graph->marks,    graph->rindex};
+    for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++) free(arrays[i]);
+    core->allocated -= graph->allocated;
     *graph = (Graph){0};
 }
 
-/* Unpacks the row ids of a state. */
-void graph_read_state(const Graph *graph, u32 state, u32 *rows) {
-    const u8 *packed = graph->rows + (size_t)state * graph->stride;
-    for (u32 b = 0; b < graph->core->block_count; b++)
-        rows[b] = graph->wide_rows ? ((const u32 *)(const void *)packed)[b] : ((const u16 *)(const void *)packed)[b];
+void graph_start_loop(Graph *graph, u32 first, u32 end) {
+    atomic_store(&graph->loop_next, first);
+    graph->loop_end = end;
+    graph->has_loop = true;
 }
 
-static void store_state(Graph *graph, u32 state, const u32 *rows) {
-    u8 *packed = graph->rows + (size_t)state * graph->stride;
-    for (u32 b = 0; b < graph->core->block_count; b++)
-        if (graph->wide_rows)
-            ((u32 *)(void *)packed)[b] = rows[b];
-        else
-            ((u16 *)(void *)packed)[b] = (u16)rows[b];
-}
+typedef struct {
+    Graph *graph;
+    BatchTask task;
+    double deadline;
+} Loop;
 
-/* Returns whether a stored state equals a successor or, with symmetry, lies in the same orbit. */
-static bool matches_state(Graph *graph, u32 state, const Successor *successor) {
-    graph_read_state(graph, state, graph->scratch_rows);
-    if (graph->core->symmetric)
-        return hash_equal(fingerprint_of(graph->core, graph->scratch_rows, NULL), successor->hash);
-    return !memcmp(graph->scratch_rows, successor->rows, graph->core->block_count * sizeof(u32));
-}
-
-static u64 home_bucket(const Graph *graph, const Successor *successor) {
-    return (u64)(((unsigned __int128)successor->hash.lo * graph->index_capacity) >> 64);
-}
-
-/* Returns the number of a state, adding the state if it is new. Returns NO_ID if there are more states than the
- * first search found. */
-static u32 intern_state(Graph *graph, const Successor *successor) {
-    u64 tag = successor->hash.hi >> 32 << 32;
-    for (u64 probe = home_bucket(graph, successor);; probe = probe + 1 == graph->index_capacity ? 0 : probe + 1) {
-        u64 entry = graph->index[probe];
-        if (!entry) {
-            if (graph->state_count == graph->state_capacity) return NO_ID;
-            store_state(graph, graph->state_count, successor->rows);
-            graph->index[probe] = tag | (graph->state_count + 1);
-            return graph->state_count++;
-        }
-        u32 state = (u32)entry - 1;
-        if ((entry ^ tag) >> 32 == 0 && matches_state(graph, state, successor)) return state;
-    }
-}
-
-static size_t successor_size(const Core *core) {
-    return (sizeof(Successor) + core->block_count * sizeof(u32) + sizeof(u64) - 1) & ~(sizeof(u64) - 1);
-}
-
-static Successor *successor_at(const Graph *graph, size_t index) {
-    return (Successor *)(void *)(graph->successors.items + index * successor_size(graph->core));
-}
-
-/* Buffers a successor and prefetches its bucket of the index. */
-static void push_successor(Graph *graph, u32 instance, const u32 *rows) {
+/* Claims and processes units until none is left or the phase is stopped. A claimed unit is always finished. */
+static void run_units(void *argument, u32 thread) {
+    const Loop *loop = argument;
+    Graph *graph = loop->graph;
     Core *core = graph->core;
-    Successor *successor = buffer_push(core, &graph->successors, successor_size(core));
-    successor->hash = fingerprint_of(core, rows, NULL);
-    successor->instance = instance;
-    memcpy(successor->rows, rows, core->block_count * sizeof(u32));
-    __builtin_prefetch(&graph->index[home_bucket(graph, successor)]);
-}
-
-/* Leaf callback: buffers the successor, unless it equals the current state. */
-static void collect_successor(Worker *worker, const Leaf *leaf) {
-    if (!build_successor(worker, leaf))
-        worker->all_known = false;
-    else if (memcmp(successor_rows(worker), worker->current, worker->core->block_count * sizeof(u32)))
-        push_successor(worker->context, worker->instance, successor_rows(worker));
-}
-
-/* Appends an edge. Returns false if memory or the 32-bit edge numbers are exhausted. */
-static bool push_edge(Graph *graph, u32 target, u32 instance) {
-    if (graph->edge_count == graph->edge_capacity) {
-        u64 size = graph->edge_capacity ? (u64)graph->edge_capacity + graph->edge_capacity / 4 : 1 << 16;
-        size_t extra_bytes = (size_t)(size - graph->edge_capacity) * 2 * sizeof(u32);
-        if (size > UINT32_MAX || !graph_fits(graph, extra_bytes)) return false;
-        graph->edge_target =
-            graph_realloc(graph, graph->edge_target, graph->edge_capacity * sizeof(u32), size * sizeof(u32));
-        graph->edge_instance =
-            graph_realloc(graph, graph->edge_instance, graph->edge_capacity * sizeof(u32), size * sizeof(u32));
-        graph->edge_capacity = (u32)size;
+    /* A single worker claims one batch at a time, which lets it stop sooner. */
+    u64 size = core->workers[thread].exclusive ? BATCH_SIZE : UNIT_STATES;
+    u64 first = atomic_load(&graph->loop_next);
+    while (first < graph->loop_end && !atomic_load_explicit(&core->stop_reason, memory_order_relaxed)) {
+        u64 end = (first / size + 1) * size < graph->loop_end ? (first / size + 1) * size : graph->loop_end;
+        if (!atomic_compare_exchange_weak(&graph->loop_next, &first, end)) continue;
+        for (u64 batch_end; first < end; first = batch_end) {
+            batch_end = (first / BATCH_SIZE + 1) * BATCH_SIZE;
+            loop->task(graph, thread, (u32)first, (u32)(batch_end < end ? batch_end : end));
+        }
+        if (!thread && monotonic_seconds() > loop->deadline) request_stop(core, STOP_TIME);
+        first = atomic_load(&graph->loop_next);
     }
-    graph->edge_target[graph->edge_count] = target;
-    graph->edge_instance[graph->edge_count++] = instance;
-    return true;
 }
 
-/* Interns the buffered successors and adds the edges from `state` to them; `state` is NO_ID for the initial states.
- * Returns a stop reason. */
-static int commit_successors(Graph *graph, u32 state) {
-    for (size_t i = 0; i < graph->successors.count; i++) {
-        const Successor *successor = successor_at(graph, i);
-        u32 target = intern_state(graph, successor);
-        if (target == NO_ID) return STOP_FULL;
-        bool is_edge = state != NO_ID && graph->roles[successor->instance] != ROLE_FAULT;
-        /* With symmetry, a step within one orbit is also a stuttering step. */
-        if (is_edge && target != state && !push_edge(graph, target, successor->instance)) return STOP_MEMORY;
-    }
-    return STOP_NONE;
+/* Runs one phase of the loop. Returns STOP_NONE once all states are processed and no miss is pending. */
+int graph_continue_loop(Graph *graph, BatchTask task, double deadline) {
+    Core *core = graph->core;
+    u64 remaining = graph->loop_end - atomic_load(&graph->loop_next);
+    u32 workers = remaining < (u64)2 * UNIT_STATES * core->worker_count ? 1 : core->worker_count;
+    refresh_derived_tables(core);
+    for (u32 w = 0; w < workers; w++) eval_cache_resize(&core->workers[w]);
+    core->workers[0].exclusive = workers == 1;
+    atomic_store(&core->stop_reason, STOP_NONE);
+    run_in_threads(workers, run_units, &(Loop){graph, task, deadline});
+    gather_misses(core);
+    if (!graph_fits(graph, 0)) return STOP_MEMORY;
+    if (core->pending_misses.count) return STOP_MISSES;
+    return atomic_load(&graph->loop_next) < graph->loop_end ? STOP_TIME : STOP_NONE;
 }
 
-/* Adds the successors and edges of one state. On a miss nothing is added, so the state can be expanded again. */
-static int expand_state(Graph *graph, u32 state) {
+/* Retries the pending misses and returns the first one that needs Python, or NULL if none is left. The returned miss
+ * stays queued. A predicate's value goes into its label; a transition only completes the tables, because its batch
+ * is expanded again. */
+const Miss *graph_next_miss(Graph *graph) {
     Core *core = graph->core;
     Worker *worker = &core->workers[0];
-    graph_read_state(graph, state, graph->scratch_rows);
-    worker_load(worker, graph->scratch_rows);
-    filter_candidates(core, &worker->current, 1, 0, core->transition_words);
-    const u64 *candidates = mask_of(core, worker->current);
-    graph->successors.count = 0;
-    for (u32 w = 0; w < core->transition_words; w++)
-        for (u64 bits = candidates[w]; bits; bits &= bits - 1) {
-            u32 instance = w * 64 + (u32)__builtin_ctzll(bits);
-            worker->instance = instance;
-            worker->all_known = true;
-            for_each_leaf(worker, core->trees[instance].root, collect_successor);
-            if (worker->all_known) continue;
-            graph->missed_tree = instance;
-            graph->missed_state = state;
-            return STOP_MISSES;
-        }
-    graph->first_edge[state] = graph->edge_count;
-    return commit_successors(graph, state);
-}
-
-/* Continues building until the graph is complete (STOP_NONE), a miss needs Python, the time slice ends or memory is
- * exhausted. STOP_FULL means that there are more states than the first search found. */
-int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds) {
-    Core *core = graph->core;
-    Worker *worker = &core->workers[0];
-    double deadline = monotonic_seconds() + seconds;
     worker->exclusive = true;
-    worker->context = graph;
-    if (!graph->state_count) {
-        for (u32 i = 0; i < initial_count; i++) push_successor(graph, 0, initial_rows + (size_t)i * core->block_count);
-        if (commit_successors(graph, NO_ID)) return STOP_FULL;
+    for (; core->pending_index < core->pending_misses.count; core->pending_index++) {
+        const Miss *miss = (const Miss *)(void *)(core->pending_misses.items + core->pending_index * miss_size(core));
+        worker_load(worker, miss->rows);
+        if (miss->kind == MISS_TRANSITION && !probe_instance(worker, core->trees[miss->instance].root)) return miss;
+        if (miss->kind != MISS_PREDICATE) continue;
+        TreeRef value = evaluate_predicate(worker, miss->instance);
+        if (value == REF_UNKNOWN) return miss;
+        if (value == REF_TRUE) label_add(graph->labels[graph->label_of[miss->instance]], (u32)miss->parent);
     }
-    for (size_t work = 0; graph->expanded_count < graph->state_count; graph->expanded_count++) {
-        if (work > CLOCK_INTERVAL) {
-            if (monotonic_seconds() > deadline) return STOP_TIME;
-            work = 0;
-        }
-        int reason = expand_state(graph, graph->expanded_count);
-        if (reason) return reason;
-        work += 1 + graph->successors.count;
-    }
-    graph->first_edge[graph->state_count] = graph->edge_count;
-    core_free(core, graph->index, graph->index_capacity * sizeof(u64));
-    graph->allocated -= graph->index_capacity * sizeof(u64);
-    graph->index = NULL;
-    return STOP_NONE;
+    return NULL;
 }

@@ -1,7 +1,16 @@
 /* The state graph on which liveness is decided: all reachable states, and the steps between them except faults.
  *
- * graph.c builds it on one thread after the safety search, reusing that search's tables and state count. scc.c
- * answers queries on it. bindings/graph_module.c is the Python type.
+ * The graph is built after the safety search, whose tables and level sizes it reuses. States are numbered level by
+ * level; the order within a level depends on thread scheduling, and no result depends on that order.
+ *
+ *   graph.c    allocation, and the parallel loop over states
+ *   states.c   packs states and maps them to their numbers
+ *   edges.c    stores the edges in compressed form
+ *   build.c    the breadth-first search that finds the states and edges
+ *   labels.c   evaluates predicates in all states
+ *   scc.c      decides the properties
+ *
+ * bindings/graph_module.c is the Python type.
  */
 #ifndef ZABCHECK_GRAPH_H
 #define ZABCHECK_GRAPH_H
@@ -11,31 +20,59 @@
 /* How a transition instance takes part in liveness checking. */
 enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
-/* Flags of a state. All but MARK_BOUND are reset for each query. */
+/* The marks of a state in the current pass of scc.c. */
 enum {
-    MARK_GOAL = 1,    /* the goal predicate holds */
-    MARK_WHEN = 2,    /* the condition holds, or the query has none */
-    MARK_FAIR = 4,    /* a fair run can stay in this state's component forever */
-    MARK_REACHES = 8, /* such a component is reachable without passing a goal; for a recovery, a goal is reachable */
-    MARK_ROOT = 16,   /* Pearce's root flag: no edge to an earlier open state has been found */
-    MARK_PRUNED = 32, /* no strongly fair run that avoids the goals visits this state infinitely often */
-    MARK_BOUND = 64,  /* require_bound disables a step in this state */
+    MARK_TARGETS = 0xff,   /* one bit for each kind of target that the state is known to reach */
+    MARK_OPEN = 1 << 8,    /* visited, in a component that is not yet complete */
+    MARK_DONE = 1 << 9,    /* the target bits are final */
+    MARK_ROOT = 1 << 10,   /* Pearce's root flag: no edge to an earlier open state has been found */
+    MARK_FAIR = 1 << 11,   /* a fair run can stay in this state's component forever */
 };
+#define MAX_TARGETS 8
 
-/* A successor that is buffered until all successors of its parent are known. */
+#define GROUP_SIZE 16 /* consecutive states whose edges are stored together; divides BATCH_SIZE */
+
+/* A set of states, one bit each. */
+typedef u64 *Label;
+
+/* A 64-bit word of a packed state. Only its used bytes are stored. */
 typedef struct {
-    Hash hash;
-    u32 instance;
-    u32 rows[];
-} Successor;
+    u64 mask;
+    u32 offset, bytes;
+    u32 end_block; /* the word holds the row ids from the previous word's end_block up to this one */
+} PackedWord;
+
+typedef struct {
+    u32 source, target, instance;
+} GraphEdge;
+
+/* The private state of one thread while the graph is built. */
+typedef struct {
+    _Alignas(128) struct Graph *graph;
+    u64 *keys;             /* the packed states of the prefetched batch, one after the other */
+    Hash hashes[BATCH_SIZE];
+    Buffer edges;          /* GraphEdge: the edges of the current batch, by source */
+    Buffer encoded;        /* one group in compressed form */
+    Buffer deferred;       /* u32: the first states of batches that had a miss */
+    u8 *slab;              /* the newest block of compressed edges; starts with a pointer to the previous one */
+    size_t slab_used, slab_size;
+} GraphWorker;
 
 typedef struct {
     u32 state;
-    u32 edge; /* the next edge to follow */
+    u32 offset; /* of the next edge to follow, in bytes from the state's first edge */
 } DfsFrame;
 
+/* An iterator over the outgoing edges of a state; see edges.c. */
 typedef struct {
+    const u8 *next, *end;
+    u32 base;
+    bool has_fair_edge;
+} EdgeCursor;
+
+typedef struct Graph {
     Core *core;
+    GraphWorker *workers;
     u64 allocated; /* the graph's share of Core.allocated, in bytes */
 
     u8 *roles; /* by transition instance */
@@ -45,57 +82,134 @@ typedef struct {
     u64 *enabled_in_some, *enabled_in_all; /* in the states of that component */
     u64 *enabled;                          /* in one state */
 
-    u32 state_capacity, state_count, expanded_count;
-    bool wide_rows; /* row ids take 32 bits rather than 16 */
-    u32 stride;     /* bytes per state */
-    u8 *rows;
-    u32 *scratch_rows; /* one unpacked state */
-    u64 *index;        /* open addressing: hash tag << 32 | (state + 1); freed once the graph is complete */
+    /* The states. */
+    u32 state_count, level_count;
+    u32 *level_starts; /* level_count + 1 entries, and state_count once more */
+    u8 *states;
+    u32 stride; /* bytes per packed state */
+    PackedWord *words;
+    u32 word_count;
+    u8 *row_shifts, *row_widths; /* by block: the position of its row id in a word, in bits */
+    u32 *scratch_rows;           /* one unpacked state */
+    u32 *index;                  /* maps states to numbers; freed once the graph is complete */
     u64 index_capacity;
-    Buffer successors;
+    u32 number_mask; /* the bits of an index entry that hold a state's number + 1; the others hold a hash tag */
 
-    /* Edges in compressed sparse row form: state s has those from first_edge[s] up to first_edge[s + 1]. */
-    u32 *first_edge;
-    u32 *edge_target;
-    u32 *edge_instance;
-    u32 edge_count, edge_capacity;
+    /* The edges. */
+    u8 **groups;
+    u32 instance_bits;
+    u8 edge_sizes[4]; /* in bytes, by the two lowest bits of an edge */
 
-    /* The current query. */
-    bool is_recovery;
-    u8 excluded_marks; /* this pass ignores states with one of these marks */
-    u8 target_marks;   /* this pass computes what reaches these marks; 0 in the pass that checks fairness */
+    /* The breadth-first search. */
+    u32 level;      /* the level being expanded */
+    u8 *masks[2];   /* by parity of the level: each state's transitions that may be enabled */
+    size_t mask_capacities[2], mask_bytes;
+    atomic_bool is_inconsistent; /* a level is larger than in the safety search */
+
+    /* The parallel loop over states. */
+    u32 loop_end;
+    bool has_loop;
+
+    /* The labels: one for each predicate, then the states at a bound, twice. */
+    Label *labels;
+    u32 predicate_count;
+    u32 *label_of;       /* by predicate */
+    u64 *predicate_mask; /* the predicates whose value depends on the state */
+    u32 *bound_trie;
+    size_t bound_trie_words;
+
+    /* The current pass of scc.c. */
+    enum { PASS_CLOSURE, PASS_FAIRNESS, PASS_PREFIXES, PASS_COMPLETE } pass;
+    Label targets[MAX_TARGETS]; /* of a closure */
+    u32 target_count;
+    Label goal, exempt, trigger; /* of a query; the last two may be NULL */
+    bool is_recovery, stops_early;
     bool has_pruned;
-    bool needs_rescan;   /* the remainder of a pruned component has yet to be visited */
-    u32 predicates[2];   /* goal and condition; NO_ID for none */
-    u32 predicates_done; /* predicates evaluated in all states */
-    u32 labelled_count;  /* states in which the next predicate has been evaluated */
-    u8 *marks;
-    /* By state: 0 if unvisited, its lowlink while its component is open, then the component's number. Components
-     * are numbered downwards from state_count, so their numbers never fall below an open lowlink. */
+    bool needs_rescan; /* the remainder of a pruned component has yet to be visited */
+    u16 *marks;
+    /* By state: its lowlink while its component is open, then the component's root. */
     u32 *rindex;
-    u32 *saved_rindex; /* holds the fairness pass's component numbers during the final reachability pass */
-    DfsFrame *frames;
-    u32 frame_count;
-    u32 *stack; /* finished states whose component is still open */
-    u32 stack_count;
-    u32 next_index, next_component, next_root;
+    Buffer frames; /* DfsFrame */
+    Buffer stack;  /* u32: finished states whose component is still open */
+    u32 next_index;
+    u32 unvisited_end; /* all states from this one on have been visited */
 
-    u32 missed_tree; /* valid after STOP_MISSES */
-    u32 missed_state;
+    /* Written by all workers. */
+    u8 padding[128];
+    atomic_ullong loop_next;
+    atomic_ullong found_count; /* states that have a number */
 } Graph;
 
+/* Processes the states in [first, end), which lie in one aligned range of BATCH_SIZE states. */
+typedef void (*BatchTask)(Graph *graph, u32 thread, u32 first, u32 end);
+
 /* graph.c */
-bool graph_open(Graph *graph, Core *core, const u32 *roles, u32 states);
+bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_sizes, u32 level_count);
 void graph_close(Graph *graph);
-int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds);
-void graph_read_state(const Graph *graph, u32 state, u32 *rows);
-void *graph_realloc(Graph *graph, void *old, size_t old_bytes, size_t new_bytes);
 bool graph_fits(const Graph *graph, size_t bytes);
+void *graph_alloc(Graph *graph, size_t bytes);
+void graph_free(Graph *graph, void *memory, size_t bytes);
+void graph_start_loop(Graph *graph, u32 first, u32 end);
+int graph_continue_loop(Graph *graph, BatchTask task, double deadline);
+const Miss *graph_next_miss(Graph *graph);
+
+/* states.c */
+void states_choose_layout(Graph *graph);
+void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows);
+void states_prefetch(GraphWorker *worker, const StateBatch *batch);
+void states_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers);
+/* Unpacks one state into Graph.scratch_rows and returns that array. */
+static inline const u32 *graph_read_state(Graph *graph, u32 state) {
+    states_unpack(graph, state, 1, &graph->scratch_rows);
+    return graph->scratch_rows;
+}
+
+/* edges.c */
+void edges_choose_layout(Graph *graph);
+void edges_reopen_group(GraphWorker *worker, u32 first);
+void edges_store(GraphWorker *worker, u32 first, u32 end);
+
+/* Reads the header of a state's edges and advances `bytes` past it. */
+static inline u64 read_header(const u8 **bytes) {
+    u64 header = *(*bytes)++;
+    if (UNLIKELY(header == UINT8_MAX)) memcpy(&header, *bytes, sizeof header), *bytes += sizeof header;
+    return header;
+}
+
+static inline EdgeCursor open_edges(const Graph *graph, u32 state) {
+    const u8 *bytes = graph->groups[state / GROUP_SIZE];
+    u32 base;
+    memcpy(&base, bytes, sizeof base);
+    bytes += sizeof base;
+    u64 header = read_header(&bytes);
+    for (u32 skipped = state % GROUP_SIZE; skipped; skipped--) bytes += header >> 1, header = read_header(&bytes);
+    return (EdgeCursor){bytes, bytes + (header >> 1), base, header & 1};
+}
+
+/* Returns the target of the next edge, stores its instance and advances the cursor. Requires next < end. */
+static inline u32 read_edge(const Graph *graph, EdgeCursor *cursor, u32 *instance) {
+    u64 word;
+    memcpy(&word, cursor->next, sizeof word);
+    u32 size = graph->edge_sizes[word & 3];
+    cursor->next += size;
+    word = (word & UINT64_MAX >> (64 - 8 * size)) >> 2;
+    *instance = (u32)word & ((1u << graph->instance_bits) - 1);
+    return cursor->base - (u32)(word >> graph->instance_bits);
+}
+
+/* build.c */
+int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds);
+
+/* labels.c */
+static inline size_t label_words(const Graph *graph) { return ((size_t)graph->state_count + 63) / 64; }
+static inline void label_add(Label label, u32 state) { label[state / 64] |= (u64)1 << state % 64; }
+bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const u32 *trie, size_t trie_words);
+int graph_label(Graph *graph, double seconds);
 
 /* scc.c */
-void graph_set_query(Graph *graph, bool is_recovery, u32 goal, u32 when, bool exempt_bounds);
-void graph_mark_bounds(Graph *graph, const u32 *trie, size_t words);
+bool graph_set_closure(Graph *graph, const u32 *labels, u32 count);
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label exempt, Label trigger, bool stops_early);
 int graph_decide(Graph *graph, double seconds);
-u32 graph_find_violation(Graph *graph, u32 from, u32 to);
+u32 graph_find_violation(Graph *graph);
 
 #endif

@@ -2,8 +2,11 @@
  * The search is iterative and can be suspended.
  *
  * Components are completed in reverse topological order, so a component's reachability is known when it is
- * completed. A recovery is violated in a state that reaches no goal. An eventuality is violated in a state that
- * reaches a fair component of the graph without its goal states.
+ * completed. The search starts from the last state and proceeds backwards. Most edges lead to the next level, which
+ * is then already complete, so the search reads memory almost sequentially.
+ *
+ * A recovery is violated in a state that reaches no goal. One pass, a closure, decides that for MAX_TARGETS goals.
+ * An eventuality is violated in a state that reaches a fair component of the graph without its goal states.
  *
  * A component is weakly fair if each fair instance is either taken inside it or disabled in one of its states.
  * Strong fairness follows Emerson and Lei: if a strongly fair instance is enabled in a component but never taken
@@ -12,258 +15,271 @@
  */
 #include "liveness/graph.h"
 
-#include <stdlib.h>
-
 #define CLOCK_MASK 0xffff /* the deadline is checked every CLOCK_MASK + 1 steps */
+#define REACHES_FAIR 1    /* the target bit of an eventuality */
 
-/* Resets the depth-first search for a pass over the states without `excluded_marks`. */
-static void start_pass(Graph *graph, u8 excluded_marks, u8 target_marks) {
-    graph->excluded_marks = excluded_marks;
-    graph->target_marks = target_marks;
+static void start_pass(Graph *graph, int pass) {
+    graph->pass = pass;
     graph->needs_rescan = false;
-    graph->frame_count = graph->stack_count = graph->next_root = 0;
-    graph->next_index = 1;
-    graph->next_component = graph->state_count;
-    if (graph->rindex) memset(graph->rindex, 0, graph->state_count * sizeof(u32));
-}
-
-/* Starts a query. A recovery searches all states; an eventuality searches only states that are not goals. With
- * `exempt_bounds`, states marked MARK_BOUND count as goals. */
-void graph_set_query(Graph *graph, bool is_recovery, u32 goal, u32 when, bool exempt_bounds) {
-    graph->is_recovery = is_recovery;
-    graph->has_pruned = false;
-    graph->predicates[0] = goal;
-    graph->predicates[1] = when;
-    graph->predicates_done = graph->labelled_count = 0;
-    u8 at_bound = exempt_bounds ? MARK_BOUND | MARK_GOAL : MARK_BOUND;
-    for (u32 state = 0; graph->marks && state < graph->state_count; state++)
-        graph->marks[state] = graph->marks[state] & MARK_BOUND ? at_bound : 0;
-    start_pass(graph, is_recovery ? 0 : MARK_GOAL | MARK_PRUNED, is_recovery ? MARK_GOAL : 0);
-}
-
-/* Sets MARK_BOUND on the states that match a path of the trie. The nodes are in preorder, three words each: a slot,
- * the value id that the slot must have, and the offset after the node's subtree. A node with offset 0 ends a path. */
-void graph_mark_bounds(Graph *graph, const u32 *trie, size_t words) {
-    for (u32 state = 0; state < graph->state_count; state++) {
-        graph_read_state(graph, state, graph->scratch_rows);
-        size_t node = 0;
-        while (node < words && trie[node + 2]) {
-            const Slot *slot = &graph->core->slots[trie[node]];
-            node = slot_key(slot, graph->scratch_rows[slot->block]) == trie[node + 1] + 1 ? node + 3 : trie[node + 2];
-        }
-        if (node < words) graph->marks[state] |= MARK_BOUND;
-    }
+    graph->frames.count = graph->stack.count = 0;
+    graph->next_index = 0;
+    graph->unvisited_end = graph->state_count;
 }
 
 /* Allocates the per-state arrays on first use. Returns false if they do not fit in memory. */
-static bool allocate_search_arrays(Graph *graph) {
-    size_t count = graph->state_count;
+static bool allocate_marks(Graph *graph) {
+    size_t count = label_words(graph) * 64;
     if (graph->marks) return true;
-    if (!graph_fits(graph, count * (1 + sizeof(u32) + sizeof(DfsFrame) + sizeof(u32)))) return false;
-    graph->marks = graph_realloc(graph, NULL, 0, count);
-    graph->rindex = graph_realloc(graph, NULL, 0, count * sizeof(u32));
-    graph->frames = graph_realloc(graph, NULL, 0, count * sizeof(DfsFrame));
-    graph->stack = graph_realloc(graph, NULL, 0, count * sizeof(u32));
+    if (!graph_fits(graph, count * (sizeof(u16) + sizeof(u32)))) return false;
+    graph->marks = graph_alloc(graph, count * sizeof(u16));
+    graph->rindex = graph_alloc(graph, count * sizeof(u32));
     return true;
 }
 
-/* Sets `mark` on the states in which a predicate holds, or on all states if it is NO_ID. Returns a stop reason; the
- * next call continues at the same state. */
-static int label_states(Graph *graph, u32 predicate, u8 mark, double deadline) {
-    Core *core = graph->core;
-    Worker *worker = &core->workers[0];
-    for (; graph->labelled_count < graph->state_count; graph->labelled_count++) {
-        u32 state = graph->labelled_count;
-        if (predicate == NO_ID) {
-            graph->marks[state] |= mark;
-            continue;
+/* Starts a pass that extends each of the labels to the states that reach it. Returns false if memory is exhausted. */
+bool graph_set_closure(Graph *graph, const u32 *labels, u32 count) {
+    if (!allocate_marks(graph)) return false;
+    graph->target_count = count;
+    for (u32 t = 0; t < count; t++) graph->targets[t] = graph->labels[labels[t]];
+    for (size_t w = 0; w < label_words(graph); w++) {
+        u16 *marks = memset(graph->marks + w * 64, 0, 64 * sizeof(u16));
+        u64 in_all = UINT64_MAX;
+        for (u32 t = 0; t < count; t++) {
+            in_all &= graph->targets[t][w];
+            for (u64 bits = graph->targets[t][w]; bits; bits &= bits - 1) marks[__builtin_ctzll(bits)] |= (u16)(1 << t);
         }
-        graph_read_state(graph, state, graph->scratch_rows);
-        worker_load(worker, graph->scratch_rows);
-        TreeRef value = evaluate_predicate(worker, predicate);
-        if (value == REF_UNKNOWN) {
-            graph->missed_tree = core->transition_count + predicate;
-            graph->missed_state = state;
-            return STOP_MISSES;
+        for (; in_all; in_all &= in_all - 1) marks[__builtin_ctzll(in_all)] |= MARK_DONE;
+    }
+    start_pass(graph, PASS_CLOSURE);
+    return true;
+}
+
+/* Returns 64 states' bits of the label `target` after a pass. */
+static u64 collect_target_bits(const Graph *graph, size_t word, u32 target) {
+    u64 bits = 0;
+    for (u32 i = 0; i < 64; i += 4) {
+        u64 four;
+        memcpy(&four, graph->marks + word * 64 + i, sizeof four);
+        /* The multiplication gathers the lowest bits of the four marks in bits 48 to 51. */
+        bits |= ((four >> target & 0x0001000100010001u) * 0x0001000200040008u >> 48 & 15) << i;
+    }
+    return bits;
+}
+
+static u64 get_goal_bits(const Graph *graph, size_t word) {
+    return graph->goal[word] | (graph->exempt ? graph->exempt[word] : 0);
+}
+
+/* Starts a query; exempt states count as goals. For a recovery, both labels must be closures, and the query is decided
+ * at once. With `stops_early`, the query decides only whether a violation exists. Returns false if memory is
+ * exhausted. */
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label exempt, Label trigger, bool stops_early) {
+    if (!allocate_marks(graph)) return false;
+    graph->is_recovery = is_recovery, graph->stops_early = stops_early, graph->has_pruned = false;
+    graph->goal = goal, graph->exempt = exempt, graph->trigger = trigger;
+    /* A goal state is complete and reaches nothing, which removes it from the graph. */
+    for (size_t w = 0; !is_recovery && w < label_words(graph); w++) {
+        u16 *marks = memset(graph->marks + w * 64, 0, 64 * sizeof(u16));
+        for (u64 bits = get_goal_bits(graph, w); bits; bits &= bits - 1) marks[__builtin_ctzll(bits)] = MARK_DONE;
+    }
+    start_pass(graph, is_recovery ? PASS_COMPLETE : PASS_FAIRNESS);
+    return true;
+}
+
+/* Starts the pass that finds the paths to fair components, through pruned states too. */
+static void start_prefix_pass(Graph *graph) {
+    for (u32 state = 0; state < graph->state_count; state++)
+        if (!(graph->marks[state] & MARK_FAIR))
+            graph->marks[state] = get_goal_bits(graph, state / 64) >> state % 64 & 1 ? MARK_DONE : 0;
+    start_pass(graph, PASS_PREFIXES);
+}
+
+/* Prunes the states that enable a starved instance, and marks the others unvisited so that they are decomposed
+ * again. enabled_in_some holds the starved instances. */
+static void prune_component(Graph *graph, const u32 *members, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        graph->marks[members[i]] = 0;
+        u32 instance;
+        for (EdgeCursor cursor = open_edges(graph, members[i]); cursor.next < cursor.end;) {
+            read_edge(graph, &cursor, &instance);
+            if (has_bit(graph->enabled_in_some, instance)) graph->marks[members[i]] = MARK_DONE;
         }
-        if (value == REF_TRUE) graph->marks[state] |= mark;
-        if ((state & CLOCK_MASK) == CLOCK_MASK && monotonic_seconds() > deadline) {
-            graph->labelled_count++;
-            return STOP_TIME;
+    }
+    graph->has_pruned = graph->needs_rescan = true;
+}
+
+typedef enum { UNFAIR, FAIR, STARVES_STRONGLY_FAIR } Fairness;
+
+/* Classifies a component whose states are still open. No other open state is a successor of theirs. */
+static Fairness classify_component(Graph *graph, const u32 *members, size_t count) {
+    u32 words = graph->core->transition_words, instance;
+    memset(graph->taken, 0, words * sizeof(u64));
+    memset(graph->enabled_in_some, 0, words * sizeof(u64));
+    memset(graph->enabled_in_all, 0xff, words * sizeof(u64));
+    for (size_t i = 0; i < count; i++) {
+        for (EdgeCursor cursor = open_edges(graph, members[i]); cursor.next < cursor.end;) {
+            bool is_inside = graph->marks[read_edge(graph, &cursor, &instance)] & MARK_OPEN;
+            graph->enabled[instance / 64] |= (u64)1 << instance % 64;
+            graph->taken[instance / 64] |= (u64)is_inside << instance % 64;
+        }
+        for (u32 w = 0; w < words; w++) {
+            graph->enabled_in_some[w] |= graph->enabled[w];
+            graph->enabled_in_all[w] &= graph->enabled[w];
+            graph->enabled[w] = 0;
+        }
+    }
+    Fairness fairness = FAIR;
+    for (u32 w = 0; w < words; w++) {
+        if (graph->fair[w] & graph->enabled_in_all[w] & ~graph->taken[w]) return UNFAIR;
+        if (graph->enabled_in_some[w] &= graph->strongly_fair[w] & ~graph->taken[w]) fairness = STARVES_STRONGLY_FAIR;
+    }
+    return fairness;
+}
+
+/* Completes a component. Its last member is the root, whose marks hold the targets of all members. */
+static void close_component(Graph *graph, const u32 *members, size_t count, bool has_fair_edge) {
+    u32 root = members[count - 1];
+    u16 marks = (graph->marks[root] & MARK_TARGETS) | MARK_DONE;
+    graph->next_index -= (u32)count;
+    if (graph->pass == PASS_FAIRNESS) {
+        /* The graph has no self-loops, so a single state is fair only if a run may stop there. */
+        Fairness fairness = count > 1 ? classify_component(graph, members, count) : has_fair_edge ? UNFAIR : FAIR;
+        if (fairness == STARVES_STRONGLY_FAIR) {
+            prune_component(graph, members, count);
+            return;
+        }
+        if (fairness == FAIR) marks |= MARK_FAIR | REACHES_FAIR;
+        if (graph->stops_early && marks & REACHES_FAIR && (!graph->trigger || has_bit(graph->trigger, root)))
+            graph->pass = PASS_COMPLETE;
+    }
+    for (size_t i = 0; i < count; i++) graph->marks[members[i]] = marks;
+    for (size_t i = 0; marks & MARK_FAIR && i < count; i++) graph->rindex[members[i]] = root;
+}
+
+/* Appends an item to one of the search's stacks. Returns NULL if the stack would outgrow the memory limit. */
+static inline void *push_item(Graph *graph, Buffer *buffer, size_t item_bytes) {
+    if ((buffer->count + 1) * item_bytes <= buffer->capacity) return buffer->items + item_bytes * buffer->count++;
+    return graph_fits(graph, buffer->capacity) ? buffer_push(graph->core, buffer, item_bytes) : NULL;
+}
+
+static bool enter_state(Graph *graph, u32 state) {
+    DfsFrame *frame = push_item(graph, &graph->frames, sizeof *frame);
+    if (!frame) return false;
+    *frame = (DfsFrame){state, 0};
+    graph->rindex[state] = graph->next_index++;
+    graph->marks[state] |= MARK_OPEN | MARK_ROOT;
+    return true;
+}
+
+/* Finishes a state whose edges have all been followed. If it is a root, pops and completes its component. */
+static bool leave_state(Graph *graph, u32 state, bool has_fair_edge) {
+    u32 *top = push_item(graph, &graph->stack, sizeof *top), *stack = (u32 *)(void *)graph->stack.items;
+    if (!top) return false;
+    *top = state;
+    graph->frames.count--;
+    if (!(graph->marks[state] & MARK_ROOT)) return true;
+    u32 *first = top;
+    while (first > stack && graph->rindex[first[-1]] >= graph->rindex[state]) first--;
+    graph->stack.count = (size_t)(first - stack);
+    close_component(graph, first, (size_t)(top - first) + 1, has_fair_edge);
+    return true;
+}
+
+/* Follows the edges of the state on top of the DFS stack until one leads to an unvisited state, and enters that state;
+ * otherwise finishes the top state. Returns false if memory is exhausted. */
+static bool advance_search(Graph *graph) {
+    DfsFrame *frame = (DfsFrame *)(void *)graph->frames.items + graph->frames.count - 1;
+    u32 state = frame->state, instance;
+    u16 *marks = graph->marks;
+    EdgeCursor cursor = open_edges(graph, state);
+    const u8 *first = cursor.next;
+    for (cursor.next += frame->offset; cursor.next < cursor.end;) {
+        const u8 *edge = cursor.next;
+        u32 target = read_edge(graph, &cursor, &instance);
+        if (!(marks[target] & (MARK_OPEN | MARK_DONE))) {
+            frame->offset = (u32)(edge - first); /* the edge is examined again after the target is finished */
+            return enter_state(graph, target);
+        }
+        marks[state] |= marks[target] & MARK_TARGETS;
+        if (marks[target] & MARK_OPEN && graph->rindex[target] < graph->rindex[state]) {
+            graph->rindex[state] = graph->rindex[target];
+            marks[state] &= (u16)~MARK_ROOT;
+        }
+    }
+    return leave_state(graph, state, cursor.has_fair_edge);
+}
+
+/* Visits an unvisited state while no state is open. If all of its successors are complete, which is the common case,
+ * the state is a component of its own and needs no stack. Returns false if memory is exhausted. */
+static inline bool visit_root(Graph *graph, u32 state) {
+    EdgeCursor cursor = open_edges(graph, state);
+    u32 instance;
+    u16 in_all = MARK_DONE, in_some = graph->marks[state];
+    while (cursor.next < cursor.end) {
+        u16 marks = graph->marks[read_edge(graph, &cursor, &instance)];
+        in_all &= marks, in_some |= marks;
+    }
+    bool may_violate = graph->pass == PASS_FAIRNESS && (!cursor.has_fair_edge || in_some & REACHES_FAIR);
+    if (!in_all || may_violate) return enter_state(graph, state);
+    graph->marks[state] = (in_some & MARK_TARGETS) | MARK_DONE;
+    return true;
+}
+
+/* Continues the current pass until it ends (STOP_NONE), the deadline passes or memory is exhausted. */
+static int find_components(Graph *graph, double deadline) {
+    for (u32 iteration = 1; graph->pass != PASS_COMPLETE; iteration++) {
+        if ((iteration & CLOCK_MASK) == 0 && monotonic_seconds() > deadline) return STOP_TIME;
+        if (graph->frames.count) {
+            if (!advance_search(graph)) return STOP_MEMORY;
+        } else if (graph->unvisited_end) {
+            u32 state = --graph->unvisited_end;
+            if (!(graph->marks[state] & MARK_DONE) && !visit_root(graph, state)) return STOP_MEMORY;
+        } else if (graph->needs_rescan) {
+            start_pass(graph, graph->pass);
+        } else {
+            break;
         }
     }
     return STOP_NONE;
 }
 
-static bool is_included(const Graph *graph, u32 state) { return !(graph->marks[state] & graph->excluded_marks); }
-
-static void enter_state(Graph *graph, u32 state) {
-    graph->rindex[state] = graph->next_index++;
-    graph->marks[state] |= MARK_ROOT;
-    graph->frames[graph->frame_count++] = (DfsFrame){state, graph->first_edge[state]};
-}
-
-/* Prunes the states that enable a starved instance, and marks the others unvisited so that they are decomposed
- * again. classify_component has reduced enabled_in_some to the starved instances. */
-static void prune_component(Graph *graph, const u32 *members, u32 count) {
-    for (u32 i = 0; i < count; i++) {
-        u32 state = members[i], e = graph->first_edge[state], end = graph->first_edge[state + 1];
-        while (e < end && !(graph->enabled_in_some[graph->edge_instance[e] / 64] >> graph->edge_instance[e] % 64 & 1))
-            e++;
-        if (e < end)
-            graph->marks[state] |= MARK_PRUNED;
-        else
-            graph->rindex[state] = 0;
-    }
-    graph->has_pruned = graph->needs_rescan = true;
-}
-
-/* Sets MARK_FAIR and MARK_REACHES on the states of a completed component, or prunes it if it is weakly fair but
- * starves a strongly fair instance. */
-static void classify_component(Graph *graph, const u32 *members, u32 count) {
-    u32 words = graph->core->transition_words, component = graph->rindex[members[0]];
-    bool reaches = false, is_weakly_fair = !graph->target_marks, starves_strong = false;
-    memset(graph->taken, 0, words * sizeof(u64));
-    memset(graph->enabled_in_some, 0, words * sizeof(u64));
-    memset(graph->enabled_in_all, 0xff, words * sizeof(u64));
-    for (u32 i = 0; i < count; i++) {
-        u32 state = members[i];
-        reaches |= (graph->marks[state] & graph->target_marks) != 0;
-        memset(graph->enabled, 0, words * sizeof(u64));
-        for (u32 e = graph->first_edge[state]; e < graph->first_edge[state + 1]; e++) {
-            u32 target = graph->edge_target[e], word = graph->edge_instance[e] / 64;
-            u64 bit = (u64)1 << graph->edge_instance[e] % 64;
-            graph->enabled[word] |= bit;
-            if (!is_included(graph, target)) continue;
-            if (graph->rindex[target] == component)
-                graph->taken[word] |= bit;
-            else
-                reaches |= (graph->marks[target] & MARK_REACHES) != 0;
-        }
-        for (u32 w = 0; w < words; w++) {
-            graph->enabled_in_some[w] |= graph->enabled[w];
-            graph->enabled_in_all[w] &= graph->enabled[w];
-        }
-    }
-    for (u32 w = 0; w < words; w++) {
-        is_weakly_fair = is_weakly_fair && !(graph->fair[w] & graph->enabled_in_all[w] & ~graph->taken[w]);
-        graph->enabled_in_some[w] &= graph->strongly_fair[w] & ~graph->taken[w];
-        starves_strong |= graph->enabled_in_some[w] != 0;
-    }
-    if (is_weakly_fair && starves_strong) {
-        prune_component(graph, members, count);
-        return;
-    }
-    u8 mark = (u8)((is_weakly_fair ? MARK_FAIR : 0) | (is_weakly_fair || reaches ? MARK_REACHES : 0));
-    for (u32 i = 0; i < count; i++) graph->marks[members[i]] |= mark;
-}
-
-/* Finishes a state whose edges have all been followed. If it is a root, pops and classifies its component. */
-static void leave_state(Graph *graph, u32 state) {
-    u32 visit_index = graph->rindex[state], component_start = graph->stack_count;
-    graph->stack[graph->stack_count++] = state;
-    if (!(graph->marks[state] & MARK_ROOT)) return;
-    while (component_start && graph->rindex[graph->stack[component_start - 1]] >= visit_index) component_start--;
-    u32 count = graph->stack_count - component_start;
-    for (u32 i = component_start; i < graph->stack_count; i++) graph->rindex[graph->stack[i]] = graph->next_component;
-    classify_component(graph, graph->stack + component_start, count);
-    graph->next_component--;
-    graph->next_index -= count;
-    graph->stack_count = component_start;
-}
-
-/* Follows one edge of the state on top of the DFS stack, or finishes that state. */
-static void dfs_step(Graph *graph) {
-    DfsFrame *frame = &graph->frames[graph->frame_count - 1];
-    u32 state = frame->state;
-    if (frame->edge == graph->first_edge[state + 1]) {
-        graph->frame_count--;
-        leave_state(graph, state);
-        return;
-    }
-    u32 target = graph->edge_target[frame->edge];
-    if (is_included(graph, target)) {
-        if (!graph->rindex[target]) {
-            enter_state(graph, target); /* the edge is examined again after the target is finished */
-            return;
-        }
-        if (graph->rindex[target] < graph->rindex[state]) {
-            graph->rindex[state] = graph->rindex[target];
-            graph->marks[state] &= (u8)~MARK_ROOT;
-        }
-    }
-    frame->edge++;
-}
-
-/* Continues the current pass until all included states are in classified components (STOP_NONE) or the deadline
- * passes. */
-static int find_components(Graph *graph, double deadline) {
-    for (u32 iteration = 1;; iteration++) {
-        if ((iteration & CLOCK_MASK) == 0 && monotonic_seconds() > deadline) return STOP_TIME;
-        if (graph->frame_count) {
-            dfs_step(graph);
-            continue;
-        }
-        while (graph->next_root < graph->state_count &&
-               (graph->rindex[graph->next_root] || !is_included(graph, graph->next_root)))
-            graph->next_root++;
-        if (graph->next_root < graph->state_count) {
-            enter_state(graph, graph->next_root);
-            continue;
-        }
-        if (!graph->needs_rescan) return STOP_NONE;
-        graph->needs_rescan = false;
-        graph->next_root = 0;
-    }
-}
-
-/* Swaps rindex with saved_rindex. Building the lasso needs the component numbers of the fairness pass, which the
- * final reachability pass would overwrite. Returns false if the second array does not fit in memory. */
-static bool swap_rindex(Graph *graph) {
-    size_t size = graph->state_count * sizeof(u32);
-    if (!graph->saved_rindex && !graph_fits(graph, size)) return false;
-    if (!graph->saved_rindex) graph->saved_rindex = graph_realloc(graph, NULL, 0, size);
-    u32 *previous = graph->rindex;
-    graph->rindex = graph->saved_rindex;
-    graph->saved_rindex = previous;
-    return true;
-}
-
-/* Continues the query until it is decided (STOP_NONE), a miss needs Python, the time slice ends or memory is
- * exhausted. */
+/* Continues the closure or query until it is complete (STOP_NONE), the time slice ends or memory is exhausted. */
 int graph_decide(Graph *graph, double seconds) {
-    static const u8 marks[] = {MARK_GOAL, MARK_WHEN};
     double deadline = monotonic_seconds() + seconds;
-    if (!allocate_search_arrays(graph)) return STOP_MEMORY;
-    for (u32 p = 0; p < 2; p++) {
-        if (graph->predicates_done > p) continue;
-        int reason = label_states(graph, graph->predicates[p], marks[p], deadline);
-        if (reason) return reason;
-        graph->predicates_done++;
-        graph->labelled_count = 0;
-    }
     int reason = find_components(graph, deadline);
-    if (!reason && graph->has_pruned && !graph->target_marks) {
-        if (!swap_rindex(graph)) return STOP_MEMORY;
-        start_pass(graph, MARK_GOAL, MARK_FAIR);
+    if (!reason && graph->pass == PASS_FAIRNESS && graph->has_pruned) {
+        start_prefix_pass(graph);
         reason = find_components(graph, deadline);
     }
-    if (!reason && graph->has_pruned) swap_rindex(graph);
-    return reason;
+    if (reason) return reason;
+    for (size_t w = 0; graph->pass == PASS_CLOSURE && w < label_words(graph); w++)
+        for (u32 t = 0; t < graph->target_count; t++) graph->targets[t][w] = collect_target_bits(graph, w, t);
+    graph->pass = PASS_COMPLETE;
+    return STOP_NONE;
 }
 
-/* Returns the state in [from, to) with the least fingerprint that violates the decided query, or NO_ID. */
-u32 graph_find_violation(Graph *graph, u32 from, u32 to) {
-    u32 least = NO_ID;
-    Hash best = {0, 0};
-    for (u32 state = from; state < to; state++) {
-        bool reaches = (graph->marks[state] & MARK_REACHES) != 0;
-        if (!(graph->marks[state] & MARK_WHEN) || reaches == graph->is_recovery) continue;
-        graph_read_state(graph, state, graph->scratch_rows);
-        Hash hash = fingerprint_of(graph->core, graph->scratch_rows, NULL);
-        if (least != NO_ID && !hash_less(hash, best)) continue;
-        least = state;
-        best = hash;
+/* Returns the first state from `state` on that violates the decided query, or NO_ID. */
+static u32 find_next_violation(const Graph *graph, u64 state) {
+    for (size_t w = state / 64; w < label_words(graph); state = ++w * 64) {
+        u64 bits = graph->is_recovery ? ~get_goal_bits(graph, w) : collect_target_bits(graph, w, 0);
+        bits = (graph->trigger ? bits & graph->trigger[w] : bits) >> state % 64;
+        if (!bits) continue;
+        state += (u64)__builtin_ctzll(bits);
+        return state < graph->state_count ? (u32)state : NO_ID;
+    }
+    return NO_ID;
+}
+
+/* Returns a state that violates the decided query, or NO_ID. Unless the query stops early, that state has the least
+ * fingerprint on the lowest level. */
+u32 graph_find_violation(Graph *graph) {
+    u32 least = find_next_violation(graph, 0), level = 0;
+    if (least == NO_ID || graph->stops_early) return least;
+    while (graph->level_starts[level + 1] <= least) level++;
+    Hash best = {UINT64_MAX, UINT64_MAX};
+    for (u32 state = least; state < graph->level_starts[level + 1]; state = find_next_violation(graph, state + 1)) {
+        Hash hash = fingerprint_of(graph->core, graph_read_state(graph, state), NULL);
+        if (hash_less(hash, best)) least = state, best = hash;
     }
     return least;
 }

@@ -11,7 +11,7 @@
 #define CLOCK_INTERVAL 16384 /* successors between deadline checks */
 
 /* Asks all workers to end the phase. The first reason wins. */
-static void request_stop(Core *core, int reason) {
+void request_stop(Core *core, int reason) {
     int none = STOP_NONE;
     atomic_compare_exchange_strong(&core->stop_reason, &none, reason);
 }

@@ -34,6 +34,10 @@ static void insert_prefetched_batch(Worker *worker) {
  * outboxes and prefetches the buckets of the rest. */
 void advance_pipeline(Worker *worker) {
     Core *core = worker->core;
+    if (worker->consume_successors) {
+        worker->consume_successors(worker);
+        return;
+    }
     insert_prefetched_batch(worker);
     StateBatch *batch = worker->filling;
     worker->filling = worker->prefetched;

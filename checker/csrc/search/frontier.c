@@ -57,11 +57,10 @@ void chunk_read_state(const Core *core, const FrontierChunk *chunk, u32 index, u
     read_rows(core, chunk, index, &rows, 1);
 }
 
-/* Unpacks batch->count states of a chunk into a batch. The predicate part of their masks is not written; it must
- * already be zero. */
-void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch) {
-    size_t count = batch->count, stride = chunk->stride, vectors = core->mask_words / 2;
-    const u8 *bytes = read_rows(core, chunk, from, batch->rows, count);
+/* Unpacks the transition masks of a batch, which are `stride` bytes apart. The predicate part of the masks is not
+ * written; it must already be zero. */
+void load_masks(const Core *core, const u8 *bytes, size_t stride, const StateBatch *batch) {
+    size_t count = batch->count, vectors = core->mask_words / 2;
     for (size_t k = 0; k < core->transition_words / 2; k++, bytes += sizeof(Vec128)) {
         Vec128 all = ((const Vec128 *)core->all_instances)[k], stored;
         for (size_t i = 0; i < count; i++) {
@@ -69,6 +68,11 @@ void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, State
             *((Vec128 *)batch->rows[i] - (vectors - k)) = stored & all;
         }
     }
+}
+
+/* Unpacks batch->count states of a chunk into a batch. */
+void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch) {
+    load_masks(core, read_rows(core, chunk, from, batch->rows, batch->count), chunk->stride, batch);
 }
 
 /* Takes an empty chunk for the next level. It is linked after `filled`, if given, to keep a worker's states

@@ -60,7 +60,6 @@ static void count_leaf(Worker *worker, const Leaf *leaf) {
 
 /* Leaf callback: tests that the successor can be built, without emitting it. */
 static void probe_leaf(Worker *worker, const Leaf *leaf) {
-    worker->leaf_count++;
     if (!build_successor(worker, leaf)) worker->all_known = false;
 }
 
@@ -69,6 +68,13 @@ void count_leaves(Worker *worker, TreeRef ref) {
     worker->leaf_count = 0;
     worker->all_known = true;
     for_each_leaf(worker, ref, count_leaf);
+}
+
+/* Returns whether all successors that the current state has from `ref` can be built. */
+bool probe_instance(Worker *worker, TreeRef ref) {
+    worker->all_known = true;
+    for_each_leaf(worker, ref, probe_leaf);
+    return worker->all_known;
 }
 
 /* Leaf callback: builds, counts and emits the successor. */
@@ -91,11 +97,7 @@ bool fire_instance(Worker *worker, u32 instance, TreeRef ref) {
     worker->instance = instance;
     worker->branch = 0;
     worker->all_known = true;
-    if (ref & REF_CHOICE) { /* test every branch before emitting the first */
-        worker->leaf_count = 0;
-        for_each_leaf(worker, ref, probe_leaf);
-        if (!worker->all_known) return false;
-    }
+    if (ref & REF_CHOICE && !probe_instance(worker, ref)) return false; /* test every branch before emitting any */
     for_each_leaf(worker, ref, fire_leaf);
     return worker->all_known;
 }
@@ -104,7 +106,7 @@ bool fire_instance(Worker *worker, u32 instance, TreeRef ref) {
 static u32 select_state(Worker *worker, u32 *rows) {
     u32 index = (u32)((Vec128 *)rows - (Vec128 *)worker->expanding->rows[0]) / worker->core->state_vectors;
     worker->current = rows;
-    worker->parent = worker->core->parent_position + index;
+    worker->parent = worker->batch_position + index;
     return index;
 }
 
@@ -150,6 +152,17 @@ static TreeCursor **select_enabled(Worker *worker, u64 *successors) {
     return enabled;
 }
 
+/* Records the parents and instances of the successors that `count` cursors are about to emit. */
+static void link_parents(Worker *worker, TreeCursor *const *cursors, u32 count) {
+    ParentLink *links = worker->filling->parent_links + worker->filling->count;
+    const Vec128 *first = (const Vec128 *)worker->expanding->rows[0];
+    u64 reciprocal = ((u64)1 << 32) / worker->core->state_vectors + 1; /* replaces a division in the loop */
+    for (size_t i = 0; i < count; i++) {
+        u64 index = (u64)((const Vec128 *)cursors[i]->rows - first) * reciprocal >> 32;
+        links[i] = (ParentLink){worker->batch_position + index, cursors[i]->instance, 0};
+    }
+}
+
 /* The fast path: emits the successors of `count` cursors that are at leaves, prefetching all write-cache entries
  * first. The filling batch must have room for them. On a miss, emits none and returns false. */
 static bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
@@ -172,6 +185,7 @@ static bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
         if (!apply_op(core, *pending, vectors, worker->exclusive)) return false;
     for (size_t i = 0; i < count; i++) worker->fired[cursors[i]->instance]++;
     worker->generated += count;
+    if (worker->consume_successors) link_parents(worker, cursors, count);
     emit_successors(worker, count);
     return true;
 }
@@ -207,18 +221,16 @@ static u32 select_terminal(const Core *core, const StateBatch *batch, u32 **term
     return count;
 }
 
-/* Expands up to `count` states of a chunk, starting at index `from`. Returns the number expanded, which is smaller
- * if the states need many evaluations or have many successors. */
-u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count) {
+/* Emits the successors of the expanding batch. Shortens the batch if its states need many evaluations or have many
+ * successors. */
+void generate_successors(Worker *worker) {
     Core *core = worker->core;
     StateBatch *batch = worker->expanding;
-    batch->count = count;
-    frontier_load(core, chunk, from, batch);
-    filter_candidates(core, batch->rows, count, 0, core->transition_words);
-    batch->count = evaluate_trees(worker, batch->rows, count, false);
+    filter_candidates(core, batch->rows, batch->count, 0, core->transition_words);
+    batch->count = evaluate_trees(worker, batch->rows, batch->count, false);
     u64 successors = 0;
     TreeCursor **end = select_enabled(worker, &successors);
-    if (successors <= 2 * BATCH_WORK_LIMIT || worker->exclusive) {
+    if (successors <= 2 * BATCH_WORK_LIMIT || worker->exclusive || worker->consume_successors) {
         fire_enabled(worker, worker->transition_cursors.selected, end);
     } else {
         /* This many successors could exceed the headroom of the visited set. Defer them to the exclusive worker. */
@@ -226,6 +238,16 @@ u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count
             record_miss(worker, MISS_TRANSITION, (*cursor)->instance, (*cursor)->rows);
         atomic_store_explicit(&core->stop_reason, STOP_MISSES, memory_order_relaxed);
     }
+}
+
+/* Expands up to `count` states of a chunk, starting at index `from`. Returns the number expanded. */
+u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count) {
+    Core *core = worker->core;
+    StateBatch *batch = worker->expanding;
+    batch->count = count;
+    worker->batch_position = core->parent_position;
+    frontier_load(core, chunk, from, batch);
+    generate_successors(worker);
     u32 *terminal[BATCH_SIZE];
     check_terminal_states(worker, terminal, select_terminal(core, batch, terminal));
     if (core->parent_log) core->parent_position += batch->count;

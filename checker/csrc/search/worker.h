@@ -29,8 +29,12 @@ static inline TreeRef descend(const Worker *worker, TreeRef ref) {
     return ref;
 }
 
+/* bfs.c */
+void request_stop(Core *core, int reason);
+
 /* frontier.c */
 size_t chunk_bytes(const Core *core);
+void load_masks(const Core *core, const u8 *bytes, size_t stride, const StateBatch *batch);
 void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch);
 void drop_finished_units(Core *core);
 
@@ -40,6 +44,8 @@ u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predi
 void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
 
 /* successors.c */
+void generate_successors(Worker *worker);
+bool probe_instance(Worker *worker, TreeRef ref);
 u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count);
 bool fire_instance(Worker *worker, u32 instance, TreeRef ref);
 
