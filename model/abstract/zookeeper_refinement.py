@@ -287,9 +287,9 @@ def _script_serving_start(state: State, leader: Server) -> Iterator[AbstractStep
     """Yield abstract steps in which the running servers adopt the leader's epoch and log, and deliver that log."""
     epoch, last = leader.epoch, format_last_zxid(leader.tree.log.txns)
     running = [sid for sid, me in state.servers.items() if me.phase is Phase.BROADCAST]
-    quorum = choose_quorum(
-        (candidate for candidate in list_minimal_quorums(state.scope) if leader.sid in candidate), running
-    )
+    quorums = list_minimal_quorums(state.scope)
+    # With weights, the leader may belong to no minimal quorum.
+    quorum = choose_quorum([members for members in quorums if leader.sid in members] or quorums, running)
     for sid in running:
         yield "promise", sid, epoch, leader.sid
     yield "newleader", leader.sid, epoch, quorum, leader.sid, epoch - 1, last

@@ -63,6 +63,8 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     suffix = f" ({missing} not run)" if missing else ""
     if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
         suffix += f" ({vacuous} vacuous)"
+    if any(row.result and row.result.composition for row in rows):
+        suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
     return Summary(
         worst,

@@ -38,6 +38,11 @@ def prepare_composition(query: Query) -> Query:
             f"--compose does not apply to the model '{query.model.name}'",
             hint="omit --compose, or check the model 'failover'",
         )
+    if query.options.symmetry:
+        raise UsageError(
+            "--compose does not support --symmetry, because server ids break ties between votes",
+            hint="omit --symmetry",
+        )
     for name in query.options.properties:
         if name in composition.SKIPPED_PROPERTIES:
             raise UsageError(

@@ -34,7 +34,8 @@ UNPRESERVED_PROPERTIES = (
 SKIPPED_PROPERTIES = frozenset({*UNPRESERVED_PROPERTIES, *voter.model.properties})
 
 ASSUMPTIONS = (
-    "Zab depends on an election only through each server's choice of a leader",
+    "an election affects Zab only through each server's choice of a leader",
+    "Zab changes neither that choice nor a LOOKING server's history",
     "the election only compares epochs and zxids, so two values of each represent all orderings",
     "a recorded vote counts only toward its own candidate",
 )

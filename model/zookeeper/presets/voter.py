@@ -22,7 +22,7 @@ from functools import lru_cache
 from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import Cell, Model, choose, narrate, override_default, require
+from zabcheck.checker import Cell, Model, UsageError, choose, narrate, override_default, require
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
@@ -157,6 +157,11 @@ class CheckingOutbox:
 @model.initial
 def build_initial_states(scope: Scope) -> Iterator[State]:
     """Yield a state for each premise, in which no server has started."""
+    if scope.sids != scope.voters or scope.reconfigurations:
+        raise UsageError(
+            "the model 'fle-voter' supports only a fixed set of voters",
+            hint="omit --observers and --reconfigurations",
+        )
     for premise in list_premises(scope):
         servers = {sid: new_server(scope, sid) for sid in scope.voters}
         for me in servers.values():

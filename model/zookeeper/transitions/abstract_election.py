@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.zookeeper.protocol.leader import become_leader, on_followerinfo
+from zabcheck.model.zookeeper.protocol.leader import become_leader, is_epoch_decided, on_followerinfo
 from zabcheck.model.zookeeper.protocol.learner import connect
 from zabcheck.model.zookeeper.protocol.threads import become_learner
 from zabcheck.model.zookeeper.state.messages import FollowerInfo, Role
@@ -64,4 +64,12 @@ def follow(state: State, learner: int, leader: int) -> None:
     state.act(learner, connect)
     packet = state.links[leader][learner].take(FollowerInfo)
     state.act(leader, lambda me, out: on_followerinfo(me, learner, packet, out))
+    if is_epoch_decided(other):
+        other.connecting = frozenset(state.scope.voters)  # a reduction: the members no longer matter
     narrate(lambda: f"server {learner} {verb} server {leader}, which receives its FOLLOWERINFO")
+
+
+def forget_epoch_acks(state: State, leader: int) -> None:
+    """Clear the quorum that completed discovery, which no later step reads (a state-space reduction)."""
+    if state.scope.election == "abstract" and state.scope.reduced:
+        state.servers[leader].electing = frozenset()

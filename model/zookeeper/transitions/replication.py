@@ -231,6 +231,7 @@ def leader_send_newleader(state: State, leader: int, learner: int) -> None:
     """A leader sends NEWLEADER to a learner, which marks the end of the initial history."""
     narrate(lambda: f"server {leader} sends NEWLEADER to server {learner}")
     state.act(leader, lambda me, out: leader_protocol.send_newleader(me, learner, out))
+    abstract_election.forget_epoch_acks(state, leader)
 
 
 # Traces of version 1 of the model deliver the queued packets before NEWLEADER is sent.

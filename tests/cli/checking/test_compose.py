@@ -31,7 +31,7 @@ def test_every_report_of_a_pass_gives_both_parts_and_the_assumptions(zabcheck):
         "holds",
         "not checked",
     )
-    assert len(result["assumptions"]) == 3
+    assert len(result["assumptions"]) == 4
     for text in (
         outcome.out,
         *(Path(name).read_text(encoding="utf-8") for name in ("r.html", "r.xml", "r.md")),

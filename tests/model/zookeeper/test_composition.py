@@ -101,8 +101,9 @@ def _is_covered(premise, own):
 
 
 @pytest.mark.slow
-def test_the_vote_by_vote_failover_chooses_only_eligible_leaders():
-    assert check_interface({"transactions": 0}).verdict == "holds"
+@pytest.mark.parametrize("transactions", [0, 1])
+def test_the_vote_by_vote_failover_chooses_only_eligible_leaders(transactions):
+    assert check_interface({"transactions": transactions}).verdict == "holds"
 
 
 def test_the_oracle_rejects_an_election_by_server_id():
@@ -133,10 +134,21 @@ def test_the_full_election_chooses_exactly_the_eligible_leaders_in_every_orderin
 # The reductions
 
 
+@pytest.mark.parametrize("servers", [3, 5])
+def test_both_elections_start_serving_in_the_same_states(servers):
+    def list_servers(granularity):
+        states = failover.model.initial_states(FailoverScope(servers=servers, election=granularity))
+        unused = dict.fromkeys(("scope", "round", "elected", "connecting", "electing"))
+        return [replace(me, **unused) for s in states for me in s.servers.values()]
+
+    assert list_servers("abstract") == list_servers("fine")
+
+
 @pytest.mark.slow
-def test_the_abstract_election_reaches_all_histories_of_the_vote_by_vote_election():
+@pytest.mark.parametrize("limits", [{"states": 2_000_000}, {}])
+def test_the_abstract_election_reaches_all_histories_of_the_vote_by_vote_election(limits):
     scope = FailoverScope()
-    fine = collect(failover.model, scope, project_histories, states=2_000_000)
+    fine = collect(failover.model, scope, project_histories, **limits)
     assert fine <= collect(failover.model, replace(scope, election="abstract"), project_histories)
     assert not fine <= collect(failover.model, replace(scope, election="coarse"), project_histories)
 
@@ -236,7 +248,14 @@ def test_an_unsupported_scope_is_a_usage_error(scope):
         compose(scope)
 
 
-def test_liveness_other_models_and_the_plain_checker_are_usage_errors():
+def test_the_voter_model_rejects_observers():
+    with pytest.raises(UsageError, match="only a fixed set of voters"):
+        zabcheck.check("fle-voter", {"observers": 1})
+
+
+def test_liveness_symmetry_other_models_and_the_plain_checker_are_usage_errors():
+    with pytest.raises(UsageError, match="--compose does not support --symmetry"):
+        compose(symmetry=True)
     with pytest.raises(UsageError, match="'Recovery' cannot be selected"):
         compose(properties=("Recovery",))
     with pytest.raises(UsageError, match="does not apply to the model 'zab'"):
