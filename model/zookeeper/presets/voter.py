@@ -18,7 +18,6 @@ Two reductions keep the search small:
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import lru_cache
 from itertools import product
 from typing import TYPE_CHECKING
 
@@ -63,6 +62,19 @@ class Premise:
 
     def __str__(self) -> str:
         return f"highest vote {self.highest}, lowest votes [{', '.join(map(str, self.lowest))}]"
+
+
+@dataclass(frozen=True)
+class Ballot:
+    """A vote and its round."""
+
+    vote: Vote
+    round: int
+
+    def __str__(self) -> str:
+        return (
+            f"{self.vote.leader} with zxid {self.vote.zxid} and epoch {self.vote.epoch} in round {self.round}"
+        )
 
 
 @dataclass
@@ -181,39 +193,46 @@ def start_election(state: State, server: int) -> None:
     narrate(lambda: f"server {server} starts round {me.round} with zxid {own.zxid} and epoch {own.epoch}")
 
 
-@lru_cache(maxsize=8)
-def _list_ballots(scope: Scope) -> tuple[tuple[Vote, int], ...]:
-    """List all (vote, round) pairs."""
+def list_ballots(scope: Scope) -> list[Ballot]:
+    """List all votes in all rounds."""
     votes = (vote for sid in scope.voters for vote in list_votes(scope, sid))
-    return tuple(product(votes, range(1, scope.rounds + 1)))
+    return [Ballot(vote, round_) for vote in votes for round_ in range(1, scope.rounds + 1)]
 
 
-def _make_reply(sender: int, vote: Vote, round_: int) -> Notification:
+def voter_and_ballot(scope: Scope) -> list[tuple[int, Ballot]]:
+    """Return the domain of (receiver, ballot) pairs."""
+    return list(product(scope.voters, list_ballots(scope)))
+
+
+def voters_and_ballot(scope: Scope) -> list[tuple[int, int, Ballot]]:
+    """Return the domain of (receiver, sender, ballot) triples. With `choose`, a miss would evaluate every ballot."""
+    return [(*pair, ballot) for pair in ordered_voters(scope) for ballot in list_ballots(scope)]
+
+
+def _make_reply(sender: int, ballot: Ballot) -> Notification:
     """Build the notification of a server whose election has ended."""
-    return Notification(vote, round_, Role.LEADING if vote.leader == sender else Role.FOLLOWING)
+    return Notification(
+        ballot.vote, ballot.round, Role.LEADING if ballot.vote.leader == sender else Role.FOLLOWING
+    )
 
 
-@model.transition(over=ordered_voters)
-def receive_vote(state: State, receiver: int, sender: int) -> None:
-    """A server receives any allowed notification from a LOOKING server."""
-    require(state.servers[receiver].role is Role.LOOKING)
-    _deliver(state, receiver, {sender: Notification(*choose(_list_ballots(state.scope)), Role.LOOKING)})
+@model.transition(over=voters_and_ballot)
+def receive_vote(state: State, receiver: int, sender: int, ballot: Ballot) -> None:
+    """A server receives an allowed notification from a LOOKING server."""
+    _deliver(state, receiver, {sender: Notification(ballot.vote, ballot.round, Role.LOOKING)})
 
 
-@model.transition(over=ordered_voters)
-def receive_reply(state: State, receiver: int, sender: int) -> None:
-    """A server receives any allowed notification from a FOLLOWING or LEADING server."""
-    require(state.servers[receiver].role is Role.LOOKING)
-    _deliver(state, receiver, {sender: _make_reply(sender, *choose(_list_ballots(state.scope)))})
+@model.transition(over=voters_and_ballot)
+def receive_reply(state: State, receiver: int, sender: int, ballot: Ballot) -> None:
+    """A server receives an allowed notification from a FOLLOWING or LEADING server."""
+    _deliver(state, receiver, {sender: _make_reply(sender, ballot)})
 
 
-@model.transition(over=voter)
-def receive_all_replies(state: State, receiver: int) -> None:
+@model.transition(over=voter_and_ballot)
+def receive_all_replies(state: State, receiver: int, ballot: Ballot) -> None:
     """A server learns of the same leader from all other servers in a row."""
-    require(state.servers[receiver].role is Role.LOOKING)
-    vote, round_ = choose(_list_ballots(state.scope))
     senders = (sid for sid in state.scope.voters if sid != receiver)
-    _deliver(state, receiver, {sender: _make_reply(sender, vote, round_) for sender in senders})
+    _deliver(state, receiver, {sender: _make_reply(sender, ballot) for sender in senders})
 
 
 @model.transition(over=voter)
@@ -236,27 +255,31 @@ def finalize_election(state: State, server: int) -> None:
 
 def _deliver(state: State, receiver: int, notifications: dict[int, Notification]) -> None:
     """Handle one notification from each of the given senders. Not enabled unless all are allowed."""
-    require(all(is_allowed(state, sender, notification) for sender, notification in notifications.items()))
     me = state.servers[receiver]
+    require(me.role is Role.LOOKING)
+    require(all(is_allowed(state, sender, notification) for sender, notification in notifications.items()))
     for sender, notification in notifications.items():
         election.on_notification(me, sender, notification, CheckingOutbox(state, receiver))
     if me.role is not Role.LOOKING:
         _check_decision(state, me)
     elif state.scope.reduced:
-        _forget_votes(me)
-    received = " and ".join(f"'{text}' from server {sender}" for sender, text in notifications.items())
-    narrate(lambda: f"server {receiver} receives {received}, {describe_election_state(me)}")
+        # Only a vote of the current round can change the server's own, and so outdate the others.
+        is_counted = any(n.role is Role.LOOKING and n.round == me.round for n in notifications.values())
+        _forget_votes(me, me.voters if is_counted else tuple(notifications))
+    received = (f"'{text}' from server {sender}" for sender, text in notifications.items())
+    narrate(lambda: f"server {receiver} receives {' and '.join(received)}, {describe_election_state(me)}")
 
 
-def _forget_votes(me: Server) -> None:
-    """Drop the recorded notifications, except LOOKING servers' votes that equal the server's own.
+def _forget_votes(me: Server, senders: tuple[int, ...]) -> None:
+    """Drop the notifications of ``senders``, except LOOKING servers' votes that equal the server's own.
 
     A server's vote only improves within a round, so the others can only help it to follow a leader that a notification
     has announced. That leader is eligible. Each later election is covered by `start_election`.
     """
     # With ZOOKEEPER-975, it matters that a server has voted at all.
     blank = None if me.scope.switches.decides_by_quorum else Notification(election.NULL_VOTE, 0, Role.LOOKING)
-    for sid, notification in me.recvset.items():
+    for sid in senders:
+        notification = me.recvset[sid]
         if notification and (notification.role is not Role.LOOKING or notification.vote != me.proposal):
             me.recvset[sid] = blank
         me.outofelection[sid] = None
