@@ -18,7 +18,7 @@ A server's *tree* is the sequence of transactions applied to its in-memory data 
 `assertions`, `properties`       checks inside handlers; properties of states and runs
 `variants`, `bug_attribution`    bugs as variants; the known bugs that a result shows or misses
 `lifecycle`                      per-transaction summary of a counterexample
-`presets`                        the models ``failover`` and ``fle``
+`presets`                        the models ``failover``, ``fle`` and ``fle-voter``; ``--compose``
 `scenarios`, `scenario_setup`    scripted demonstrations and their initial states
 ===============================  ==========================================================
 
