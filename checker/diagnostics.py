@@ -137,6 +137,7 @@ class NoteKind(Enum):
 
     NO_NATIVE_CORE = auto()  # the interpreter ran because the C extension is missing
     FELL_BACK = auto()  # the interpreter ran because memoization did not pay off
+    FREQUENT_MISSES = auto()  # function, its file and line as path, and the cause and remedy in detail
     CHECKPOINT_WRITTEN = auto()  # path
     CHECKPOINT_RESUMED = auto()  # path, and the number of states that it held
     CHECKPOINT_RENAMED = auto()  # path: the backup of a stale checkpoint that would have been overwritten
@@ -158,6 +159,7 @@ class SearchNote:
     states: int = 0
     ranks: int = 1
     peak_memory_bytes: int = 0
+    function: str = ""
 
     def __str__(self) -> str:
         match self.kind:
@@ -168,6 +170,8 @@ class SearchNote:
                 )
             case NoteKind.FELL_BACK:
                 return "fell back to the interpreted engine because memoization is ineffective for this model"
+            case NoteKind.FREQUENT_MISSES:
+                return f"{self.function} ({self.path}) {self.detail}"
             case NoteKind.CHECKPOINT_WRITTEN:
                 return f"checkpoint written to {self.path}"
             case NoteKind.CHECKPOINT_RESUMED:

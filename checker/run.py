@@ -190,15 +190,11 @@ def run_search(
 
         if simulation:
             return NativeSimulation(problem, simulation).run()
-        native = NativeSearch(problem, may_fall_back=engine is None)
-        with suppress(FallBackToInterpreter):
-            return native.run()
-        advice = native.fallback_monitor.advice
-        del native  # frees its tables before the second search
-        stats = InterpretedSearch(problem).run()
-        stats.advice = advice
-        stats.search_notes.insert(0, SearchNote(NoteKind.FELL_BACK))
-        return stats
+        try:
+            return NativeSearch(problem, may_fall_back=engine is None).run()
+        except FallBackToInterpreter as fallback:
+            interpreted: SearchStats = fallback.args[0]
+            return interpreted
     stats = (RandomSimulation(problem, simulation) if simulation else InterpretedSearch(problem)).run()
     if engine is None:
         stats.search_notes.insert(0, SearchNote(NoteKind.NO_NATIVE_CORE))

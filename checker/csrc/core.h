@@ -76,7 +76,7 @@ typedef struct {
 } Edge;
 
 /* An inner node of a decision tree. A read node follows the edge for the value of a slot. A choice node stands for
- * a call of choose() and follows all of its edges. */
+ * a call of choose(), or in an invariant for a conjunction, and follows all of its edges. */
 typedef struct {
     Edge *edges; /* hash table of mask + 1 buckets, then one extra entry whose key is the number of edges */
     u32 mask;

@@ -32,6 +32,7 @@ class Origin:
     is_alternative: bool = False  # the last operand of `or`
     constant: object = None  # the value of a literal, or of a name such as `Role.LEADER`
     is_local_data: bool = False  # a part of a parameter or local variable, such as `s.log[0]`
+    function: Function | ast.Module | None = None  # the definition that contains the expression
 
 
 @dataclass(frozen=True)
@@ -205,7 +206,9 @@ def _trace(
             return
     constant = node.value if isinstance(node, ast.Constant) else _resolve(node, context)
     where = f"{context.file}:{node.lineno}"
-    yield Origin(node, where, is_variable, is_alternative, constant, _is_local_data(node, context))
+    yield Origin(
+        node, where, is_variable, is_alternative, constant, _is_local_data(node, context), context.function
+    )
 
 
 def _is_local_data(node: ast.expr, context: _Context) -> bool:

@@ -25,6 +25,9 @@ StateIds = tuple[int, ...]
 # A function passed to Cell.apply, with its arguments other than the value.
 Operation = tuple["Callable[..., Any]", Exact]
 
+# No value of one of these types equals a value of another, so they need no `Exact` wrapper as dict keys.
+_SELF_KEYED_TYPES = frozenset((int, str, type(None)))
+
 
 class ValueInterner:
     """Assigns dense ids, per slot, to the values of fields and of their projections.
@@ -38,7 +41,7 @@ class ValueInterner:
         self.operation_names = OperationNames()
         # values[slot][value id] is the value.
         self.values: list[list[Any]] = [[] for _ in schema.fields]
-        self._value_ids: list[dict[Exact, int]] = [{} for _ in schema.fields]
+        self._value_ids: list[dict[Any, int]] = [{} for _ in schema.fields]
         # Projection slot -> (field index, function, arguments).
         self.projections: dict[int, tuple[int, Callable[..., Any], Exact]] = {}
         self._projection_slots: dict[tuple[int, str, Exact], int] = {}
@@ -58,27 +61,29 @@ class ValueInterner:
 
     def intern(self, slot: int, value: Any) -> int:
         """Return the id of ``value`` in a slot, assigning one if the value is new."""
-        value_id: int | None
+        if type(value) in _SELF_KEYED_TYPES:
+            value_id = self._value_ids[slot].get(value)
+            return self._add_value(slot, value) if value_id is None else value_id
         if cached := self._value_ids_by_identity.get((slot, id(value))):
-            value_id = cached[0]
-            return value_id
+            known_id: int = cached[0]
+            return known_id
         if (value_id := self._value_ids[slot].get(Exact((value,)))) is None:
             value_id = self._add_value(slot, value)
         return self._value_ids_by_identity.store((slot, id(value)), value_id, value)
 
     def _add_value(self, slot: int, value: Any) -> int:
         """Assign the next id of a slot to a new value. The table builder extends the ``_add_*`` methods."""
-        value_id = self._value_ids[slot][Exact((value,))] = len(self.values[slot])
+        key = value if type(value) in _SELF_KEYED_TYPES else Exact((value,))
+        value_id = self._value_ids[slot][key] = len(self.values[slot])
         self.values[slot].append(value)
         return value_id
 
     def find_projection_slot(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> int:
         """Return the slot of a projection of field ``index``, allocating one if the projection is new."""
-        slot: int | None
         identity = (index, function, *map(id, args))
         if cached := self._projection_slots_by_identity.get(identity):
-            slot = cached[0]
-            return slot
+            known_slot: int = cached[0]
+            return known_slot
         interned = self.schema.check_arguments(index, args)
         key = (index, self.operation_names[function], interned)
         if (slot := self._projection_slots.get(key)) is None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 from collections import OrderedDict, deque
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import Cell
@@ -20,7 +21,6 @@ from zabcheck.checker.dsl.values import (
     Id,
     encode_canonical,
     explain_invalid_value,
-    find_absent_fields,
     get_field_names,
     is_record,
     is_same_value,
@@ -57,6 +57,8 @@ VALUE_TYPES = (
     "None, bool, int, str, bytes, an enum member, an Id, or a tuple, frozenset or frozen dataclass of these"
 )
 _NO_ARGUMENTS = Exact()
+_NO_FAILURES = frozenset[str]()
+_PLAIN_TYPES = ATOMIC_TYPES | {tuple, frozenset}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -91,9 +93,20 @@ def _is_inner_node(value: object) -> bool:
 
 def _find_constant_fields(record: Any) -> frozenset[str]:
     """Return the names of a record's fields that are declared `constant`, or are `optional` and ``None``."""
-    return find_absent_fields(record) | {
-        f.name for f in dataclasses.fields(record) if f.metadata.get("constant")
-    }
+    constants, optionals = _classify_fields(record.__class__)
+    return (
+        constants.union([name for name in optionals if getattr(record, name) is None])
+        if optionals
+        else constants
+    )
+
+
+@lru_cache(1024)
+def _classify_fields(cls: type) -> tuple[frozenset[str], list[str]]:
+    """Return the names of a dataclass's `constant` fields and of its `optional` fields."""
+    fields = dataclasses.fields(cls)
+    constants = frozenset(f.name for f in fields if f.metadata.get("constant"))
+    return constants, [f.name for f in fields if f.metadata.get("optional")]
 
 
 class StateSchema:
@@ -208,6 +221,9 @@ class StateSchema:
         The block is determined by the map key that is closest to the root. See `flatten` for ``is_image``.
         """
         template: Any = self._templates.get(path)
+        if template is None and type(node) in _PLAIN_TYPES:
+            yield path, block, node
+            return
         if template is not None and not is_image:
             self._require_same_class(node, template, path)
         if is_record(node):
@@ -274,7 +290,7 @@ class StateSchema:
         remedy = "all states must have the same fields and dict keys, in the same order, as the first initial state"
         for path, _, node in self._walk_fields(state, (), (), is_image=is_image):
             value = node.value if isinstance(node, Cell) else node
-            if not is_same_value(next(expected, StateField((), ())).path, path):
+            if (field := next(expected, None)) is None or Exact(field.path) != path:
                 location = f"'{StateField(path, ()).label}'" if path else "its root"
                 raise ContractError(
                     f"{description} has a different structure at {location}", where=self._where, remedy=remedy
@@ -286,7 +302,7 @@ class StateSchema:
             )
         for index in self.ignored:
             values[index] = self._ignored_values.setdefault(index, values[index])
-        return Exact((*values, frozenset()))
+        return Exact((*values, _NO_FAILURES))
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
         """Return ``value`` interned; raise `ContractError` if field ``index`` may not hold it."""

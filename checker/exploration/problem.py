@@ -228,11 +228,11 @@ class Problem:
     @contextmanager
     def enable_polling(self, get_progress: Callable[[], Progress]) -> Iterator[None]:
         """Make `poll` enforce the time limit and pass ``get_progress()`` to the listener while the block runs."""
-        self._get_progress = get_progress
+        previous, self._get_progress = self._get_progress, get_progress
         try:
             yield
         finally:
-            self._get_progress = None
+            self._get_progress = previous
 
     def poll(self) -> None:
         """Report progress and check the deadline, at most once per `POLL_INTERVAL`. Call this between evaluations.

@@ -62,7 +62,7 @@ RESOURCE_LIMITS = (StopCause.MEMORY_LIMIT, StopCause.TIME_LIMIT)
 
 
 class FallBackToInterpreter(Exception):  # noqa: N818 - a request, not an error
-    """A request to restart the search with the interpreted engine, because memoization is not effective."""
+    """Ends a native search because the interpreted engine has overtaken it. The argument is its `SearchStats`."""
 
 
 class NativeSearch:
@@ -75,6 +75,7 @@ class NativeSearch:
         self.problem = problem
         options = problem.options
         self._may_fall_back = may_fall_back and not (options.symmetry or options.checkpoint or options.resume)
+        self.fallback_monitor = FallbackMonitor(problem)
         self._use_session(NativeSession(problem))
         self.stop_reason: StopReason | None = None
         # Names the work outside the search proper in progress reports, such as "building the liveness graph".
@@ -94,7 +95,7 @@ class NativeSearch:
     def _use_session(self, session: NativeSession) -> None:
         """Switch to a new session and reset the progress of the search."""
         self.session, self.core, self.builder = session, session.core, session.builder
-        self.fallback_monitor = FallbackMonitor(self.problem)
+        self.fallback_monitor.reset()
         self.level_sizes: list[int] = []
         # By property name: the depth and value ids of the state that decides it.
         self.hits: dict[str, tuple[int, StateIds]] = {}
@@ -109,8 +110,8 @@ class NativeSearch:
                     self._start_from_initial_states([], 0)
             except FallBackToInterpreter:
                 self._delete_autosave()
-                self.problem.poll_now()
-                self.builder.recheck_samples()
+                with suppress(StopSearch):
+                    self.builder.recheck_samples()
                 raise
             except StopSearch as stop:
                 self.stop_reason = stop.stop_reason
@@ -255,11 +256,10 @@ class NativeSearch:
                 raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limits.memory or None))
             if reason == _core.STOP_MISSES:
                 self.session.resolve_misses(self.core.next_miss)
-                if (
-                    self.fallback_monitor.should_fall_back(self.session, self.core.statistics()["states"])
-                    and self._may_fall_back
-                ):
-                    raise FallBackToInterpreter
+                monitor, found = self.fallback_monitor, self.core.statistics()["states"]
+                is_slow = monitor.should_fall_back(self.session, found)
+                if is_slow and self._may_fall_back and (stats := monitor.try_interpreter()):
+                    raise FallBackToInterpreter(stats)
             self.problem.poll()
             if time.monotonic() - self._last_checkpoint_time > self._checkpoint_interval:
                 if self.problem.options.checkpoint:
@@ -387,7 +387,7 @@ class NativeSearch:
             remarks=(
                 *self._progress_notes,
                 *map(str, self._checkpoint_notes),
-                *(f"{name} {reason}" for name, reason in self.fallback_monitor.advice.items()),
+                *map(str, self.fallback_monitor.notes.values()),
             ),
         )
 
@@ -418,7 +418,7 @@ class NativeSearch:
             note = SearchNote(NoteKind.DISTRIBUTED, ranks=distributed.ranks, peak_memory_bytes=peak)
             stats.search_notes.append(note)
             stats.workers *= distributed.ranks
-        stats.advice = self.fallback_monitor.advice
+        self.fallback_monitor.add_advice(stats)
         return stats
 
     def _suggest_remedies(self) -> Iterator[LimitAdvice]:

@@ -11,7 +11,6 @@ contradict each other.
 
 from __future__ import annotations
 
-from collections import deque
 from dataclasses import replace
 from functools import reduce
 from itertools import islice
@@ -28,6 +27,7 @@ from zabcheck.checker.dsl.primitives import (
 )
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation import ignored_fields
+from zabcheck.checker.evaluation.conjuncts import ConjunctEvaluator
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
     ReadOnlyAccessor,
@@ -62,13 +62,9 @@ Write = tuple[int, int, int]
 # The outcomes of a path that are not leaves. For a transition, FALSE means disabled.
 FALSE, TRUE = -1, -2
 
-# One field is blamed for a high miss rate if its distinct values exceed this share of the distinct paths.
-DOMINANT_FIELD_SHARE = 0.3
 # The states that the core explores in the time that Python needs for one new value of a set, and the number of
 # further values to assume. Together they estimate whether splitting a set repays a restart.
 STATES_PER_VALUE, EXPECTED_SET_VALUES = 1000, 100
-# The states of this many recent misses are kept for measuring the interpreter's speed.
-RECENT_STATE_COUNT = 32
 
 # The first evaluations all run twice, later ones occasionally. The samples run once more when the search ends.
 ALWAYS_RECHECK_COUNT, MAX_RECHECK_SAMPLES = 256, 512
@@ -103,7 +99,6 @@ class TableBuilder(ValueInterner):
         self._watched, self._observed_reads = dict(layout.watched), dict(layout.watched)
         self.evaluations: dict[str, int] = {}
         self.miss_count = 0
-        self.recent_states: deque[StateIds] = deque(maxlen=RECENT_STATE_COUNT)
         # Names of the assertions that some enabled step has evaluated.
         self.checked_assertions: set[str] = set()
         # Predicates that are true in some state.
@@ -132,6 +127,7 @@ class TableBuilder(ValueInterner):
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._tracker))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(PreStateAccessor(self._tracker)))
         self._choices = ChoiceEnumerator()
+        self._conjuncts = ConjunctEvaluator(self, self._tracker, self._read_only_proxy, evaluator.poll)
         self._recheck_samples: list[tuple[int, StateIds, list[tuple[Path, int]]]] = []
         self.symmetry = SymmetryChecker(self, mappings) if len(mappings) > 1 else None
 
@@ -358,12 +354,12 @@ class TableBuilder(ValueInterner):
                 remedy="return True if none of the fields that the property reads has changed",
             )
         known = self._observed_reads.get(number, frozenset())
-        read = set(map(self._field_of, self._tracker.path[::2]))
+        read = set(map(self.get_field_of, self._tracker.path[::2]))
         if not read <= known:
             self._add_watched(number, known | read)
         return [(tuple(self._tracker.path), TRUE)]
 
-    def _field_of(self, slot: int) -> int:
+    def get_field_of(self, slot: int) -> int:
         """Return the model's field that a slot reads, directly or through a part or a projection."""
         return self.partitions.owner[self.view_keys[slot][0] if slot in self.view_keys else slot]
 
@@ -408,11 +404,16 @@ class TableBuilder(ValueInterner):
             self._add_entry(table, value_id, self.intern(index, value))
         return self._effect_entries[table, value_id]
 
-    def _evaluate_predicate(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
-        """Return the single path of a state predicate, with the outcome `TRUE` or `FALSE`."""
+    def _evaluate_predicate(
+        self, number: int, ids: StateIds, branch: list[int] | None
+    ) -> list[tuple[Path, int]]:
+        """Return the single path of a state predicate, or of its conjunct ``branch``, with `TRUE` or `FALSE`."""
         prop, instance = self.selection.predicates[number]
         self._tracker.begin(ids)
-        holds = evaluate_property(prop, instance, self._read_only_proxy)
+        if branch:
+            holds = self._conjuncts.evaluate(prop, instance, branch)
+        else:
+            holds = evaluate_property(prop, instance, self._read_only_proxy)
         return [(tuple(self._tracker.path), TRUE if holds else FALSE)]
 
     def evaluate(self, tree: int, ids: StateIds, branch: list[int] | None = None) -> list[tuple[Path, int]]:
@@ -422,19 +423,37 @@ class TableBuilder(ValueInterner):
             return self._evaluate_transition(transitions[tree], ids, branch)
         number, predicates = tree - len(transitions), len(self.selection.predicates)
         return (
-            self._evaluate_predicate(number, ids)
+            self._evaluate_predicate(number, ids, branch)
             if number < predicates
             else self._evaluate_stuttering(number - predicates, ids)
         )
 
     def memoize(self, tree: int, ids: StateIds) -> None:
-        """Evaluate an instance in a state and add the paths of all its branches to its decision tree.
+        """Extend an instance's decision tree to cover a state. A property is evaluated only where it misses.
 
         Raises:
             ContractError: The function is not deterministic, or does not commute with the symmetry group.
         """
+        branch = [] if tree < len(self.selection.transitions) else self.core.find_miss(tree, ids)
+        if branch == [] and not self._should_split(tree, ids):
+            self._memoize_evaluation(tree, ids, None)
+            return
+        while branch is not None:
+            self.evaluator.poll()
+            self._memoize_evaluation(tree, ids, branch or [0])
+            branch = self.core.find_miss(tree, ids)
+
+    def _should_split(self, tree: int, ids: StateIds) -> bool:
+        """Decide whether an empty tree memoizes conjuncts. Not with symmetry: a conjunct need not be symmetric."""
+        number, predicates = tree - len(self.selection.transitions), self.selection.predicates
+        if not 0 <= number < len(predicates) or self.symmetry or self.core.has_paths(tree):
+            return False
+        return self._conjuncts.should_split(*predicates[number], ids)
+
+    def _memoize_evaluation(self, tree: int, ids: StateIds, conjunct: list[int] | None) -> None:
+        """Evaluate an instance, or one conjunct of an invariant, and add the paths of all its branches."""
         try:
-            outcomes = self.evaluate(tree, ids)
+            outcomes = self.evaluate(tree, ids, conjunct)
             self._count_miss(tree, ids, outcomes)
             if self.symmetry:
                 self.symmetry.add_outcomes(tree, ids, outcomes)
@@ -455,8 +474,6 @@ class TableBuilder(ValueInterner):
         name = self.get_declaration(tree).name
         self.evaluations[name] = self.evaluations.get(name, 0) + 1
         self.miss_count += 1
-        if not self.recent_states or self.recent_states[-1] != ids:
-            self.recent_states.append(ids)
         if self.miss_count < ALWAYS_RECHECK_COUNT or self.miss_count % 64 == 0:
             self._recheck(tree, ids, outcomes)
             if len(self._recheck_samples) < MAX_RECHECK_SAMPLES:
@@ -491,7 +508,9 @@ class TableBuilder(ValueInterner):
 
     def _recheck(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         """Repeat an evaluation and raise `ContractError` unless it yields the same ``outcomes``."""
-        if self.evaluate(tree, ids) != outcomes:
+        path, is_transition = outcomes[0][0], tree < len(self.selection.transitions)
+        conjunct = None if is_transition else [path[i + 1] for i in range(0, len(path), 2) if path[i] < 0]
+        if self.evaluate(tree, ids, conjunct) != outcomes:
             raise self._make_nondeterminism_error(tree)
 
     def recheck_samples(self) -> None:
@@ -513,31 +532,3 @@ class TableBuilder(ValueInterner):
             where=declared.where,
             remedy="use choose() for nondeterminism, and do not read mutable globals, clocks or random numbers",
         )
-
-    def explain_miss_rate(self, name: str) -> str:
-        """Return a phrase that names the fields whose many values cause the misses of function ``name``."""
-        trees = {tree for tree, instance in enumerate(self.selection.instances) if instance.name == name}
-        values: dict[int, set[Path]] = {}
-        combinations, prefixes = set(), set()
-        for tag, *arguments in self.journal:
-            if tag == "outcome" and arguments[0] in trees:
-                fields: dict[int, Path] = {}
-                prefix = None
-                for slot, value in zip(arguments[1][::2], arguments[1][1::2], strict=True):
-                    if slot < 0:
-                        prefix = prefix or tuple(fields.values())
-                        continue
-                    index = self._field_of(slot)
-                    fields[index] = (*fields.get(index, ()), slot, value)
-                for index, reads in fields.items():
-                    values.setdefault(index, set()).add(reads)
-                combinations.add(tuple(fields.values()))
-                prefixes.add(prefix or tuple(fields.values()))
-        by_variety = sorted(values, key=lambda index: -len(values[index]))
-        labels = [self.schema.fields[index].label for index in by_variety]
-        if len(values[by_variety[0]]) > DOMINANT_FIELD_SHARE * len(prefixes):
-            cause = f"{labels[0]} ({len(values[by_variety[0]]):,} distinct values so far)"
-        else:
-            named = ", ".join(labels[:3]) + (f" and {len(labels) - 3} more" if len(labels) > 3 else "")
-            cause = f"{named} ({len(combinations):,} distinct combinations so far)"
-        return f"reads {cause}, so memoization is ineffective"

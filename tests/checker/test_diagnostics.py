@@ -24,6 +24,7 @@ STOP_REASONS = [
 NOTES = [
     SearchNote(NoteKind.NO_NATIVE_CORE),
     SearchNote(NoteKind.FELL_BACK),
+    SearchNote(NoteKind.FREQUENT_MISSES, "counter.py:12", "reads x", function="small"),
     SearchNote(NoteKind.CHECKPOINT_WRITTEN, path="run.ckpt"),
     SearchNote(NoteKind.CHECKPOINT_RESUMED, path="run.ckpt", states=12_000),
     SearchNote(NoteKind.CHECKPOINT_RENAMED, path="run.ckpt.old"),

@@ -301,6 +301,53 @@ static PyObject *Core_watch_fields(CoreObject *self, PyObject *args) {
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
+/* Evaluates a predicate's tree from `ref` on value ids. If the result is REF_UNKNOWN, appends the options taken on
+ * the way to the missing edge to the list `*options`, last first. */
+static TreeRef trace_miss(const Core *core, TreeRef ref, const u32 *ids, PyObject **options) {
+    while (ref & REF_READ) {
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        const Slot *slot = &core->slots[node->slot];
+        u32 id = ids[slot->field];
+        ref = node_lookup(node, slot->projection_mask ? slot->map_entries[id] : id + 1);
+    }
+    if (!(ref & REF_CHOICE)) return ref;
+    const Node *node = &core->nodes[ref & REF_INDEX];
+    for (u32 option = 0; option < node->slot; option++) {
+        TreeRef result = trace_miss(core, node_follow(node, option), ids, options);
+        if (result == REF_UNKNOWN && *options) list_append_steal(options, PyLong_FromUnsignedLong(option));
+        if (result != REF_TRUE) return result;
+    }
+    return REF_TRUE;
+}
+
+/* Returns None if a predicate's tree covers a state, and otherwise the options that lead to the missing edge. */
+static PyObject *Core_find_miss(CoreObject *self, PyObject *args) {
+    unsigned tree;
+    PyObject *sequence;
+    Py_ssize_t count;
+    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence)) return NULL;
+    const Core *core = &self->core;
+    if (!check_index((Py_ssize_t)tree - core->transition_count, core->predicate_count, "predicate")) return NULL;
+    u32 *ids = parse_u32_array(sequence, &count);
+    bool is_valid = ids && check_index((Py_ssize_t)core->field_count - 1, (size_t)count, "field");
+    for (u32 f = 0; is_valid && f < core->field_count; f++)
+        is_valid = check_index(ids[f], core->fields[f].value_count, "value");
+    PyObject *options = is_valid ? PyList_New(0) : NULL;
+    bool is_covered = options && trace_miss(core, core->trees[tree].root, ids, &options) != REF_UNKNOWN;
+    free(ids);
+    if (options && (is_covered || PyList_Reverse(options))) Py_CLEAR(options);
+    return is_covered ? Py_NewRef(Py_None) : options;
+}
+
+/* Returns whether a tree has a path. */
+static PyObject *Core_has_paths(CoreObject *self, PyObject *args) {
+    unsigned tree;
+    if (!PyArg_ParseTuple(args, "I", &tree) ||
+        !check_index(tree, self->core.transition_count + self->core.predicate_count, "tree"))
+        return NULL;
+    return PyBool_FromLong(self->core.trees[tree].root != REF_UNKNOWN);
+}
+
 /* ---- Breadth-first search ---- */
 
 /* Converts a sequence of value ids, one per field, to a malloc'ed array of row ids. Returns NULL on a Python error. */
@@ -636,6 +683,8 @@ static PyMethodDef methods[] = {
      "add_path(tree, [slot, id, ...], outcome) -> whether consistent"},
     {"find_next_read", (PyCFunction)Core_find_next_read, METH_VARARGS, "find_next_read(tree, path) -> slot or code"},
     {"watch_fields", (PyCFunction)Core_watch_fields, METH_VARARGS, "watch_fields(tree, fields)"},
+    {"find_miss", (PyCFunction)Core_find_miss, METH_VARARGS, "find_miss(tree, ids) -> options or None"},
+    {"has_paths", (PyCFunction)Core_has_paths, METH_VARARGS, "has_paths(tree) -> bool"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},
     {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log_parents)"},
     {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> size of the level"},

@@ -1,10 +1,25 @@
 /* Evaluates state predicates and records the states that decide properties. */
 #include "search/worker.h"
 
+/* Evaluates a choice node of an invariant, which stands for a conjunction. As in Python, the first conjunct that is
+ * not true gives the result. */
+static TreeRef evaluate_conjunction(const Core *core, TreeRef choice, const u32 *rows) {
+    const Node *nodes = core->nodes, *node = &nodes[choice & REF_INDEX];
+    const Slot *slots = core->slots;
+    for (u32 option = 0; option < node->slot; option++) {
+        TreeRef ref = node_follow(node, option);
+        while (ref & REF_READ) ref = node_next(nodes, slots, ref, rows);
+        if (ref & REF_CHOICE) ref = evaluate_conjunction(core, ref, rows);
+        if (ref != REF_TRUE) return ref;
+    }
+    return REF_TRUE;
+}
+
 /* Evaluates a predicate in the worker's current state. Returns REF_TRUE, REF_FALSE or REF_UNKNOWN. */
 TreeRef evaluate_predicate(Worker *worker, u32 predicate) {
     const Core *core = worker->core;
-    return descend(worker, core->trees[core->transition_count + predicate].root);
+    TreeRef ref = descend(worker, core->trees[core->transition_count + predicate].root);
+    return UNLIKELY(ref & REF_CHOICE) ? evaluate_conjunction(core, ref, worker->current) : ref;
 }
 
 /* Records a state that decides the property at `index` of Worker.hits. Only the state with the least fingerprint is
@@ -46,10 +61,12 @@ static void check_predicates(Worker *worker, u32 *const *states, u32 count) {
         done += evaluate_trees(worker, states + done, count - done, true);
         for (const TreeCursor *cursor = cursors->first; cursor < cursors->end; cursor++) {
             if (!UNLIKELY(cursor->ref != trees[cursor->instance].idle_outcome)) continue;
-            if (cursor->ref == REF_UNKNOWN)
+            TreeRef ref = cursor->ref;
+            if (ref & REF_CHOICE) ref = evaluate_conjunction(worker->core, ref, cursor->rows);
+            if (ref == REF_UNKNOWN)
                 record_miss(worker, MISS_PREDICATE, cursor->instance, cursor->rows);
             else
-                record_predicate_result(worker, cursor->instance, cursor->ref, cursor->rows);
+                record_predicate_result(worker, cursor->instance, ref, cursor->rows);
         }
     }
 }

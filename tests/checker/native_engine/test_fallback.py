@@ -1,113 +1,200 @@
-"""A function that defeats memoization is named during the search, and the interpreted engine takes over."""
+"""A function that defeats memoization is named during the search, and the interpreter takes over only if it wins."""
 
 from __future__ import annotations
 
+import inspect
 import re
-from dataclasses import dataclass, field
-from itertools import chain, count
+from dataclasses import dataclass
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.checker import invariant_forms as forms
 from tests.checker import protocols
-from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
-from zabcheck.checker import Limits, Model, Options, SetOf, check, choose, option, require
+from tests.checker.agreement import (
+    TWO_PHASE_COMMIT,
+    facts,
+    interpreted,
+    mask_line_numbers,
+    native,
+    needs_core,
+)
+from zabcheck.checker import Limits, Model, Options, check, option, require
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from zabcheck.checker.result import Progress
+from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.reports.json import serialize_check_result
 
 pytestmark = needs_core
+
+FALLBACK = "zabcheck.checker.native_engine.fallback"
 
 
 @dataclass(frozen=True)
 class Scope:
-    n: int = option(12, "the number of messages or lamps")
+    length: int = option(1500, "the number of ticks")
+    dials: int = option(0, "the number of dials that turn after the last tick")
 
 
 @dataclass
 class State:
     scope: Scope
-    messages: SetOf[int] = field(default_factory=SetOf)
-    turn: int = 0
-    lamps: dict[int, bool] = field(default_factory=dict)
+    dials: dict[int, int]
+    ticks: int = 0
+    is_over: bool = False
 
 
-def make_unmemoizable_model(*, with_lamps: bool) -> Model[Scope]:
-    """Return a model with a property that reads many small fields, or else a step that reads a whole set."""
-    model = Model("talk", "reads all messages or all lamps", Scope)
+clockwork = Model("clockwork", "a step that misses in every state, then steps that rarely do", Scope)
 
-    @model.initial
-    def initial(scope: Scope) -> State:
-        return State(scope, lamps=dict.fromkeys(range(scope.n), False))
 
-    if with_lamps:
+@clockwork.initial
+def initial(scope):
+    return State(scope, dict.fromkeys(range(scope.dials + 1), 0))
 
-        @model.transition(over=lambda scope: range(scope.n))
-        def switch(s: State, lamp: int) -> None:
-            s.lamps[lamp] = True
 
-        @model.invariant()
-        def some_dark(s: State) -> bool:
-            return sum(s.lamps.values()) < s.scope.n
+@clockwork.transition()
+def tick(s):
+    require(not s.is_over)
+    s.ticks += 1
+    s.is_over = s.ticks == s.scope.length
 
-    else:
 
-        @model.transition()
-        def say(s: State) -> None:
-            require(s.turn < 3)
-            said = s.messages.value
-            s.messages.add(choose([word for word in range(s.scope.n) if word not in said]))
+@clockwork.transition(over=lambda scope: range(scope.dials))
+def turn(s, dial):
+    require(s.is_over and s.dials[dial] < 3)
+    s.dials[dial] += 1
 
-    return model
+
+@dataclass
+class Clock:
+    """Counts work instead of time: a miss costs 1, and an interpreted state costs ``state_cost``."""
+
+    state_cost: float = 0.0
+    misses: int = 0
+    interpreted_states: int = 0
+    pause: float = 0.0
+
+    def __call__(self):
+        return self.misses + self.state_cost * self.interpreted_states + self.pause
 
 
 @pytest.fixture(autouse=True)
-def eager_fallback(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make the monitor sample early and regard the interpreter as free."""
-    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.MIN_SAMPLE_STATES", 100)
-    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.GRACE_SECONDS", 0)
-    monkeypatch.setattr(
-        "zabcheck.checker.native_engine.fallback.FallbackMonitor._measure_interpreter_cost", lambda *_: 0.0
-    )
+def clock(monkeypatch):
+    """Make the monitor sample early, and read a deterministic clock."""
+    from zabcheck.checker.native_engine.table_builder import TableBuilder  # noqa: PLC0415 - needs the core
+
+    clock, memoize, expand = Clock(), TableBuilder.memoize, InterpretedSearch._expand
+
+    def count_miss(*args):
+        clock.misses += 1
+        memoize(*args)
+
+    def count_state(*args):
+        clock.interpreted_states += 1
+        expand(*args)
+
+    monkeypatch.setattr(TableBuilder, "memoize", count_miss)
+    monkeypatch.setattr(InterpretedSearch, "_expand", count_state)
+    monkeypatch.setattr(f"{FALLBACK}.time", SimpleNamespace(thread_time=clock))
+    for name, value in (("MIN_SAMPLE_STATES", 50), ("TRIAL_CREDIT_STATES", 15), ("MIN_WINDOW_STATES", 20)):
+        monkeypatch.setattr(f"{FALLBACK}.{name}", value)
+    monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # skips the cross-check
+    return clock
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("with_lamps", [False, True])
-def test_names_the_function_and_falls_back(with_lamps: bool, golden) -> None:  # noqa: FBT001
-    reports: list[Progress] = []
-    model = make_unmemoizable_model(with_lamps=with_lamps)
-    result = check(model, Scope(), Options(on_progress=reports.append, cache=False))
+def test_falls_back_if_the_interpreter_is_much_faster(clock, golden):
+    clock.state_cost, reports = 0.1, []
+    result = check(clockwork, Scope(), Options(on_progress=reports.append))
     assert (result.engine, result.search_notes) == ("interpreted", (SearchNote(NoteKind.FELL_BACK),))
-    assert result.distinct_states == 4_096
-    assert facts(result) == facts(native(model, Scope()))
+    assert clock() < 0.2 * result.distinct_states
+    assert facts(result) == facts(interpreted(clockwork, Scope()))
     (remark,) = next(progress.remarks for progress in reports if progress.remarks)
-    golden(re.sub(r"\d[\d,]{2,}", "N", remark))  # the count depends on when progress is reported
+    assert remark.endswith(result.transitions["tick"].advice)
+    golden(mask_line_numbers(remark.replace(__file__, "model.py")))
 
 
-@pytest.mark.slow
-def test_no_fallback_if_the_query_requires_the_native_engine(tmp_path: Path) -> None:
-    model = make_unmemoizable_model(with_lamps=False)
-    assert native(model, Scope()).engine == "native"
-    part = check(model, Scope(), Options(checkpoint=tmp_path / "file", limits=Limits(states=3_000)))
-    assert (part.engine, part.verdict) == ("native", "incomplete")
+@pytest.mark.parametrize("state_cost", [0.3, 1, 5])
+def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
+    clock.state_cost = state_cost
+    result = check(clockwork, Scope())
+    assert (result.engine, result.distinct_states, result.search_notes) == ("native", 1501, ())
+    assert 0 < clock() - clock.misses < 0.05 * clock.misses
+
+
+def test_returns_to_the_native_engine_when_misses_stop(clock):
+    clock.state_cost, scope = 0.2, Scope(length=400, dials=7)
+    result = check(clockwork, scope)
+    assert (result.engine, result.distinct_states) == ("native", 400 + 4**7)
+    assert clock.interpreted_states > scope.length
+    assert clock() < 1.3 * clock.misses
+
+
+def test_single_slow_sample_causes_no_fallback(clock, monkeypatch):
+    from zabcheck.checker.native_engine.session import NativeSession  # noqa: PLC0415 - needs the core
+
+    resolve = NativeSession.resolve_misses
+
+    def resolve_with_pause(*args):
+        resolve(*args)
+        clock.pause = 1e6 * (clock.misses > 80)
+
+    monkeypatch.setattr(NativeSession, "resolve_misses", resolve_with_pause)
+    clock.state_cost = 1
+    assert check(clockwork, Scope()).engine == "native"
+    assert clock.interpreted_states
+
+
+def test_interrupted_trial_reports_the_engine_that_got_further(clock, monkeypatch):
+    def interrupt(_):
+        if clock.interpreted_states > 10:
+            raise StopSearch
+
+    monkeypatch.setattr(InterpretedSearch, "poll", interrupt)
+    result = check(clockwork, Scope())
+    assert (result.engine, result.verdict, result.reason) == ("native", "incomplete", "interrupted")
+    assert result.distinct_states >= 100
+
+
+def test_no_fallback_if_the_query_requires_the_native_engine(tmp_path, clock):
+    assert native(clockwork, Scope(500)).engine == "native"
+    part = check(clockwork, Scope(), Options(checkpoint=tmp_path / "file", limits=Limits(states=500)))
+    assert (part.engine, part.verdict, clock.interpreted_states) == ("native", "incomplete", 0)
 
 
 @pytest.mark.parametrize("model", [TWO_PHASE_COMMIT, protocols.odometer])
-def test_no_fallback_while_the_miss_rate_falls(model: Model[Any]) -> None:
+def test_no_fallback_while_the_miss_rate_falls(model):
     scope = model.scope(rms=6) if model is TWO_PHASE_COMMIT else protocols.Scope(5)
     result = check(model, scope, Options(cache=False))
     assert (result.engine, {c.advice for c in result.transitions.values()}) == ("native", {""})
 
 
-def test_no_fallback_after_a_single_slow_sample(monkeypatch: pytest.MonkeyPatch) -> None:
-    # The clock jumps during the second sample, the first in which the function is reported.
-    clock = chain((0.0, 0.001), count(1000.0, 0.001))
-    fallback = "zabcheck.checker.native_engine.fallback"
-    monkeypatch.setattr(f"{fallback}.time", SimpleNamespace(thread_time=clock.__next__))
-    monkeypatch.setattr(f"{fallback}.FallbackMonitor._measure_interpreter_cost", lambda *_: 0.01)
-    result = check(make_unmemoizable_model(with_lamps=True), Scope(10), Options(cache=False))
-    assert (result.engine, result.distinct_states) == ("native", 1_024)
+def get_note(predicate, kind="invariant"):
+    result = native(forms.build(predicate, kind), forms.Scope(6))
+    (note,) = serialize_check_result(result)["notes"]
+    return note
+
+
+@pytest.mark.parametrize("predicate", forms.LOOPING, ids=lambda function: function.__name__)
+def test_hint_names_the_loop_and_the_rewrite(predicate):
+    note = get_note(predicate)
+    line = int(re.search(r"replace the loop at \S*invariant_forms.py:(\d+)", note)[1])
+    assert " for " in inspect.getsource(forms).splitlines()[line - 1]
+    assert "@model.invariant(over=" in note
+
+
+@pytest.mark.parametrize("predicate", forms.AGGREGATING, ids=lambda function: function.__name__)
+def test_hint_suggests_no_rewrite_for_an_aggregate(predicate):
+    note = get_note(predicate)
+    assert note.startswith(f"p ({forms.__file__}:{predicate.__code__.co_firstlineno}) reads x[")
+    assert "over=" not in note
+
+
+def test_hint_for_a_goal_is_shown_during_the_search(monkeypatch, golden):
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+    reports = []
+    model = forms.build(lambda s: any(v > 2 for v in s.x.values()), "goal")
+    result = native(model, forms.Scope(6), on_progress=reports.append)
+    first = next(progress for progress in reports if progress.remarks)
+    assert first.remarks == result.notes
+    assert first.distinct_states < result.distinct_states / 2
+    golden(mask_line_numbers(first.remarks[0].replace(__file__, "model.py")))
