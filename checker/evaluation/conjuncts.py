@@ -14,7 +14,7 @@ import dataclasses
 import itertools
 from enum import Enum, EnumType
 from operator import is_
-from types import CellType, FunctionType, MethodType
+from types import CellType, CoroutineType, FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
@@ -122,6 +122,8 @@ class ConjunctEvaluator:
             result = False
         finally:
             iteration_logs.pop()
+        if type(result) is CoroutineType:
+            result.close()  # avoids Python's warning; the original function's result is rejected with an error
         if pending_reads:
             pending_reads.clear()
             return False

@@ -2,7 +2,7 @@
 
 The functions are in a module of their own, because pytest rewrites the code of test modules.
 """
-# ruff: noqa: SIM110, SIM103, C419, S101, SIM201, SIM102, B008
+# ruff: noqa: SIM110, SIM103, C419
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def values(s):
 def items(s):
     """Have a docstring and local variables."""
     limit, x = s.scope.limit, s.x
-    return all(v <= limit and x[k] == v for k, v in x.items())
+    return all(v <= limit and k in x for k, v in x.items())
 
 
 def indices(s):

@@ -39,7 +39,7 @@ def test_misses_grow_with_the_nodes_not_the_states(predicate):
     assert count_property_misses(result) < 700
 
 
-@pytest.mark.parametrize("predicate", (*forms.SPLIT, *forms.ENTANGLED, forms.members), ids=get_name)
+@pytest.mark.parametrize("predicate", [*forms.SPLIT, *forms.ENTANGLED, forms.members], ids=get_name)
 def test_agrees_with_the_interpreter(predicate):
     model = build(predicate)
     assert agree(model, Scope(limit=2), configurations=ONE_CONFIGURATION).verdict == "holds"

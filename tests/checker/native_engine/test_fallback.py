@@ -83,7 +83,7 @@ def clock(monkeypatch):
     """Make the monitor sample early, and read a deterministic clock."""
     from zabcheck.checker.native_engine.table_builder import TableBuilder  # noqa: PLC0415 - needs the core
 
-    clock, memoize, expand = Clock(), TableBuilder.memoize, InterpretedSearch._expand
+    clock, memoize, expand = Clock(), TableBuilder.memoize, InterpretedSearch._expand  # noqa: SLF001
 
     def count_miss(*args):
         clock.misses += 1
