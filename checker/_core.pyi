@@ -143,6 +143,13 @@ class Core:
     # Return the 32-bit row ids of at most `limit` evenly spaced states of the current level.
     def sample_rows(self, limit: int, /) -> bytes: ...
 
+    # Continuing the search of a core that has the same tables but other blocks, and is between two levels.
+
+    # Copy the current level, the counters and exact keys. If they do not fit, return false and discard this core.
+    def copy_search(self, source: Core, memory_limit: int, /) -> bool: ...
+    # Complete copy_search by moving the source's fingerprints; the source must then be discarded.
+    def take_fingerprints(self, source: Core, /) -> None: ...
+
     # Checkpoints.
 
     def dump(self) -> Dump: ...

@@ -143,6 +143,10 @@ class NoteKind(Enum):
     CHECKPOINT_RENAMED = auto()  # path: the backup of a stale checkpoint that would have been overwritten
     CHECKPOINT_STALE = auto()  # path, and the reason in detail
     CHECKPOINT_FAILED = auto()  # path, and the error message in detail
+    CHECKPOINT_NOT_LOADED = auto()  # path: the search stopped before it had loaded this checkpoint
+    RESTARTED = (
+        auto()
+    )  # the search stopped while repeating earlier work; the states repeated, and the reason in detail
     RESUMABLE = auto()  # the interrupted search is cached, and the same command resumes it
     REMEDIES = auto()  # remedies
     DISTRIBUTED = auto()  # ranks, and the largest peak_memory_bytes of any rank
@@ -185,6 +189,11 @@ class SearchNote:
                 )
             case NoteKind.CHECKPOINT_FAILED:
                 return self.detail
+            case NoteKind.CHECKPOINT_NOT_LOADED:
+                return f"stopped while loading the checkpoint {self.path}, which is unchanged"
+            case NoteKind.RESTARTED:
+                repeated = _format_count(self.states, "state")
+                return f"the search had restarted because {self.detail}, and had repeated {repeated}"
             case NoteKind.RESUMABLE:
                 return "run the same command to resume the search, or add --no-cache to start over"
             case NoteKind.REMEDIES:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain, repeat
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 NO_CORE = str(SearchNote(NoteKind.NO_NATIVE_CORE))
 TOO_NEW = str(SearchNote(NoteKind.FELL_BACK))
 
+ORDER_RESTART = "the search starts over because the order of a dict matters and must be part of the state"
 EARLIER_QUERY = (
     "the checkpoint was written without widened bounds or coverage goals, so this result may be vacuous; "
     "run without --resume to include them"
@@ -122,7 +124,8 @@ def _run_or_resume_earlier(query: Query, engine: str | None, simulation: Simulat
     try:
         if options.checkpoint or options.resume:  # a checkpoint does not record which dicts store their order
             return _run_within_limits(query, engine, simulation)
-        return restart_on_dict_order(lambda: _run_within_limits(query, engine, simulation))
+        attempts = chain([query], repeat(_explain_restart(query)))
+        return restart_on_dict_order(lambda: _run_within_limits(next(attempts), engine, simulation))
     except OtherQueryError:
         # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
         for earlier in query.earlier:
@@ -131,6 +134,13 @@ def _run_or_resume_earlier(query: Query, engine: str | None, simulation: Simulat
                 result = _run_within_limits(narrower, engine, simulation)
                 return replace(result, remarks=(*result.remarks, EARLIER_QUERY))
         raise
+
+
+def _explain_restart(query: Query) -> Query:
+    """Return ``query`` with progress reports that say why its count starts from zero again."""
+    if not (listener := query.options.on_progress):
+        return query
+    return query.with_progress_listener(lambda p: listener(replace(p, remarks=(ORDER_RESTART, *p.remarks))))
 
 
 def _run_within_limits(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:

@@ -437,6 +437,7 @@ static inline size_t prefix_count(const Core *core) {
 }
 void keys_choose_layout(Core *core);
 void keys_widen_if_needed(Core *core);
+bool keys_copy_exact(Core *core, const Core *source);
 void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *stabilizer_sizes);
 Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size);
 
@@ -477,6 +478,7 @@ static inline u32 *row_ids(const Block *block, u32 row) { return block->ids + (s
 /* Returns the number of bytes needed for a row id below `count`. */
 static inline u32 row_width(u32 count) { return count < 2 ? 0 : 4 - (u32)__builtin_clz(count - 1) / 8; }
 u32 row_intern(Core *core, u32 block, const u32 *ids, bool exclusive);
+void regroup_state(Core *core, const Core *source, const u32 *source_rows, u32 *rows, u32 *scratch);
 void filter_candidates(const Core *core, u32 *const *states, u32 count, u32 first_word, u32 word_count);
 void refresh_derived_tables(Core *core);
 void assign_tree_roots(Core *core);

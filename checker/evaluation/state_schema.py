@@ -140,6 +140,7 @@ class StateSchema:
         self._classes: dict[str, type] = {}
         self._interned: dict[Exact, Any] = {}
         # id() of each interned value. Most lookups hit this set, and so avoid hashing the value.
+        self._field_permutations: dict[tuple[tuple[Id, Id], ...], list[int]] = {}
         self._interned_ids: set[int] = set()
         self._root = state
         if not is_record(state):
@@ -414,4 +415,9 @@ class StateSchema:
 
     def permute_fields(self, mapping: Mapping[Id, Id]) -> list[int]:
         """Return, for each field, the index of the field that it becomes when ``mapping`` is applied to its path."""
-        return [self.index[permute(f.path, mapping)] for f in self.fields]
+        key = tuple(mapping.items())
+        if key not in self._field_permutations:
+            self._field_permutations[key] = [
+                self.index[permute(f.path, mapping)] for f in self.fields[: self.failed_index + 1]
+            ]
+        return list(self._field_permutations[key])

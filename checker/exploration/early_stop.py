@@ -6,7 +6,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.diagnostics import abbreviate_names
+from zabcheck.checker.diagnostics import NoteKind, SearchNote, abbreviate_names
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.scope import list_main_bounds, list_options
 from zabcheck.checker.exploration.problem import Options, SearchStats, read_peak_memory
@@ -92,6 +92,42 @@ def build_empty_result(
     )
 
 
+class _FurthestProgress:
+    """Keeps the reported counts from falling while a search that has restarted repeats its earlier work."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        self.progress = Progress()
+
+    def update(self, progress: Progress) -> Progress:
+        """Record ``progress`` and return the report to show in its place."""
+        furthest, reason = self.progress, self._problem.restart_reason
+        if progress.distinct_states >= furthest.distinct_states:
+            self.progress = progress
+            return progress
+        return replace(
+            furthest,
+            seconds=progress.seconds,
+            memory_bytes=progress.memory_bytes,
+            evaluations=max(progress.evaluations, furthest.evaluations),
+            phase=f"repeating the search (at {progress.distinct_states:,})",
+            remarks=(*progress.remarks, *([f"the search restarts because {reason}"] if reason else [])),
+        )
+
+    def restore_counts(self, stats: SearchStats) -> SearchStats:
+        """Return ``stats``, with the earlier counts if the search stopped before it had caught up with them."""
+        states, reason = sum(stats.states_by_depth), self._problem.restart_reason
+        if not (stats.stop_reason and reason and states < self.progress.distinct_states):
+            return stats
+        return replace(
+            stats,
+            states_by_depth=[size for size in self.progress.states_by_depth if size],
+            generated=self.progress.generated_states,
+            symmetric_states=None,
+            search_notes=[SearchNote(NoteKind.RESTARTED, detail=reason, states=states), *stats.search_notes],
+        )
+
+
 def search_within_limits(
     problem: Problem,
     engine: str | None,
@@ -99,16 +135,16 @@ def search_within_limits(
     build: Callable[[SearchStats], CheckResult],
 ) -> CheckResult:
     """Run ``search`` and ``build`` its result. A preempted search has the counts of its last progress report."""
-    options, latest = problem.options, Progress()
+    options, furthest = problem.options, _FurthestProgress(problem)
 
     def on_progress(progress: Progress) -> None:
-        nonlocal latest
-        latest = progress
+        progress = furthest.update(progress)
         if options.on_progress:
             options.on_progress(progress)
         poll_deadline()  # earlier than the problem's own, because it includes loading the model
 
     def on_stop(reason: StopReason) -> SearchStats:
+        latest = furthest.progress
         levels = [size for size in latest.states_by_depth if size]
         return SearchStats(
             engine or "native",
@@ -121,7 +157,7 @@ def search_within_limits(
 
     def search_and_build_result() -> CheckResult:
         stats = run_within_limits(search, on_stop, grace=grace, memory_share=share, caps_allocations=False)
-        return _build_result_within_limits(problem, stats, build)
+        return _build_result_within_limits(problem, furthest.restore_counts(stats), build)
 
     problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
     grace = RESULT_GRACE if options.checkpoint else SEARCH_GRACE  # a preempted search writes no checkpoint

@@ -160,6 +160,8 @@ class Problem:
             names = (*names, *self.coverage_goals)
         self.is_simulation = is_simulation
         self.started = time.monotonic()
+        # Why the search last returned to the initial states.
+        self.restart_reason = ""
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)
@@ -251,6 +253,11 @@ class Problem:
         if limit is not None and self.seconds >= limit:
             raise StopSearch(StopReason(StopCause.TIME_LIMIT, limit))
         self._next_poll = self._compute_next_poll()
+
+    def announce_restart(self, reason: str) -> None:
+        """Report the progress of a search that is about to return to the initial states; may raise `StopSearch`."""
+        self.poll_now()
+        self.restart_reason = reason
 
     def _compute_next_poll(self) -> float:
         """Return the monotonic time of the next poll, which is no later than the deadline."""

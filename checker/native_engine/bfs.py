@@ -6,7 +6,7 @@ import gc
 import math
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
@@ -83,6 +83,7 @@ class NativeSearch:
         self.peak_allocated = 0
         # A resumed level must be finished even if its first part already decided the query.
         self._resumed_mid_level = False
+        self._may_regroup = True
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = CHECKPOINT_INTERVAL
         # The checkpoint in the cache, from which the same command resumes after the process is killed.
@@ -105,9 +106,7 @@ class NativeSearch:
         with self.problem.enable_polling(self._measure_progress):
             try:
                 self._resume_or_start()
-                while self._explore_levels():
-                    self._use_session(self.session.with_layout(self.builder.required_layout()))
-                    self._start_from_initial_states([], 0)
+                self._explore_levels()
             except FallBackToInterpreter:
                 self._delete_autosave()
                 with suppress(StopSearch):
@@ -149,7 +148,9 @@ class NativeSearch:
     def _save_or_discard_progress(self, stats: SearchStats) -> None:
         """Checkpoint a stopped search if requested. Otherwise keep the automatic checkpoint only after an interrupt."""
         checkpoint = self.problem.options.checkpoint
-        if self.stop_reason and checkpoint and self.level_sizes:
+        if not self.level_sizes:
+            return  # there is nothing to save, and a checkpoint that was being loaded must stay intact
+        if self.stop_reason and checkpoint:
             if self._try_checkpoint(checkpoint):
                 stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(checkpoint)))
         elif self.stop_reason == INTERRUPTED and self._has_autosave() and self._autosave():
@@ -190,13 +191,17 @@ class NativeSearch:
                 return
         session, journal, states = self.session.load_cache()
         self._use_session(session)
-        self._start_from_initial_states(journal, states)
+        session.initialize_tables(journal)
+        self._start_from_initial_states(states)
 
     def _resume(self, path: Path) -> None:
         """Load the search from a checkpoint and resolve the misses that were pending when it was saved."""
         self.phase = "loading the checkpoint"
         try:
             session, progress = load_search(self.problem, path)
+        except StopSearch:
+            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_NOT_LOADED, str(path)))
+            raise
         finally:
             self.phase = ""
         self._use_session(session)
@@ -208,42 +213,60 @@ class NativeSearch:
         self._resumed_mid_level = True
         session.resolve_misses(self.core.next_miss)
 
-    def _start_from_initial_states(self, journal: list[tuple[Any, ...]], states: int) -> None:
-        """Replay ``journal`` and make the initial states level 1; ``states`` sizes the visited set."""
-        self.session.initialize_tables(journal)
+    def _start_from_initial_states(self, states: int) -> None:
+        """Make the initial states level 1; ``states`` sizes the visited set."""
         self.core.start(states, self.session.memory_limit, False)
         self.level_sizes = [self.core.next_level()]
         self._collect_hits(0)
 
-    def _explore_levels(self) -> bool:
-        """Expand levels until none is left or the query is decided; return whether a new layout forces a restart."""
+    def _explore_levels(self) -> None:
+        """Expand levels until none is left or the query is decided."""
         depth = self.problem.options.limits.depth
         while self._resumed_mid_level or not self.problem.should_stop(self.hits):
             self._resumed_mid_level = False
             if depth is not None and len(self.level_sizes) >= depth:
                 raise StopSearch(StopReason(StopCause.DEPTH_LIMIT, depth))
             self._expand_level()
-            if self.builder.required_layout(sum(self.level_sizes)):
-                return True
             self._collect_hits(len(self.level_sizes))
+            layout = self.builder.required_layout(self.core.statistics()["states"])
+            if layout and (self.builder.unwatched_fields or not self.problem.should_stop(self.hits)):
+                self._restart_with_layout(layout)
+                continue
             level_size = self.core.next_level()
             if not level_size:
                 break
             self.level_sizes.append(level_size)
             self._deactivate_decided()
-            if not self.problem.should_stop(self.hits) and (
-                layout := self.session.propose_blocks(self.level_sizes)
-            ):
-                self._restart_with_blocks(layout)
-        return False
+            if self._may_regroup and not self.problem.should_stop(self.hits):
+                self._regroup_if_useful()
 
-    def _restart_with_blocks(self, layout: Layout) -> None:
-        """Restart from the initial states with another grouping into blocks, keeping the memoized tables."""
-        session, journal = self.session.with_layout(layout), self.builder.journal
-        session.builder.inherit_counters(self.builder)
+    def _restart_with_layout(self, layout: Layout) -> None:
+        """Search again from the initial states. Until the new tables are ready, a limit stops the old search."""
+        fields, builder = self.problem.schema.fields, self.builder
+        if unwatched := builder.unwatched_fields:
+            reason = f"a step property also reads {fields[min(unwatched)].label}"
+        else:
+            grown = min(
+                index for index, count in layout.parts.items() if builder.layout.parts.get(index) != count
+            )
+            reason = f"{fields[grown].label} has outgrown its representation"
+        session = self.session.migrate(layout)
+        self.problem.announce_restart(reason)
+        del builder
         self._use_session(session)
         gc.collect()  # free the previous core before the new one allocates
-        self._start_from_initial_states(journal, 0)
+        self._start_from_initial_states(0)
+
+    def _regroup_if_useful(self) -> None:
+        """Continue the search with another grouping into blocks, if one is proposed and fits in memory."""
+        if not (layout := self.session.propose_blocks(self.level_sizes)):
+            return
+        if not (session := self.session.regroup(layout)):
+            self._may_regroup = False
+        else:
+            self.session, self.core, self.builder = session, session.core, session.builder
+            self._deactivate_decided()
+        gc.collect()  # free the core that is not used
 
     def _expand_level(self) -> None:
         """Run the core until the current level is expanded, resolving misses and writing periodic checkpoints."""
@@ -378,12 +401,12 @@ class NativeSearch:
             seconds=self.problem.seconds,
             distinct_states=statistics["states"],
             generated_states=statistics["generated"],
-            depth=len(self.level_sizes) + (next_level_states > 0),
+            depth=max(1, len(self.level_sizes) + (next_level_states > 0)),  # 0 would denote a simulation
             frontier=next_level_states,
             memory_bytes=read_current_memory(),
             evaluations=self.session.evaluations,
             states_by_depth=[*self.level_sizes, next_level_states],
-            phase=self.phase,
+            phase=self.phase or ("" if self.level_sizes else "evaluating the initial states"),
             remarks=(
                 *self._progress_notes,
                 *map(str, self._checkpoint_notes),

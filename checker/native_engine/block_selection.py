@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# A search selects blocks and restarts when it passes this many states, if its levels still grow by this factor.
+# A search selects blocks when it passes this many states, if its levels still grow by this factor.
 SELECT_AFTER_STATES, MIN_LEVEL_GROWTH = 300_000, 1.1
 # In states.
 SAMPLE_SIZE = 4000

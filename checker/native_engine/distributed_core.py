@@ -111,6 +111,13 @@ class DistributedCore:
         self._edge_log_offsets = []
         self.call_all("start", expected // self.ranks, memory_limit, log_parents)
 
+    def copy_search(self, source: DistributedCore, memory_limit: int) -> bool:
+        """Copy each rank's share of a search; a state's owner does not depend on the blocks."""
+        return all(self.call_all("copy_search", source._core_id, memory_limit))
+
+    def take_fingerprints(self, source: DistributedCore) -> None:
+        self.call_all("take_fingerprints", source._core_id)
+
     def run(self, seconds: float, state_limit: int, memory_limit: int) -> int:
         """Expand states on all ranks for one phase, exchange the successors and return a stop reason."""
         if state_limit < NO_LIMIT and self.statistics()["states"] >= state_limit:

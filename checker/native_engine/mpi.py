@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 RANK_VARIABLES = ("OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK")
 SIZE_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")
 
+# The `Shard` methods whose first argument is another shard, which is sent as its core id.
+METHODS_WITH_SOURCE = ("copy_search", "take_fingerprints")
+
 # A core id, the name of a `Shard` method, and its arguments.
 ShardCall = tuple[int, str, tuple[Any, ...]]
 
@@ -75,6 +78,8 @@ class MpiWorld:
             from zabcheck.checker.native_engine.distributed_core import Shard  # noqa: PLC0415 - needs the compiled core
 
             return self.shards.setdefault(core_id, Shard(self.comm, *arguments))
+        if method in METHODS_WITH_SOURCE:
+            arguments = (self.shards[arguments[0]], *arguments[1:])
         return (
             self.shards.pop(core_id)
             if method == "close"

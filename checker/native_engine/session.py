@@ -14,6 +14,7 @@ from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, require_symmetric_initial_states
 from zabcheck.checker.native_engine import block_selection
 from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, DistributedCore
+from zabcheck.checker.native_engine.journal_migration import migrate_journal
 from zabcheck.checker.native_engine.memory_budget import MemoryBudget
 from zabcheck.checker.native_engine.mpi import MpiWorld
 from zabcheck.checker.native_engine.persistence.tables import load_tables, make_table_key, store_tables
@@ -92,6 +93,33 @@ class NativeSession:
         """Return an empty session for the same problem and memory budget, to replace this one."""
         return NativeSession(self.problem, layout, self._budget)
 
+    def migrate(self, layout: Layout) -> NativeSession:
+        """Return a session that splits more sets or watches more fields, with the evaluations that remain valid.
+
+        Its search must start from the initial states: fingerprints depend on which sets are split.
+        """
+        self.builder.recheck_samples()
+        session = self.with_layout(layout)
+        session.builder.inherit_counters(self.builder)
+        session.initialize_tables(
+            migrate_journal(self.builder, session.builder, self.mappings), is_partial=True
+        )
+        return session
+
+    def regroup(self, layout: Layout) -> NativeSession | None:
+        """Return a session that continues this search with other blocks, or ``None`` if memory does not suffice.
+
+        Call this between levels. This session is intact unless another is returned.
+        """
+        session = self.with_layout(layout)
+        session.builder.inherit_counters(self.builder)
+        session.builder.inherit_samples(self.builder)
+        session.initialize_tables(self.builder.journal)
+        if not session.core.copy_search(self.core, session.memory_limit):
+            return None
+        session.core.take_fingerprints(self.core)
+        return session
+
     @cached_property
     def table_key(self) -> str | None:
         """The cache key of the tables; ``None`` for users' models and with ``--no-cache``."""
@@ -108,7 +136,7 @@ class NativeSession:
         return NativeSession(self.problem, journal[0][1]) if journal else self, journal, states
 
     def propose_blocks(self, level_sizes: list[int]) -> Layout | None:
-        """Return a layout whose grouping into blocks is worth a restart, or ``None``. Call between levels."""
+        """Return a layout whose grouping into blocks is worth the change, or ``None``. Call between levels."""
         layout, unmerged = self.builder.layout, tuple(range(max(self._record_of) + 1))
         statistics = self.core.statistics()
         states = statistics["states"]
@@ -132,8 +160,8 @@ class NativeSession:
         if self.table_key:
             store_tables(self.table_key, self.builder.journal, states)
 
-    def initialize_tables(self, journal: list[tuple[Any, ...]]) -> None:
-        """Replay ``journal`` or, if it is empty, evaluate the initial states; register them with the core.
+    def initialize_tables(self, journal: list[tuple[Any, ...]], *, is_partial: bool = False) -> None:
+        """Replay ``journal`` and, if it is empty or partial, evaluate the initial states; register them with the core.
 
         Before it starts, the core needs every predicate's value in every initial state, and the first read of every
         transition. One initial state is enough for the latter.
@@ -147,7 +175,7 @@ class NativeSession:
         for state in self.problem.evaluator.initial:
             ids = self.builder.intern_state(state)
             self.core.add_initial(ids)
-            for tree in () if journal else trees:
+            for tree in trees if is_partial or not journal else ():
                 self.problem.poll()
                 self.builder.memoize(tree, ids)
             del trees[len(properties) :]

@@ -108,6 +108,7 @@ class PartitionedSchema(StateSchema):
     def permute_fields(self, mapping: Mapping[Id, Id]) -> list[int]:
         """Return the index to which each field, parts included, moves when ``mapping`` renames the ids."""
         targets = super().permute_fields(mapping)
+        targets += range(len(targets), len(self.fields))
         for index, slots in self.slots.items():
             for slot, target in zip(slots, self.slots[targets[index]], strict=True):
                 targets[slot] = target

@@ -1,4 +1,4 @@
-"""The choices that the native engine makes before it builds any table. Changing one restarts the search."""
+"""The choices that the native engine makes before it builds any table. Changing one needs a new core."""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ from zabcheck.checker.native_engine.value_hashes import ValueHasher
 
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
-    from zabcheck.checker.dsl.declarations import Declaration, Instance, Transition
+    from zabcheck.checker.dsl.declarations import Declaration, Transition
     from zabcheck.checker.dsl.values import Exact, Id
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
@@ -107,6 +107,8 @@ class TableBuilder(ValueInterner):
         self.bound_paths: set[Path] = set()
         # Set if a step that changes only ignored fields may affect fairness; see ignored_fields.affects_fairness.
         self.may_hide_steps = False
+        # The (tree, set) pairs for which a step wrote to the set and was then disabled.
+        self.discarded_writes: set[tuple[int, int]] = set()
         self._mappings = mappings
         self._block_of = block_of
         self._hasher = ValueHasher(schema, mappings)
@@ -144,6 +146,15 @@ class TableBuilder(ValueInterner):
             return None
         return replace(self.layout, parts=parts or self.layout.parts, watched=self._observed_reads, blocks=())
 
+    @property
+    def unwatched_fields(self) -> set[int]:
+        """The fields that some step property reads, although the leaves assume that it does not."""
+        return {
+            index
+            for number, fields in self._observed_reads.items()
+            for index in fields.difference(self._watched.get(number, ()))
+        }
+
     # Table updates.
 
     def replay_journal(self, journal: list[tuple[Any, ...]]) -> None:
@@ -155,11 +166,17 @@ class TableBuilder(ValueInterner):
             self.symmetry.unchecked_entries.clear()
 
     def inherit_counters(self, previous_builder: TableBuilder) -> None:
-        """Take over the counters, names and recheck samples of the builder whose journal this one replays."""
+        """Take over the counters and names of the builder whose journal this one is about to replay."""
         self.evaluations = previous_builder.evaluations
         self.miss_count = previous_builder.miss_count
         self.operation_names = previous_builder.operation_names
         self.may_hide_steps = previous_builder.may_hide_steps
+        self._hasher.share_caches(previous_builder._hasher)
+        if self.symmetry and previous_builder.symmetry:
+            self.symmetry.image_path_count = previous_builder.symmetry.image_path_count
+
+    def inherit_samples(self, previous_builder: TableBuilder) -> None:
+        """Take over the recheck samples of a builder that has the same slots and value ids."""
         self._recheck_samples = previous_builder._recheck_samples
 
     def intern_state(self, state: Exact) -> StateIds:
@@ -265,6 +282,12 @@ class TableBuilder(ValueInterner):
             self.journal.append(("bound", path))
             self.bound_paths.add(path)
 
+    def _add_discarded(self, tree: int, index: int) -> None:
+        """Record that a transition wrote to a set and was then disabled, which no path shows."""
+        if (tree, index) not in self.discarded_writes:
+            self.journal.append(("discarded", tree, index))
+            self.discarded_writes.add((tree, index))
+
     def _add_checked(self, names: set[str]) -> None:
         """Record assertions as evaluated, so that they are not reported as vacuous."""
         self.journal.append(("checked", names))
@@ -291,9 +314,10 @@ class TableBuilder(ValueInterner):
             self._tracker.apply(self.schema.failed_index, _add_member, (name,))
 
     def _evaluate_transition(
-        self, instance: Instance, ids: StateIds, branch: list[int] | None
+        self, tree: int, ids: StateIds, branch: list[int] | None
     ) -> list[tuple[Path, int]]:
         """Return the path and outcome of every branch of a transition, or only of the given ``branch``."""
+        instance = self.selection.transitions[tree]
         declared = self.evaluator.model.transitions[instance.name]
         outcomes = []
         tracker = self._tracker
@@ -318,6 +342,9 @@ class TableBuilder(ValueInterner):
                 except NotEnabled as disabled:
                     if isinstance(disabled, BoundReached) and not declared.fault:
                         self._add_bound(tuple(tracker.path))
+                    for index in (*tracker.assigned, *tracker.applied):
+                        if index in self.partitions.slots:
+                            self._add_discarded(tree, index)
                     outcomes.append((tuple(tracker.path), FALSE))
                     continue
                 if not checked_assertions <= self.checked_assertions:
@@ -420,7 +447,7 @@ class TableBuilder(ValueInterner):
         """Run the instance of any tree in a state and return its (path, outcome) pairs, without adding them."""
         transitions = self.selection.transitions
         if tree < len(transitions):
-            return self._evaluate_transition(transitions[tree], ids, branch)
+            return self._evaluate_transition(tree, ids, branch)
         number, predicates = tree - len(transitions), len(self.selection.predicates)
         return (
             self._evaluate_predicate(number, ids, branch)

@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 from hashlib import blake2b
+from operator import add
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.values import Exact, Id, encode_canonical, permute
+from zabcheck.checker.evaluation.symmetry import LazyMap
 
 if TYPE_CHECKING:
     from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
+
+
+def _compute_digest(data: bytes) -> bytes:
+    return blake2b(data, digest_size=16).digest()
 
 
 class _IdCollector(dict[Id, Id]):
@@ -28,6 +34,12 @@ class ValueHasher:
             zip(*([schema.fields[i].key for i in schema.permute_fields(m)] for m in mappings), strict=True)
         )
         self._encodings: dict[Exact, list[bytes]] = {}
+        # An image of one field's value is a value of another field, so with symmetry every input recurs.
+        self._digests = LazyMap(_compute_digest)
+
+    def share_caches(self, other: ValueHasher) -> None:
+        """Use the caches of a hasher for the same group."""
+        self._encodings, self._digests = other._encodings, other._digests
 
     def hash_images(self, slot: int, value: Any) -> int:
         """Return the 128-bit hashes of a field's value under all permutations, concatenated from the low end.
@@ -35,12 +47,11 @@ class ValueHasher:
         A part of a set hashes to the XOR of its members, so a fingerprint does not depend on which part holds a member.
         """
         is_part = len(self._schema.slots.get(self._schema.owner[slot], ())) > 1
+        digest = self._digests.__getitem__ if len(self._mappings) > 1 else _compute_digest
         result = 0
         for item in value if is_part else (value,):
-            images = map(bytes.__add__, self._keys[slot], self._encode_images(item))
-            result ^= int.from_bytes(
-                b"".join([blake2b(data, digest_size=16).digest() for data in images]), "little"
-            )
+            images = map(add, self._keys[slot], self._encode_images(item))
+            result ^= int.from_bytes(b"".join(map(digest, images)), "little")
         return result
 
     def _encode_images(self, value: Any) -> list[bytes]:

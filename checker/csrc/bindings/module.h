@@ -46,6 +46,8 @@ typedef PyObject *CoreMethod(CoreObject *self, PyObject *args);
 CoreMethod Core_fire_counts;
 /* checkpoint_module.c */
 CoreMethod Core_dump, Core_write_frontier, Core_visited_memory, Core_load;
+/* regroup_module.c */
+CoreMethod Core_copy_search, Core_take_fingerprints;
 /* exchange_module.c */
 CoreMethod Core_take_new_rows, Core_receive_rows, Core_take_outboxes, Core_receive_states, Core_edge_log_length,
     Core_find_predecessors;

@@ -256,3 +256,34 @@ void keys_widen_if_needed(Core *core) {
     for (u32 b = 0; core->store == STORE_EXACT && !core->out_of_memory && b < core->block_count; b++)
         if ((core->blocks[b].row_capacity - 1) >> core->key_width[b] && !keys_repack(core)) core->out_of_memory = true;
 }
+
+/* Fills the visited set with the exact keys of a core that has other blocks. Returns false if it does not fit. */
+bool keys_copy_exact(Core *core, const Core *source) {
+    const VisitedSet *old = &source->visited;
+    u32 *source_rows = alloc_isolated(source->block_count, sizeof(u32));
+    u32 *rows = alloc_isolated(core->block_count, sizeof(u32)), *ids = alloc_isolated(core->field_count, sizeof(u32));
+    u64 *key = alloc_isolated(max_key_words(core) + old->bucket_words, sizeof(u64));
+    bool fits = true;
+    /* The first pass only interns the rows, whose number determines the layout of a key. */
+    for (int pass = 0; fits && pass < 2; pass++) {
+        if (pass) {
+            keys_choose_layout(core);
+            fits = visited_open(core, old->capacity);
+        }
+        for (size_t index = 0; fits && index < visited_bucket_count(old); index++) {
+            const u64 *bucket = old->buckets + index * old->bucket_words;
+            if (!bucket[0]) continue;
+            memcpy(key, bucket, old->bucket_words * sizeof(u64));
+            key_unpack(source, key, old->bucket_words, source->key_width, source->key_word, source->key_shift,
+                       source_rows);
+            regroup_state(core, source, source_rows, rows, ids);
+            fits = core_fits(core, core->allocated);
+            if (!pass) continue;
+            key_pack(core, rows, key);
+            visited_insert(&core->visited, key);
+        }
+    }
+    core->visited.count = old->count;
+    free(source_rows), free(rows), free(ids), free(key);
+    return fits;
+}

@@ -78,6 +78,17 @@ u32 row_intern(Core *core, u32 block_id, const u32 *ids, bool exclusive) {
     return row;
 }
 
+/* Converts a state of a core that has the same value ids but other blocks. `scratch` has room for one id per field. */
+void regroup_state(Core *core, const Core *source, const u32 *source_rows, u32 *rows, u32 *scratch) {
+    for (u32 b = 0; b < core->block_count; b++) {
+        for (u32 i = 0; i < core->blocks[b].field_count; i++) {
+            const Field *field = &source->fields[core->blocks[b].fields[i]];
+            scratch[i] = row_ids(&source->blocks[field->block], source_rows[field->block])[field->offset];
+        }
+        rows[b] = row_intern(core, b, scratch, true);
+    }
+}
+
 /* Removes the instances that a single row proves idle from the masks of `states`. Only the given range of mask words
  * is filtered; both of its ends must be even. */
 void filter_candidates(const Core *core, u32 *const *states, u32 count, u32 first_word, u32 word_count) {
