@@ -8,10 +8,9 @@ commutes with every permutation.
 from __future__ import annotations
 
 from collections import Counter
-from functools import partial
 from itertools import chain, pairwise, permutations, product
 from math import factorial, gcd, prod
-from operator import getitem
+from operator import getitem, itemgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl.values import Exact, Id, permute, render
@@ -150,20 +149,31 @@ class InternedPermutation:
         self.mapping = mapping
         self.field_map = interner.schema.permute_fields(mapping)
         fields = range(len(self.field_map))
-        self._sources = sorted(fields, key=self.field_map.__getitem__)
+        sources = sorted(fields, key=self.field_map.__getitem__)
         # By field and value id: the id of the value's image, in the image of the field.
-        self.value_maps = [LazyMap(partial(self._permute_value, index)) for index in fields]
-        self._source_maps = [self.value_maps[index] for index in self._sources]
+        self._value_maps: list[dict[int, int]] = [{} for _ in fields]
+        self._source_maps = [self._value_maps[index] for index in sources]
+        self._pick_sources = itemgetter(*sources, 0)  # the surplus item ensures a tuple
         # For each instance, the index of its image.
         self.instance_map = _permute_instances(selection.instances, mapping)
 
-    def _permute_value(self, index: int, value_id: int) -> int:
-        value = permute(self._interner.values[index][value_id], self.mapping)
-        return self._interner.intern(self.field_map[index], value)
+    def permute_value(self, index: int, value_id: int) -> int:
+        """Return the id of a value's image, interned in the image of field ``index``."""
+        images = self._value_maps[index]
+        if value_id not in images:
+            value = permute(self._interner.values[index][value_id], self.mapping)
+            images[value_id] = self._interner.intern(self.field_map[index], value)
+        return images[value_id]
 
     def permute_state(self, ids: StateIds) -> StateIds:
         """Return the image of a state."""
-        return tuple(map(getitem, self._source_maps, [ids[index] for index in self._sources]))
+        try:
+            return tuple(map(getitem, self._source_maps, self._pick_sources(ids)))
+        except KeyError:
+            for index, value_id in enumerate(ids):
+                if value_id not in self._value_maps[index]:
+                    self.permute_value(index, value_id)
+        return self.permute_state(ids)
 
 
 def _permute_instances(instances: Sequence[Instance], mapping: dict[Id, Id]) -> list[int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import math
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
@@ -59,6 +59,18 @@ CHECKPOINT_INTERVAL, MAX_CHECKPOINT_OVERHEAD = 180.0, 0.02
 # A search that stops with fewer states had a tight limit, so advice on scaling would not help.
 MIN_STATES_FOR_ADVICE = 100_000
 RESOURCE_LIMITS = (StopCause.MEMORY_LIMIT, StopCause.TIME_LIMIT)
+# Allocations between runs of the garbage collector. The tables consist of many long-lived tuples without cycles.
+GC_THRESHOLD = 50_000
+
+
+@contextmanager
+def _collect_garbage_rarely() -> Iterator[None]:
+    thresholds = gc.get_threshold()
+    gc.set_threshold(thresholds[0] and max(thresholds[0], GC_THRESHOLD))  # 0 disables the collector
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
 
 
 class FallBackToInterpreter(Exception):  # noqa: N818 - a request, not an error
@@ -103,7 +115,7 @@ class NativeSearch:
 
     def run(self) -> SearchStats:
         """Search until no state is left, the query is decided or a limit is reached; then check liveness."""
-        with self.problem.enable_polling(self._measure_progress):
+        with self.problem.enable_polling(self._measure_progress), _collect_garbage_rarely():
             try:
                 self._resume_or_start()
                 self._explore_levels()

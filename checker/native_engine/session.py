@@ -111,11 +111,14 @@ class NativeSession:
 
         Call this between levels. This session is intact unless another is returned.
         """
+        bytes_for_both_cores = self._budget.bytes_for_core(2 * self._retained_evaluations)
+        if bytes_for_both_cores < self.local_core.statistics()["allocated"]:
+            return None
         session = self.with_layout(layout)
         session.builder.inherit_counters(self.builder)
         session.builder.inherit_samples(self.builder)
         session.initialize_tables(self.builder.journal)
-        if not session.core.copy_search(self.core, session.memory_limit):
+        if not session.core.copy_search(self.core, bytes_for_both_cores):
             return None
         session.core.take_fingerprints(self.core)
         return session
@@ -198,9 +201,14 @@ class NativeSession:
     @property
     def memory_limit(self) -> int:
         """The number of bytes that the core may allocate."""
+        return self._budget.bytes_for_core(self._retained_evaluations)
+
+    @property
+    def _retained_evaluations(self) -> int:
+        """The size of the Python tables, in evaluations."""
         symmetry = self.builder.symmetry
         images = symmetry.image_path_count // IMAGE_PATHS_PER_EVALUATION if symmetry else 0
-        return self._budget.bytes_for_core(self.evaluations + images)
+        return self.evaluations + images
 
     @property
     def evaluations(self) -> int:

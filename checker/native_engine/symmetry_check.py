@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import sys
 from functools import reduce
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import _core
@@ -75,13 +76,17 @@ class _Generator(InternedPermutation):
 
     def permute_region(self, region: Region, ids: StateIds) -> Region:
         """Return the image of a region that contains the state ``ids``."""
-        for slot, value_id in sorted(region.difference(self._reads)):
+        try:
+            return frozenset(map(self._reads.__getitem__, region))
+        except KeyError:
+            unknown = sorted(region.difference(self._reads))
+        for slot, value_id in unknown:
             self._reads[slot, value_id] = (
-                (self.field_map[slot], self.value_maps[slot][value_id])
+                (self.field_map[slot], self.permute_value(slot, value_id))
                 if slot < len(ids)
                 else self.check_projection(slot, ids[self._builder.projections[slot][0]])
             )
-        return frozenset(map(self._reads.__getitem__, region))
+        return self.permute_region(region, ids)
 
     def check_projection(self, slot: int, value_id: int) -> Read:
         """Return the image of a projection's read of a value; raise `UsageError` if it is not symmetric."""
@@ -89,7 +94,7 @@ class _Generator(InternedPermutation):
         index, function, args = builder.projections[slot]
         _, result_id = builder.project(index, function, args, value_id)
         image_slot, image_id = builder.project(
-            self.field_map[index], function, permute(args, self.mapping), self.value_maps[index][value_id]
+            self.field_map[index], function, permute(args, self.mapping), self.permute_value(index, value_id)
         )
         expected = permute(builder.values[slot][result_id], self.mapping)
         if not is_same_value(expected, builder.values[image_slot][image_id]):
@@ -99,15 +104,15 @@ class _Generator(InternedPermutation):
     def check_effect(self, table: int, value_id: int) -> None:
         """Raise `UsageError` unless an effect on a value commutes with this generator."""
         index, _, declared = self._builder.effect_operations[table]
-        write, values = (index, _core.WRITE_APPLY, table), self.value_maps[index]
-        result_id = self._builder.apply_write(write, value_id)
-        if self._builder.apply_write(self._writes[write], values[value_id]) != values[result_id]:
+        write, apply = (index, _core.WRITE_APPLY, table), self._builder.apply_write
+        expected = self.permute_value(index, apply(write, value_id))
+        if apply(self._writes[write], self.permute_value(index, value_id)) != expected:
             raise make_asymmetry_error(declared.label)
 
     def _permute_write(self, write: Write) -> Write:
         index, kind, argument = write
         if kind == _core.WRITE_SET:
-            return self.field_map[index], kind, self.value_maps[index][argument]
+            return self.field_map[index], kind, self.permute_value(index, argument)
         _, chain, declared = self._builder.effect_operations[argument]
         image = [(function, permute(args, self.mapping)) for function, args in chain]
         return (
@@ -134,6 +139,7 @@ class SymmetryChecker:
         self.image_path_count = 0
         # By tree: the evaluations for the current miss.
         self._evaluations: dict[int, list[_Evaluation]] = {}
+        self._effects = LazyMap(self._collect_effects)
 
     def add_outcomes(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         """Check and memoize the outcomes of an instance in a state; raise `UsageError` if they are not symmetric."""
@@ -201,12 +207,14 @@ class SymmetryChecker:
         return earlier[-1]
 
     def _summarize(self, outcomes: list[tuple[Path, int]]) -> _Evaluation:
-        pairs = (read for path, _ in outcomes for read in zip(path[::2], path[1::2], strict=True))
         return _Evaluation(
             outcomes,
-            frozenset([read for read in pairs if read[0] >= 0]),
-            frozenset(map(frozenset, self._builder.list_writes(outcomes))),
+            frozenset(chain.from_iterable([_list_reads(path) for path, _ in outcomes])),
+            self._effects[tuple([outcome for _, outcome in outcomes])],
         )
+
+    def _collect_effects(self, outcomes: tuple[int, ...]) -> Effects:
+        return frozenset(map(frozenset, self._builder.list_writes(outcomes)))
 
     def _reconcile(self, expected: Effects, member: _Member) -> Region:
         """Compare writes that differ in form, such as two orders of insertion into a set, by their results.
@@ -260,10 +268,10 @@ class SymmetryChecker:
         """Add each branch of a member to its tree, followed by the remaining reads of its region."""
         for own_path, outcome in member.evaluation.outcomes:
             path, is_complete = self._follow_path(member.tree, own_path, member.ids)
-            if not is_complete:
-                for slot, value_id in sorted(
-                    member.region.difference(zip(path[::2], path[1::2], strict=True))
-                ):
+            if not is_complete and (
+                len(member.evaluation.outcomes) > 1 or member.region != member.evaluation.reads
+            ):
+                for slot, value_id in sorted(member.region.difference(_list_reads(path))):
                     path += self._make_replayable(slot, value_id, member.ids)
             self._builder.add_path(member.tree, path, outcome)
 
@@ -274,6 +282,13 @@ class SymmetryChecker:
             if _import_function(self._builder.view_keys[slot][1]) is not function:
                 return index, ids[index]
         return slot, value_id
+
+
+def _list_reads(path: Path) -> Iterable[Read]:
+    """Return the steps of a path other than its choices."""
+    steps = iter(path)
+    pairs = zip(steps, steps)  # noqa: B905 - the keyword is slow, and the length is even
+    return pairs if min(path, default=0) >= 0 else [pair for pair in pairs if pair[0] >= 0]
 
 
 def _import_function(name: str) -> Any:

@@ -15,7 +15,7 @@ from dataclasses import replace
 from functools import reduce
 from itertools import islice
 from operator import xor
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker import _core
 from zabcheck.checker.dsl.primitives import (
@@ -25,6 +25,7 @@ from zabcheck.checker.dsl.primitives import (
     checked_assertions,
     set_step_context,
 )
+from zabcheck.checker.dsl.values import IdentityCache
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation import ignored_fields
 from zabcheck.checker.evaluation.conjuncts import ConjunctEvaluator
@@ -118,6 +119,7 @@ class TableBuilder(ValueInterner):
         # By projection slot: the field, the function's name and its arguments.
         self.view_keys: dict[int, tuple[int, str, Exact]] = {}
         self._effect_tables: dict[Any, int] = {}
+        self._effect_tables_by_identity = IdentityCache()
         self._effect_entries: dict[tuple[int, int], int] = {}
         self._ops: dict[Any, int] = {}
         self._leaves: dict[Any, int] = {}
@@ -415,13 +417,17 @@ class TableBuilder(ValueInterner):
 
     def intern_effect(self, index: int, chain: list[Operation], declared: Declaration) -> int:
         """Return the lookup table of a chain of operations on field ``index``."""
+        # Arguments are interned, and comparing them by value runs Python code.
+        identity = (index, *[(function, *map(id, args)) for function, args in chain])
+        if cached := self._effect_tables_by_identity.get(identity):
+            return cast("int", cached[0])
         name = (index, tuple([(self.operation_names[function], args) for function, args in chain]))
         table = self._effect_tables.get(name)
         if table is None:
             table = self._add_effect(*name)
         if table not in self.effect_operations:
             self.effect_operations[table] = index, chain, declared
-        return table
+        return self._effect_tables_by_identity.store(identity, table, tuple(chain))
 
     def _apply_effect(self, table: int, value_id: int, declared: Declaration) -> int:
         """Return a lookup table's entry for ``value_id``, adding it if necessary."""
@@ -516,12 +522,10 @@ class TableBuilder(ValueInterner):
         (self._add_inherited if self.symmetry else self._add_outcome)(tree, path, outcome)
         return path, outcome
 
-    def list_writes(self, outcomes: list[tuple[Path, int]]) -> list[tuple[Write, ...]]:
+    def list_writes(self, outcomes: tuple[int, ...]) -> list[tuple[Write, ...]]:
         """Return the writes of each outcome other than `FALSE`."""
         return [
-            () if outcome == TRUE else self.leaf_writes[outcome]
-            for _, outcome in outcomes
-            if outcome != FALSE
+            () if outcome == TRUE else self.leaf_writes[outcome] for outcome in outcomes if outcome != FALSE
         ]
 
     def apply_write(self, write: Write, value_id: int) -> int:

@@ -94,6 +94,29 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size) {
     return hashes[least];
 }
 
+/* Computes the fingerprints of a batch under a large group, whose hashes do not fit in the CPU cache. The first pass
+ * finds each state's least permutation and prefetches the hashes that the second pass adds up. */
+static void hash_symmetric_batch(const Core *core, const StateBatch *batch, Hash *hashes, u32 *stabilizer_sizes) {
+    size_t count = prefix_count(core), order = core->permutation_count;
+    u32 least[BATCH_SIZE], permutations[order + 1];
+    for (size_t i = 0; i < batch->count; i++) {
+        const u32 *rows = batch->rows[i], *next = batch->rows[i + 1 < batch->count ? i + 1 : i];
+        for (size_t b = 0; b < core->block_count; b++)
+            for (size_t first = 0; next[b] != rows[b] && first < count; first += PREFIX_GROUP)
+                __builtin_prefetch(core->blocks[b].hash_prefixes + next[b] * count + first);
+        least[i] = find_least_prefixes(core, rows, permutations) == 1 ? permutations[0] : NO_ID;
+        for (size_t b = 0; b < core->block_count; b++)
+            __builtin_prefetch(core->blocks[b].hashes + rows[b] * order + permutations[0]);
+    }
+    for (size_t i = 0; i < batch->count; i++) {
+        stabilizer_sizes[i] = 1;
+        if (least[i] == NO_ID)
+            hashes[i] = fingerprint_of(core, batch->rows[i], &stabilizer_sizes[i]);
+        else
+            sum_hashes(core, batch->rows[i], least[i], 1, hashes + i);
+    }
+}
+
 /* The round function of mix_key. */
 static u64 scramble(u64 x, u64 salt) {
     x = (x + salt) * GOLDEN_RATIO;
@@ -145,6 +168,7 @@ void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *sta
         for (; i < count; i++) key_pack(core, batch->rows[i], keys + i * core->key_words);
         return;
     }
+    if (prefix_count(core)) hash_symmetric_batch(core, batch, (Hash *)keys, stabilizer_sizes), i = count;
     for (; !core->symmetric && i + 4 <= count; i += 4) hash_four_states(core, batch->rows + i, (Vec128 *)keys + i);
     for (; i < count; i++) {
         Hash hash = fingerprint_of(core, batch->rows[i], &stabilizer_sizes[i]);
