@@ -343,9 +343,8 @@ class NativeSearch:
                 if reason == _core.STOP_MISSES:
                     session.resolve_misses(core.next_miss)
                 elif reason != _core.STOP_TIME:
-                    raise UsageError(
-                        "not enough memory to rebuild the counterexample", hint="raise --max-memory"
-                    )
+                    limit = self.problem.options.limits.memory
+                    raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limit or None))
             level_starts.append(total)
             total += core.next_level()
         if session.distributed:

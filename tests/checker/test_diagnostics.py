@@ -30,6 +30,8 @@ NOTES = [
     SearchNote(NoteKind.CHECKPOINT_RENAMED, path="run.ckpt.old"),
     SearchNote(NoteKind.CHECKPOINT_STALE, path="run.ckpt", detail="tick behaves differently"),
     SearchNote(NoteKind.CHECKPOINT_FAILED, path="run.ckpt", detail="cannot write 'run.ckpt': disk full"),
+    SearchNote(NoteKind.CHECKPOINT_NOT_LOADED, "search"),
+    SearchNote(NoteKind.RESTARTED, detail="sent has outgrown its representation", states=3_432),
     SearchNote(NoteKind.RESUMABLE),
     SearchNote(NoteKind.REMEDIES, remedies=tuple(LimitAdvice(kind, 6) for kind in RemedyKind)),
     SearchNote(NoteKind.DISTRIBUTED, ranks=4, peak_memory_bytes=1500 << 20),
