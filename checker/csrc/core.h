@@ -523,6 +523,7 @@ void load_initial_state(Worker *worker, const u32 *rows);
 void add_initial_state(Worker *worker, const u32 *rows, u64 initial_index);
 int expand_level(Core *core, double seconds);
 const Miss *next_miss(Core *core);
+u32 find_unknown_transition(Core *core, const u32 *rows);
 void advance_level(Core *core);
 void split_level_into_units(Core *core);
 void chunk_read_state(const Core *core, const FrontierChunk *chunk, u32 index, u32 *rows);

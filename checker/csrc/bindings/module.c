@@ -464,7 +464,8 @@ PyObject *build_miss_tuple(const Core *core, u32 tree, const u32 *rows) {
     return ids ? Py_BuildValue("IN", tree, ids) : NULL;
 }
 
-static u32 tree_of(const Core *core, const Miss *miss) {
+static u32 tree_of(Core *core, const Miss *miss) {
+    if (miss->kind == MISS_TERMINAL) return find_unknown_transition(core, miss->rows);
     return miss->kind == MISS_TRANSITION ? miss->instance : core->transition_count + miss->instance;
 }
 

@@ -157,6 +157,18 @@ static bool retry_miss(Core *core, const Miss *miss) {
     return value != REF_UNKNOWN;
 }
 
+/* Returns a transition whose tree does not cover a state, or NO_ID. A resumed search can have such a transition
+ * without a queued miss, because its trees may have been rebuilt. */
+u32 find_unknown_transition(Core *core, const u32 *rows) {
+    Worker *worker = &core->workers[0];
+    worker_load(worker, rows);
+    for (u32 t = 0; t < core->transition_count; t++) {
+        count_leaves(worker, core->trees[t].root);
+        if (!worker->all_known) return t;
+    }
+    return NO_ID;
+}
+
 static bool is_terminal(Core *core, const u32 *rows) {
     Worker *worker = &core->workers[0];
     worker_load(worker, rows);
@@ -187,7 +199,12 @@ const Miss *next_miss(Core *core) {
             memcpy(deferred, miss, item_bytes);
             deferred->instance = 1;
         } else if (miss->kind == MISS_TERMINAL) {
-            if (is_terminal(core, miss->rows)) check_terminal_states(worker, &worker->current, 1);
+            if (!is_terminal(core, miss->rows)) continue;
+            if (find_unknown_transition(core, miss->rows) != NO_ID) {
+                worker_flush(worker);
+                return miss;
+            }
+            check_terminal_states(worker, &worker->current, 1);
         } else if (!retry_miss(core, miss)) {
             worker_flush(worker);
             return miss;
