@@ -90,5 +90,7 @@ def force_layout_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(block_selection, "SELECT_AFTER_STATES", 25)
     monkeypatch.setattr(block_selection, "MIN_LEVEL_GROWTH", 0)
     monkeypatch.setattr(
-        block_selection, "select_blocks", lambda columns, isolated: tuple(int(n == isolated) for n in range(len(columns)))
+        block_selection,
+        "select_blocks",
+        lambda columns, isolated: tuple(int(n == isolated) for n in range(len(columns))),
     )

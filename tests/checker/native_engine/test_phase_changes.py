@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import sys
 from dataclasses import replace
-from itertools import count
+from itertools import count, takewhile
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -54,8 +54,11 @@ class Injector:
         monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # the cross-check is timed
         monkeypatch.setattr(f"{ENGINE}.table_builder.ALWAYS_RECHECK_COUNT", 3)
         monkeypatch.setattr(f"{ENGINE}.bfs.gc.collect", lambda: 0)
+        for module in (f"{ENGINE}.bfs", "zabcheck.checker.exploration.bfs"):
+            monkeypatch.setattr(f"{module}.read_current_memory", lambda: 0)  # the costliest part of a poll
         monkeypatch.setattr(
-            f"{ENGINE}.memory_budget.MemoryBudget.bytes_for_core", lambda *_: 0 if self.is_memory_full else 1 << 40
+            f"{ENGINE}.memory_budget.MemoryBudget.bytes_for_core",
+            lambda *_: 0 if self.is_memory_full else 1 << 40,
         )
         monkeypatch.setattr(f"{ENGINE}.memory_budget.MIN_CORE_BYTES", 0)
         for name in ("poll", "announce_restart"):
@@ -71,7 +74,9 @@ class Injector:
         return inject_then_call
 
     def _inject(self) -> None:
-        self.interrupted_functions |= {frame.f_code.co_name for frame, _ in watchdog._iter_frames(sys._getframe())}
+        self.interrupted_functions |= {
+            frame.f_code.co_name for frame, _ in watchdog._iter_frames(sys._getframe())
+        }
         current = watchdog._current.watchdog
         if self.stop == "time":
             current.deadline = -math.inf
@@ -83,7 +88,9 @@ class Injector:
             current.region.reason = StopReason(StopCause.MEMORY_LIMIT, LIMITS.memory)
             raise watchdog._Preempted
 
-    def run(self, stop: str = "", poll: float = math.inf, engine: str | None = "native", **options: Any) -> CheckResult:
+    def run(
+        self, stop: str = "", poll: float = math.inf, engine: str | None = "native", **options: Any
+    ) -> CheckResult:
         self.stop, self.remaining, self.is_memory_full, self.reports = stop, poll, False, []
         defaults = Options(limits=LIMITS, witness="audited", cache=False, on_progress=self.reports.append)
         return check(ledger, Scope(), replace(defaults, **options), engine=engine)
@@ -119,7 +126,9 @@ def list_notes(result: CheckResult) -> list[NoteKind]:
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{"symmetry": True}, {}, {"store": "exact"}], ids=str)
 @pytest.mark.parametrize("stop", STOPS)
-def test_stops_in_every_phase_and_resumes(injector: Injector, tmp_path: Path, stop: str, options: Any) -> None:
+def test_stops_in_every_phase_and_resumes(
+    injector: Injector, tmp_path: Path, stop: str, options: Any
+) -> None:
     whole, path, notes = injector.run(**options), tmp_path / "search", set()
     assert whole.verdict == "holds"
     for result in injector.stop_at_every_poll(stop, whole, checkpoint=path, **options):
@@ -138,7 +147,9 @@ def test_stops_in_every_phase_and_resumes(injector: Injector, tmp_path: Path, st
 @pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("stop", STOPS)
-def test_stops_while_loading_a_checkpoint(injector: Injector, tmp_path: Path, stop: str, symmetry: bool) -> None:  # noqa: FBT001
+def test_stops_while_loading_a_checkpoint(
+    injector: Injector, tmp_path: Path, stop: str, symmetry: bool
+) -> None:  # noqa: FBT001
     whole, path = injector.run(symmetry=symmetry), tmp_path / "search"
     injector.run(symmetry=symmetry, checkpoint=path, limits=Limits(depth=whole.depth - 1))
     saved = path.read_bytes()
@@ -155,14 +166,16 @@ def test_stops_while_loading_a_checkpoint(injector: Injector, tmp_path: Path, st
 @pytest.fixture
 def cached_ledger(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Treat the model as a shipped one, whose tables and searches are cached; return the cache directory."""
-    monkeypatch.setattr(f"{ENGINE}.persistence.tables.hash_shipped_code", lambda *_: "ledger")
+    monkeypatch.setattr(f"{ENGINE}.session.make_table_key", lambda _: "ledger")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     return tmp_path
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("stop", STOPS)
-def test_tables_that_are_cached_at_any_stop_can_be_loaded(injector: Injector, cached_ledger: Path, stop: str) -> None:
+def test_tables_that_are_cached_at_any_stop_can_be_loaded(
+    injector: Injector, cached_ledger: Path, stop: str
+) -> None:
     whole, evaluations = injector.run(symmetry=True), set()
     for _ in injector.stop_at_every_poll(stop, whole, symmetry=True, cache=True):
         warm = injector.run(symmetry=True, cache=True)
@@ -173,11 +186,14 @@ def test_tables_that_are_cached_at_any_stop_can_be_loaded(injector: Injector, ca
     assert min(evaluations) == 0 < max(evaluations)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cached_ledger")
 @pytest.mark.parametrize("stop", STOPS)
 def test_stops_while_loading_cached_tables(injector: Injector, stop: str) -> None:
     whole = injector.run(symmetry=True, cache=True)
-    assert {result.evaluations for result in injector.stop_at_every_poll(stop, whole, symmetry=True, cache=True)} == {0}
+    assert {
+        result.evaluations for result in injector.stop_at_every_poll(stop, whole, symmetry=True, cache=True)
+    } == {0}
     assert "initialize_tables" in injector.interrupted_functions
 
 
@@ -189,7 +205,9 @@ def test_an_interrupt_while_loading_keeps_the_automatic_checkpoint(
     stopped = (injector.run("interrupt", poll, symmetry=True, cache=True) for poll in count(20, 5))
     assert next(result for result in stopped if NoteKind.RESUMABLE in list_notes(result)).distinct_states
     files = {path: path.read_bytes() for path in cached_ledger.rglob("*") if path.is_file()}
-    assert list_notes(injector.run("interrupt", 0, symmetry=True, cache=True)) == [NoteKind.CHECKPOINT_NOT_LOADED]
+    assert list_notes(injector.run("interrupt", 0, symmetry=True, cache=True)) == [
+        NoteKind.CHECKPOINT_NOT_LOADED
+    ]
     assert {path: path.read_bytes() for path in files} == files
     assert facts(injector.run(symmetry=True, cache=True)) == facts(whole)
     assert any("resuming" in remark for progress in injector.reports for remark in progress.remarks)
@@ -200,11 +218,16 @@ def test_an_interrupt_while_loading_keeps_the_automatic_checkpoint(
 def test_stops_around_the_fallback_to_the_interpreter(
     injector: Injector, monkeypatch: pytest.MonkeyPatch, stop: str
 ) -> None:
-    monkeypatch.setattr(f"{ENGINE}.fallback.FallbackMonitor.should_fall_back", lambda _, __, states: states > 12)
+    monkeypatch.setattr(
+        f"{ENGINE}.fallback.FallbackMonitor.should_fall_back", lambda _, __, states: states > 12
+    )
     whole = injector.run(engine=None, liveness=False)
     assert whole.engine == "interpreted"
     assert any("interpreted engine takes over" in remark for p in injector.reports for remark in p.remarks)
-    results = list(injector.stop_at_every_poll(stop, whole, engine=None, liveness=False))
-    assert stop == "preemption" or any(
-        list_notes(result) == [NoteKind.RESTARTED, NoteKind.FELL_BACK] for result in results
+    results = takewhile(
+        lambda result: result.distinct_states < 30,
+        injector.stop_at_every_poll(stop, whole, engine=None, liveness=False),
     )
+    notes = [list_notes(result) for result in results]
+    assert "_visit" in injector.interrupted_functions
+    assert stop == "preemption" or [NoteKind.RESTARTED, NoteKind.FELL_BACK] in notes
