@@ -125,7 +125,7 @@ class FallbackMonitor:
     def try_interpreter(self) -> SearchStats | None:
         """Run an interpreter trial; return its statistics, or ``None`` if the native search should continue."""
         problem = self._problem
-        problem.poll_now()  # shows the notes
+        problem.announce_restart("the interpreted engine may be faster")  # also shows the notes
         share = TRIAL_SHARE / 2 if problem.selection.liveness_instances else TRIAL_SHARE
         miss_rate = sum(self._last_miss_rates.get(name, 0.0) for name in self.notes)
         start_time = self._clock()
