@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from zabcheck.checker import Model, option, require
 
 POSITIONS = 5
+STAMPS = 10
 
 
 @dataclass(frozen=True)
@@ -22,10 +23,11 @@ class Scope:
 
 @dataclass
 class State:
-    """The counter and the position of each dial. Dial 0 never turns; it keeps the dict's keys fixed."""
+    """The counter, its copies and the position of each dial. Dial 0 never turns; it keeps the keys fixed."""
 
     scope: Scope
     dials: dict[int, int]
+    stamps: dict[int, int]
     ticks: int = 0
     is_over: bool = False
 
@@ -36,14 +38,16 @@ model = Model("ticks", "a counter, then dials", Scope)
 @model.initial
 def initial(scope: Scope) -> State:
     """Start everything at 0."""
-    return State(scope, dict.fromkeys(range(scope.dials + 1), 0))
+    return State(scope, dict.fromkeys(range(scope.dials + 1), 0), dict.fromkeys(range(STAMPS), 0))
 
 
 @model.transition()
 def tick(s: State) -> None:
-    """Advance the counter."""
+    """Advance the counter and copy it. Each copy is a new value, which the native engine must hash."""
     require(not s.is_over)
     s.ticks += 1
+    for stamp in range(STAMPS):
+        s.stamps[stamp] = s.ticks
     s.is_over = s.ticks == s.scope.ticks
 
 

@@ -134,6 +134,7 @@ class FallbackMonitor:
             stats = trial.run()
         except _TrialLostError:
             self._next_trial_states = RETRY_GROWTH * max(self._last_state_count, len(trial.visited))
+            problem.restart_reason = "the native engine is faster after all"
             self._last_sample_time += self._clock() - start_time
             return None
         if stats.stop_reason and len(trial.visited) < self._last_state_count:
