@@ -133,6 +133,8 @@ class TrackingAccessor:
         self._interner = interner
         self._schema = interner.schema
         self._values = interner.values
+        # A shortcut for projections without arguments: (field, function, value id) -> (slot, id of the result).
+        self._plain_projections: dict[tuple[int, Callable[..., Any], int], tuple[int, int]] = {}
         self.ids: StateIds = ()
         # The reads in order, flattened: slot, value id, slot, value id, ...
         self.path: list[int] = []
@@ -163,7 +165,14 @@ class TrackingAccessor:
         """Return a projection of a field's value before the step, and log a read of the result only."""
         if index in self.fully_read:
             return self._schema.call_operation(function, self.read_original(index), args)
-        slot, result_id = self._interner.project(index, function, args, self.ids[index])
+        if args:
+            slot, result_id = self._interner.project(index, function, args, self.ids[index])
+        elif (known := self._plain_projections.get(key := (index, function, self.ids[index]))) is not None:
+            slot, result_id = known
+        else:
+            slot, result_id = self._plain_projections[key] = self._interner.project(
+                index, function, args, key[2]
+            )
         if slot not in self._projected_slots:
             self._projected_slots.add(slot)
             self.path += (slot, result_id)

@@ -8,9 +8,8 @@ commutes with every permutation.
 from __future__ import annotations
 
 from collections import Counter
-from itertools import chain, pairwise, permutations, product
+from itertools import chain, compress, pairwise, permutations, product
 from math import factorial, gcd, prod
-from operator import getitem, itemgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl.values import Exact, Id, permute, render
@@ -149,11 +148,10 @@ class InternedPermutation:
         self.mapping = mapping
         self.field_map = interner.schema.permute_fields(mapping)
         fields = range(len(self.field_map))
-        sources = sorted(fields, key=self.field_map.__getitem__)
         # By field and value id: the id of the value's image, in the image of the field.
         self._value_maps: list[dict[int, int]] = [{} for _ in fields]
-        self._source_maps = [self._value_maps[index] for index in sources]
-        self._pick_sources = itemgetter(*sources, 0)  # the surplus item ensures a tuple
+        # The image of the state whose value ids are all 0, which are the values of the first initial state.
+        self._base_image: list[int] = []
         # For each instance, the index of its image.
         self.instance_map = _permute_instances(selection.instances, mapping)
 
@@ -167,13 +165,17 @@ class InternedPermutation:
 
     def permute_state(self, ids: StateIds) -> StateIds:
         """Return the image of a state."""
-        try:
-            return tuple(map(getitem, self._source_maps, self._pick_sources(ids)))
-        except KeyError:
-            for index, value_id in enumerate(ids):
-                if value_id not in self._value_maps[index]:
-                    self.permute_value(index, value_id)
-        return self.permute_state(ids)
+        fields, field_map, value_maps = range(len(ids)), self.field_map, self._value_maps
+        if not self._base_image:
+            sources = sorted(fields, key=field_map.__getitem__)
+            self._base_image = [self.permute_value(index, 0) for index in sources]
+        image = self._base_image.copy()
+        for index in compress(fields, ids):  # most fields still have their initial value
+            try:
+                image[field_map[index]] = value_maps[index][ids[index]]
+            except KeyError:
+                image[field_map[index]] = self.permute_value(index, ids[index])
+        return tuple(image)
 
 
 def _permute_instances(instances: Sequence[Instance], mapping: dict[Id, Id]) -> list[int]:

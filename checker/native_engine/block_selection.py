@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 # A search selects blocks when it passes this many states, if its levels still grow by this factor.
 SELECT_AFTER_STATES, MIN_LEVEL_GROWTH = 300_000, 1.1
+# Regrouping replays the tables, so each path for a symmetric image postpones it by this many states.
+STATES_PER_IMAGE_PATH = 40
 # In states.
 SAMPLE_SIZE = 4000
 # Merging may multiply the total row count of the sample by this factor. The full state space grows far more.

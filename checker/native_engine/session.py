@@ -148,8 +148,11 @@ class NativeSession:
                 statistics["rows"], states
             )
             return replace(layout, blocks=unmerged) if should_undo else None
+        threshold = (
+            block_selection.SELECT_AFTER_STATES + block_selection.STATES_PER_IMAGE_PATH * self._image_paths
+        )
         if not (
-            states - level_sizes[-1] < block_selection.SELECT_AFTER_STATES <= states
+            states - level_sizes[-1] < threshold <= states
             and level_sizes[-1] > block_selection.MIN_LEVEL_GROWTH * level_sizes[-2]
         ):
             return None
@@ -206,9 +209,11 @@ class NativeSession:
     @property
     def _retained_evaluations(self) -> int:
         """The size of the Python tables, in evaluations."""
-        symmetry = self.builder.symmetry
-        images = symmetry.image_path_count // IMAGE_PATHS_PER_EVALUATION if symmetry else 0
-        return self.evaluations + images
+        return self.evaluations + self._image_paths // IMAGE_PATHS_PER_EVALUATION
+
+    @property
+    def _image_paths(self) -> int:
+        return self.builder.symmetry.image_path_count if self.builder.symmetry else 0
 
     @property
     def evaluations(self) -> int:

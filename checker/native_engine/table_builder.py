@@ -142,7 +142,9 @@ class TableBuilder(ValueInterner):
         a set needs more parts, unless the set has had few values in the ``states`` states found so far.
         """
         values = max((len(self.values[slots[-1]]) for slots in self.partitions.slots.values()), default=0)
-        splitting_pays = (values + EXPECTED_SET_VALUES) * STATES_PER_VALUE > states
+        # With symmetry a few orbits of members overfill a part, which does not predict many more values.
+        expected = 0 if self.symmetry else EXPECTED_SET_VALUES
+        splitting_pays = (values + expected) * STATES_PER_VALUE > states
         parts = self.partitions.required_parts if splitting_pays else {}
         if not parts and self._observed_reads == self._watched:
             return None

@@ -27,37 +27,42 @@ typedef int16_t PrefixVector __attribute__((vector_size(16), may_alias));
 #define PREFIX_LANES 8
 #define GROUP_VECTORS (PREFIX_GROUP / PREFIX_LANES)
 
-/* Computes the top 16 bits of a state's hash under every permutation, and returns the least. The sign bits are flipped,
- * because SSE2 compares only signed numbers. */
-static inline int16_t sum_prefixes(const Core *core, const u32 *rows, PrefixVector *prefixes) {
-    size_t count = prefix_count(core);
-    PrefixVector least = (PrefixVector){0} + INT16_MAX;
-    for (size_t first = 0; first < count; first += PREFIX_GROUP) {
-        PrefixVector sums[GROUP_VECTORS];
-        for (size_t v = 0; v < GROUP_VECTORS; v++) sums[v] = (PrefixVector){0} + INT16_MIN;
-        for (size_t b = 0; b < core->block_count; b++) {
-            const PrefixVector *group = (const void *)(core->blocks[b].hash_prefixes + rows[b] * count + first);
-            for (size_t v = 0; v < GROUP_VECTORS; v++) sums[v] ^= group[v];
-        }
-        for (size_t v = 0; v < GROUP_VECTORS; v++) {
-            PrefixVector is_less = sums[v] < least;
-            least = (sums[v] & is_less) | (least & ~is_less);
-            prefixes[first / PREFIX_LANES + v] = sums[v];
-        }
+static inline const PrefixVector *prefixes_of(const Core *core, size_t block, u32 row) {
+    return (const void *)(core->blocks[block].hash_prefixes + row * prefix_count(core));
+}
+
+/* XORs the prefixes of `count` rows into `sums`, which hold the top 16 bits of a hash under every permutation. */
+static inline void add_prefixes(const Core *core, const PrefixVector *const *rows, size_t count, PrefixVector *sums) {
+    for (size_t first = 0, end = prefix_count(core) / PREFIX_LANES; first < end; first += GROUP_VECTORS) {
+        PrefixVector group[GROUP_VECTORS];
+        memcpy(group, sums + first, sizeof group);
+        for (size_t i = 0; i < count; i++)
+            for (size_t v = 0; v < GROUP_VECTORS; v++) group[v] ^= rows[i][first + v];
+        memcpy(sums + first, group, sizeof group);
     }
-    int16_t result = least[0];
-    for (size_t lane = 1; lane < PREFIX_LANES; lane++) result = least[lane] < result ? least[lane] : result;
-    return result;
+}
+
+/* Computes the prefixes of a state. Their sign bits are flipped, because SSE2 compares only signed numbers. */
+static inline void sum_prefixes(const Core *core, const u32 *rows, PrefixVector *sums) {
+    const PrefixVector *terms[core->block_count];
+    for (size_t b = 0; b < core->block_count; b++) terms[b] = prefixes_of(core, b, rows[b]);
+    for (size_t v = 0; v < prefix_count(core) / PREFIX_LANES; v++) sums[v] = (PrefixVector){0} + INT16_MIN;
+    add_prefixes(core, terms, core->block_count, sums);
 }
 
 /* Lists the permutations under which a state's hash has the least prefix, and returns their number. The least hash is
- * among them. There is usually one, unless the state has symmetries of its own. */
-static inline u32 find_least_prefixes(const Core *core, const u32 *rows, u32 *permutations) {
-    PrefixVector prefixes[prefix_count(core) / PREFIX_LANES];
-    int16_t least = sum_prefixes(core, rows, prefixes);
+ * among them. There is usually one, unless the state has symmetries of its own. `permutations` needs one spare item. */
+static inline u32 find_least_prefixes(const Core *core, const PrefixVector *sums, u32 *permutations) {
+    PrefixVector lanes = sums[0];
+    for (size_t v = 1; v < prefix_count(core) / PREFIX_LANES; v++) {
+        PrefixVector is_less = sums[v] < lanes;
+        lanes = (sums[v] & is_less) | (lanes & ~is_less);
+    }
+    int16_t least = lanes[0];
+    for (size_t lane = 1; lane < PREFIX_LANES; lane++) least = lanes[lane] < least ? lanes[lane] : least;
     u32 count = 0;
     for (u32 first = 0; first < core->permutation_count; first += PREFIX_LANES) {
-        PrefixVector is_least = prefixes[first / PREFIX_LANES] == least;
+        PrefixVector is_least = sums[first / PREFIX_LANES] == least;
         if (!vec_any((Vec128)is_least)) continue;
         for (u32 p = first; p < first + PREFIX_LANES && p < core->permutation_count; p++) {
             permutations[count] = p;
@@ -78,7 +83,9 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size) {
     Hash hashes[count];
     if (prefix_count(core)) {
         u32 permutations[count + 1];
-        count = find_least_prefixes(core, rows, permutations);
+        PrefixVector sums[prefix_count(core) / PREFIX_LANES];
+        sum_prefixes(core, rows, sums);
+        count = find_least_prefixes(core, sums, permutations);
         for (u32 i = 0; i < count; i++) sum_hashes(core, rows, permutations[i], 1, hashes + i);
     } else if (count == 6) {
         sum_hashes(core, rows, 0, 6, hashes);
@@ -94,19 +101,36 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size) {
     return hashes[least];
 }
 
+/* Lists the prefixes that turn one state's sums into another's, and prefetches the new ones. Returns their number. */
+static inline size_t list_changes(const Core *core, const u32 *from, const u32 *to, const PrefixVector **terms) {
+    u32 blocks[core->block_count + 1];
+    size_t count = 0;
+    for (u32 b = 0; b < core->block_count; b++) blocks[count] = b, count += from[b] != to[b];
+    for (size_t i = 0; i < count; i++) {
+        terms[2 * i] = prefixes_of(core, blocks[i], from[blocks[i]]);
+        terms[2 * i + 1] = prefixes_of(core, blocks[i], to[blocks[i]]);
+        for (size_t v = 0; v < prefix_count(core) / PREFIX_LANES; v += GROUP_VECTORS)
+            __builtin_prefetch(terms[2 * i + 1] + v);
+    }
+    return 2 * count;
+}
+
 /* Computes the fingerprints of a batch under a large group, whose hashes do not fit in the CPU cache. The first pass
- * finds each state's least permutation and prefetches the hashes that the second pass adds up. */
+ * finds each state's least permutation and prefetches the hashes that the second pass adds up. Adjacent states share
+ * most rows, so the prefixes are updated rather than recomputed. */
 static void hash_symmetric_batch(const Core *core, const StateBatch *batch, Hash *hashes, u32 *stabilizer_sizes) {
-    size_t count = prefix_count(core), order = core->permutation_count;
+    size_t order = core->permutation_count;
     u32 least[BATCH_SIZE], permutations[order + 1];
+    PrefixVector sums[prefix_count(core) / PREFIX_LANES];
+    const PrefixVector *terms[2 * core->block_count];
+    if (batch->count) sum_prefixes(core, batch->rows[0], sums);
     for (size_t i = 0; i < batch->count; i++) {
-        const u32 *rows = batch->rows[i], *next = batch->rows[i + 1 < batch->count ? i + 1 : i];
+        const u32 *rows = batch->rows[i];
+        size_t changes = i + 1 < batch->count ? list_changes(core, rows, batch->rows[i + 1], terms) : 0;
+        least[i] = find_least_prefixes(core, sums, permutations) == 1 ? permutations[0] : NO_ID;
         for (size_t b = 0; b < core->block_count; b++)
-            for (size_t first = 0; next[b] != rows[b] && first < count; first += PREFIX_GROUP)
-                __builtin_prefetch(core->blocks[b].hash_prefixes + next[b] * count + first);
-        least[i] = find_least_prefixes(core, rows, permutations) == 1 ? permutations[0] : NO_ID;
-        for (size_t b = 0; b < core->block_count; b++)
-            __builtin_prefetch(core->blocks[b].hashes + rows[b] * order + permutations[0]);
+            __builtin_prefetch(core->blocks[b].hashes + rows[b] * order + permutations[0], 0, 2);
+        add_prefixes(core, terms, changes, sums);
     }
     for (size_t i = 0; i < batch->count; i++) {
         stabilizer_sizes[i] = 1;

@@ -88,6 +88,7 @@ def force_layout_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the set outgrow its parts at its second entry, and merge all records after 25 states."""
     monkeypatch.setattr(SetOf, "room", 2)
     monkeypatch.setattr(block_selection, "SELECT_AFTER_STATES", 25)
+    monkeypatch.setattr(block_selection, "STATES_PER_IMAGE_PATH", 0)
     monkeypatch.setattr(block_selection, "MIN_LEVEL_GROWTH", 0)
     monkeypatch.setattr(
         block_selection,
