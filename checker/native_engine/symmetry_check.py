@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import _core
 from zabcheck.checker.dsl.values import is_same_value, permute
+from zabcheck.checker.errors import CheckerError, UsageError
 from zabcheck.checker.evaluation.symmetry import (
     InternedPermutation,
     LazyMap,
@@ -32,7 +33,7 @@ from zabcheck.checker.evaluation.symmetry import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.checker.dsl.values import Id
     from zabcheck.checker.evaluation.read_tracking import StateIds
@@ -41,6 +42,9 @@ if TYPE_CHECKING:
 # A slot and a value id.
 Read = tuple[int, int]
 Region = frozenset[Read]
+# The reads of a region, each after those that preceded it in the evaluation that made it. A projection may be
+# undefined in states that disagree with the earlier reads.
+ReadOrder = tuple[Read, ...]
 # The writes of each enabled branch. A true predicate has one branch without writes.
 Effects = frozenset[frozenset["Write"]]
 
@@ -51,6 +55,7 @@ FULL_GROUP_BUDGET = 30_000_000
 
 class _Evaluation(NamedTuple):
     outcomes: list[tuple[Path, int]]
+    order: ReadOrder
     reads: Region
     effects: Effects
 
@@ -60,8 +65,14 @@ class _Member(NamedTuple):
 
     tree: int
     region: Region
+    order: ReadOrder
     ids: StateIds
     evaluation: _Evaluation
+
+    def refine(self, reads: Iterable[Read]) -> _Member:
+        """Return this member with further reads of its state."""
+        order = tuple(dict.fromkeys(chain(self.order, reads)))
+        return self._replace(region=frozenset(order), order=order)
 
 
 class _Generator(InternedPermutation):
@@ -74,31 +85,35 @@ class _Generator(InternedPermutation):
         self._writes = LazyMap(self._permute_write)
         self.effects = LazyMap(self._permute_effects)
 
-    def permute_region(self, region: Region, ids: StateIds) -> Region:
-        """Return the image of a region that contains the state ``ids``."""
+    def permute_reads(self, order: ReadOrder, ids: StateIds) -> ReadOrder:
+        """Return the images of reads of the state ``ids``."""
         try:
-            return frozenset(map(self._reads.__getitem__, region))
+            return tuple(map(self._reads.__getitem__, order))
         except KeyError:
-            unknown = sorted(region.difference(self._reads))
+            unknown = [read for read in order if read not in self._reads]
         for slot, value_id in unknown:
             self._reads[slot, value_id] = (
                 (self.field_map[slot], self.permute_value(slot, value_id))
                 if slot < len(ids)
                 else self.check_projection(slot, ids[self._builder.projections[slot][0]])
             )
-        return self.permute_region(region, ids)
+        return self.permute_reads(order, ids)
 
     def check_projection(self, slot: int, value_id: int) -> Read:
         """Return the image of a projection's read of a value; raise `UsageError` if it is not symmetric."""
         builder = self._builder
         index, function, args = builder.projections[slot]
         _, result_id = builder.project(index, function, args, value_id)
-        image_slot, image_id = builder.project(
-            self.field_map[index], function, permute(args, self.mapping), self.permute_value(index, value_id)
+        image_slot, image_id = _project(
+            builder,
+            self.field_map[index],
+            function,
+            permute(args, self.mapping),
+            self.permute_value(index, value_id),
         )
         expected = permute(builder.values[slot][result_id], self.mapping)
         if not is_same_value(expected, builder.values[image_slot][image_id]):
-            raise make_asymmetry_error(f"the view function '{function.__qualname__}'")
+            raise _make_view_error(function)
         return image_slot, image_id
 
     def check_effect(self, table: int, value_id: int) -> None:
@@ -148,18 +163,20 @@ class SymmetryChecker:
             self._generators = [
                 _Generator(self._builder, m) for m in select_test_permutations(self._mappings)
             ]
-        # A known path misses if it meets a value that a projection or an effect has not been applied to.
-        if not all(self._follow_path(tree, path, ids)[1] for path, _ in outcomes):
-            root = self._summarize(outcomes)
-            self._evaluations = {tree: [root]}
-            orbit = self._close_orbit(_Member(tree, root.reads, ids, root))
-            for member in orbit:
-                self._add_member(member)
-                self.image_path_count += len(member.evaluation.outcomes)
-            region = next(m.region for m in orbit if m.tree == tree and self._contains(m.region, ids))
-            self._add_member(_Member(tree, region, ids, root))
-        else:
-            self._add_member(_Member(tree, frozenset(), ids, self._summarize(outcomes)))
+        evaluation = self._summarize(outcomes)
+        root = _Member(tree, evaluation.reads, evaluation.order, ids, evaluation)
+        # A checked path also misses if it meets a value that a projection or an effect has not been applied to.
+        if all(self._follow_path(tree, path, ids)[1] for path, _ in outcomes):
+            self._add_member(root)
+            return
+        self._evaluations = {tree: [evaluation]}
+        orbit = self._close_orbit(root)
+        for member in orbit:
+            self._add_member(member)
+            self.image_path_count += len(member.evaluation.outcomes)
+        if orbit[0] is not root:  # the state's region may be represented by a state that takes another path
+            member = next(m for m in orbit if m.tree == tree and self._contains(m.order, ids))
+            self._add_member(member._replace(ids=ids))
 
     def check_new_entries(self) -> None:
         """Check the new entries of projections and effects. This adds their images, which are checked in turn."""
@@ -256,7 +273,7 @@ class SymmetryChecker:
             index, name, args = builder.view_keys[slot]
             builder.projections[slot] = index, _import_function(name), args
         index, function, args = builder.projections[slot]
-        return builder.project(index, function, args, ids[index])[1]
+        return _project(builder, index, function, args, ids[index])[1]
 
     def _follow_path(self, tree: int, path: Path, ids: StateIds) -> tuple[Path, bool]:
         """Extend a path by the reads that the tree makes after it; also return whether they lead to an outcome."""
@@ -282,6 +299,22 @@ class SymmetryChecker:
             if _import_function(self._builder.view_keys[slot][1]) is not function:
                 return index, ids[index]
         return slot, value_id
+
+
+def _project(
+    builder: TableBuilder, index: int, function: Callable[..., Any], args: tuple[Any, ...], value_id: int
+) -> Read:
+    """Evaluate a projection that a symmetric model evaluates, without an error, in an image of a reachable state."""
+    try:
+        return builder.project(index, function, args, value_id)
+    except (CheckerError, MemoryError):
+        raise
+    except Exception as error:
+        raise _make_view_error(function, f"it raised {type(error).__name__}") from error
+
+
+def _make_view_error(function: Callable[..., Any], detail: str = "") -> UsageError:
+    return make_asymmetry_error(f"the view function '{function.__qualname__}'", detail)
 
 
 def _list_reads(path: Path) -> Iterable[Read]:

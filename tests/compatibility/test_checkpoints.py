@@ -31,6 +31,12 @@ def unpack(name, folder):
     [
         ("a4ecc25-zab", "zab", TWO_SERVERS, {}),
         ("a4ecc25-zab-symmetry", "zab", TWO_SERVERS, {"symmetry": True, "liveness": False}),
+        (
+            "0.2.0-zab-symmetry",
+            "zab",
+            {"servers": 4, "timeouts": 0, "epochs": 1},
+            {"symmetry": True, "liveness": False},
+        ),
         ("a4ecc25-user-model", TWO_PHASE_COMMIT, {}, {"store": "exact"}),
         ("0.2.0-zab", "zab", TWO_SERVERS, {}),
     ],
