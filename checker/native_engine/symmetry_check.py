@@ -198,19 +198,20 @@ class SymmetryChecker:
         orbit, members = [root], {(root.tree, root.region): root}
         for member in orbit:
             for generator in self._generators:
-                key = generator.instance_map[member.tree], generator.permute_region(member.region, member.ids)
+                order = generator.permute_reads(member.order, member.ids)
+                key = generator.instance_map[member.tree], frozenset(order)
                 image = members.get(key)
                 if image is None:
                     ids = generator.permute_state(member.ids)
-                    image = members[key] = _Member(*key, ids, self._evaluate(*key, ids))
+                    image = members[key] = _Member(*key, order, ids, self._evaluate(*key, ids))
                     if not image.evaluation.reads <= image.region:
-                        return image._replace(region=image.region | image.evaluation.reads)
+                        return image.refine(image.evaluation.order)
                     orbit.append(image)
                 expected = generator.effects[member.evaluation.effects]
                 if expected != image.evaluation.effects:
-                    ids = generator.permute_state(member.ids)
-                    if reads := self._reconcile(expected, image._replace(ids=ids)):
-                        return image._replace(region=image.region | reads, ids=ids)
+                    image = image._replace(ids=generator.permute_state(member.ids))
+                    if reads := self._reconcile(expected, image):
+                        return image.refine(sorted(reads))
         return orbit
 
     def _evaluate(self, tree: int, region: Region, ids: StateIds) -> _Evaluation:
@@ -224,11 +225,9 @@ class SymmetryChecker:
         return earlier[-1]
 
     def _summarize(self, outcomes: list[tuple[Path, int]]) -> _Evaluation:
-        return _Evaluation(
-            outcomes,
-            frozenset(chain.from_iterable([_list_reads(path) for path, _ in outcomes])),
-            self._effects[tuple([outcome for _, outcome in outcomes])],
-        )
+        order = tuple(chain.from_iterable([_list_reads(path) for path, _ in outcomes]))
+        effects = self._effects[tuple([outcome for _, outcome in outcomes])]
+        return _Evaluation(outcomes, order, frozenset(order), effects)
 
     def _collect_effects(self, outcomes: tuple[int, ...]) -> Effects:
         return frozenset(map(frozenset, self._builder.list_writes(outcomes)))
@@ -261,8 +260,8 @@ class SymmetryChecker:
 
         return frozenset(frozenset(resolve(writes)) for writes in effects)
 
-    def _contains(self, region: Region, ids: StateIds) -> bool:
-        return all(self._read(slot, ids) == value_id for slot, value_id in sorted(region))
+    def _contains(self, order: ReadOrder, ids: StateIds) -> bool:
+        return all(self._read(slot, ids) == value_id for slot, value_id in order)
 
     def _read(self, slot: int, ids: StateIds) -> int:
         """Return the id of a slot's value in a state."""
@@ -288,7 +287,8 @@ class SymmetryChecker:
             if not is_complete and (
                 len(member.evaluation.outcomes) > 1 or member.region != member.evaluation.reads
             ):
-                for slot, value_id in sorted(member.region.difference(_list_reads(path))):
+                known = set(_list_reads(path))
+                for slot, value_id in dict.fromkeys(read for read in member.order if read not in known):
                     path += self._make_replayable(slot, value_id, member.ids)
             self._builder.add_path(member.tree, path, outcome)
 
