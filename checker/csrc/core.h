@@ -433,7 +433,8 @@ static inline u32 max_key_words(const Core *core) { return core->block_count / 2
 #define PREFIX_GROUP 32 /* hash prefixes that are processed together: one CPU cache line */
 /* Returns the number of hash prefixes per row, including padding. They do not pay off for a small symmetry group. */
 static inline size_t prefix_count(const Core *core) {
-    return core->permutation_count <= 6 ? 0 : (core->permutation_count + PREFIX_GROUP - 1) / PREFIX_GROUP * PREFIX_GROUP;
+    size_t order = core->permutation_count;
+    return order <= 6 ? 0 : (order + PREFIX_GROUP - 1) / PREFIX_GROUP * PREFIX_GROUP;
 }
 void keys_choose_layout(Core *core);
 void keys_widen_if_needed(Core *core);

@@ -50,7 +50,9 @@ class _Migration:
 
     def translate(self, record: tuple[Any, ...]) -> tuple[Any, ...] | None:
         """Return the record for the new layout, or ``None`` to drop it."""
-        tag, subject, *rest = record if len(record) > 1 else (*record, None)
+        if record[0] == "leaf":
+            return self._translate_leaf(record[1:])
+        tag, subject, *rest = record
         match tag:
             case "value" | "result":
                 return (tag, self._slots[subject], *rest) if subject in self._slots else None
@@ -58,8 +60,6 @@ class _Migration:
                 return self._translate_table(tag, subject, rest)
             case "entry":
                 return (tag, self._tables[subject], *rest) if subject in self._tables else None
-            case "leaf":
-                return self._translate_leaf(record[1:])
             case "outcome":
                 return self._translate_outcome(subject, *rest)
             case "bound":

@@ -704,7 +704,7 @@ static PyMethodDef methods[] = {
     {"visited_memory", (PyCFunction)Core_visited_memory, METH_NOARGS, "visited_memory() -> memoryview"},
     {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, read, memory_limit)"},
     {"sample_rows", (PyCFunction)Core_sample_rows, METH_VARARGS, "sample_rows(limit) -> rows of states, as bytes"},
-    {"copy_search", (PyCFunction)Core_copy_search, METH_VARARGS, "copy_search(source, memory_limit) -> whether it fits"},
+    {"copy_search", (PyCFunction)Core_copy_search, METH_VARARGS, "copy_search(source, memory_limit) -> bool"},
     {"take_fingerprints", (PyCFunction)Core_take_fingerprints, METH_O, "take_fingerprints(source)"},
     {"take_new_rows", (PyCFunction)Core_take_new_rows, METH_NOARGS, "take_new_rows() -> bytes by block"},
     {"receive_rows", (PyCFunction)Core_receive_rows, METH_VARARGS, "receive_rows(sender, block, bytes)"},
