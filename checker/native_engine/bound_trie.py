@@ -39,7 +39,7 @@ def _append_nodes(words: list[int], trie: Trie) -> None:
     if None in trie:
         words += (0, 0, 0)
         return
-    for read, children in trie.items():
+    for read, children in sorted(trie.items()):  # siblings on one slot are adjacent
         start = len(words)
         words += (*(read or ()), 0)
         _append_nodes(words, children)

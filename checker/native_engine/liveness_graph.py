@@ -46,20 +46,16 @@ class NativeGraph:
         predicates = search.problem.selection.predicates
         labelled = [number for number, (prop, _) in enumerate(predicates) if prop.kind in LIVENESS_KINDS]
         self._label_of = {predicate: label for label, predicate in enumerate(labelled)}
-        self._at_bound, self._reaches_bound = len(labelled), len(labelled) + 1
         with self._limit_memory():
             while not self._build():
                 del self._graph  # release its memory before the next attempt
             self._graph.set_labels(labelled, encode_trie(self._session.builder.bound_paths))
         self._run_phase(self._graph.label, "evaluating the liveness predicates")
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
-        # The labels that recoveries need as closures and that are not yet extended, in the order of their use.
-        self._pending_closures = [self._reaches_bound] * self.mark_bounds() + [
-            self._label_of[goal]
-            for liveness in search.problem.selection.liveness_instances
-            for goal in (liveness.goal, liveness.strict_goal)
-            if goal is not None and liveness.prop.kind is PropertyKind.RECOVERY
-        ]
+        # By goal of a recovery: whether its label, now a closure, includes the states that reach a bound.
+        self._closures: dict[int, bool] = {}
+        self._dead_ends: dict[int, bool] = {}
+        self._last_query: tuple[LivenessInstance, bool] | None = None
 
     def _build(self) -> bool:
         """Build the states and edges. Return false if new rows outgrew the packing, which the next attempt widens."""
@@ -105,31 +101,51 @@ class NativeGraph:
             raise self._too_large_stop
         return reason
 
+    def _get_labels(self, liveness: LivenessInstance) -> tuple[int, int | None]:
+        """Return the labels of the goal and the trigger."""
+        return self._label_of[liveness.goal], None if liveness.when is None else self._label_of[liveness.when]
+
+    def _has_dead_end(self, liveness: LivenessInstance) -> bool:
+        """Return whether a triggered state that is no goal has no edge, which is a violation without any search."""
+        if liveness.goal not in self._dead_ends:  # a closure overwrites the goal's label
+            self._dead_ends[liveness.goal] = self._graph.has_dead_end(*self._get_labels(liveness))
+        return self._dead_ends[liveness.goal]
+
     def has_violation(self, liveness: LivenessInstance) -> bool:
         """Return whether any state violates a liveness property, without an exemption at the bounds."""
-        return self._decide(liveness, exempt_bounds=False, stops_early=True) is not None
+        return self._has_dead_end(liveness) or self.find_violation(liveness) is not None
 
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state of the lowest level that violates a liveness property, or ``None`` if the property holds.
 
-        With ``exempt_bounds``, the states in which a bound disables a step count as goals.
+        With ``exempt_bounds``, the states in which a bound disables a step count as goals. After such a call, a
+        recovery can no longer be decided without the exemption.
         """
-        return self._decide(liveness, exempt_bounds=exempt_bounds, stops_early=False)
-
-    def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool, stops_early: bool) -> int | None:
-        phase, goal = f"checking {liveness.prop.name}", self._label_of[liveness.goal]
         is_recovery = liveness.prop.kind is PropertyKind.RECOVERY
-        exempt = (self._reaches_bound if is_recovery else self._at_bound) if exempt_bounds else None
-        trigger = None if liveness.when is None else self._label_of[liveness.when]
-        with self._limit_memory():
-            while goal in self._pending_closures:
-                self._graph.set_closure(self._pending_closures[:CLOSURES_PER_PASS])
-                self._run_phase(self._graph.decide, phase)
-                del self._pending_closures[:CLOSURES_PER_PASS]
-            self._graph.set_query(is_recovery, goal, exempt, trigger, stops_early)
-        self._run_phase(self._graph.decide, phase)
+        if self._last_query != (liveness, exempt_bounds):
+            with self._limit_memory():
+                if is_recovery and self._closures.get(liveness.goal) is not exempt_bounds:
+                    self._compute_closures(liveness, exempt_bounds=exempt_bounds)
+                self._graph.set_query(is_recovery, *self._get_labels(liveness), exempt_bounds)
+            self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
+            self._last_query = liveness, exempt_bounds
         self.is_triggered = is_triggered(self._session, liveness)
         return self._graph.find_violation()
+
+    def _compute_closures(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> None:
+        """Extend a recovery's goal to the states that reach it, and in the same pass the goals of further recoveries.
+
+        A recovery that has a dead end will be asked for only with the exemption, if there are bounds.
+        """
+        closures = {liveness.goal: exempt_bounds}
+        for other in self._search.problem.selection.liveness_instances:
+            is_pending = other.prop.kind is PropertyKind.RECOVERY and other.goal not in self._closures
+            if is_pending and len(closures) < CLOSURES_PER_PASS:
+                closures.setdefault(other.goal, self._has_dead_end(other) and self.mark_bounds())
+        exempt_labels = sum(is_exempt << position for position, is_exempt in enumerate(closures.values()))
+        self._graph.set_closure([self._label_of[goal] for goal in closures], exempt_labels)
+        self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
+        self._closures |= closures
 
     def mark_bounds(self) -> bool:
         """Return whether a bound may disable a step in some state. Those states are already labelled."""

@@ -120,12 +120,15 @@ static PyObject *Graph_set_labels(GraphObject *self, PyObject *args) {
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
-static size_t count_labels(const Graph *graph) { return graph->labels ? graph->predicate_count + (size_t)2 : 0; }
-
-static PyObject *Graph_set_closure(GraphObject *self, PyObject *sequence) {
+static PyObject *Graph_set_closure(GraphObject *self, PyObject *args) {
+    Graph *graph = &self->graph;
+    PyObject *sequence;
+    unsigned exempt_labels;
     Py_ssize_t count;
-    u32 *labels = parse_indexes(sequence, &count, count_labels(&self->graph), "label");
-    if (labels && check_index(count - 1, MAX_TARGETS, "target") && !graph_set_closure(&self->graph, labels, (u32)count))
+    if (!PyArg_ParseTuple(args, "OI", &sequence, &exempt_labels)) return NULL;
+    u32 *labels = parse_indexes(sequence, &count, graph->predicate_count, "label");
+    if (labels && check_index(count - 1, MAX_TARGETS, "target") &&
+        !graph_set_closure(graph, labels, (u32)count, exempt_labels))
         PyErr_NoMemory();
     free(labels);
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
@@ -136,21 +139,28 @@ static bool parse_label(const Graph *graph, PyObject *number, Label *label) {
     *label = NULL;
     if (number == Py_None) return true;
     Py_ssize_t index = PyLong_AsSsize_t(number);
-    if (PyErr_Occurred() || !check_index(index, count_labels(graph), "label")) return false;
+    if (PyErr_Occurred() || !check_index(index, graph->predicate_count, "label")) return false;
     *label = graph->labels[index];
     return true;
 }
 
-static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
-    Graph *graph = &self->graph;
-    int is_recovery, stops_early;
-    PyObject *numbers[3];
-    Label labels[3];
-    if (!PyArg_ParseTuple(args, "pO!OOp", &is_recovery, &PyLong_Type, numbers, numbers + 1, numbers + 2, &stops_early))
+static PyObject *Graph_has_dead_end(GraphObject *self, PyObject *args) {
+    PyObject *goal_index, *trigger_index;
+    Label goal, trigger;
+    if (!PyArg_ParseTuple(args, "O!O", &PyLong_Type, &goal_index, &trigger_index) ||
+        !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger))
         return NULL;
-    for (u32 i = 0; i < 3; i++)
-        if (!parse_label(graph, numbers[i], &labels[i])) return NULL;
-    if (!graph_set_query(graph, is_recovery, labels[0], labels[1], labels[2], stops_early)) return PyErr_NoMemory();
+    return PyBool_FromLong(graph_has_dead_end(&self->graph, goal, trigger));
+}
+
+static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
+    PyObject *goal_index, *trigger_index;
+    Label goal, trigger;
+    int is_recovery, exempt_bounds;
+    if (!PyArg_ParseTuple(args, "pO!Op", &is_recovery, &PyLong_Type, &goal_index, &trigger_index, &exempt_bounds) ||
+        !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger))
+        return NULL;
+    if (!graph_set_query(&self->graph, is_recovery, goal, trigger, exempt_bounds)) return PyErr_NoMemory();
     Py_RETURN_NONE;
 }
 
@@ -208,8 +218,9 @@ static PyMethodDef methods[] = {
     {"set_labels", (PyCFunction)Graph_set_labels, METH_VARARGS, "set_labels(predicates, trie)"},
     {"label", (PyCFunction)Graph_label, METH_VARARGS, "label(seconds, memory_limit) -> stop reason"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
-    {"set_closure", (PyCFunction)Graph_set_closure, METH_O, "set_closure(labels)"},
-    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, exempt, trigger, early)"},
+    {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_labels)"},
+    {"has_dead_end", (PyCFunction)Graph_has_dead_end, METH_VARARGS, "has_dead_end(goal, trigger) -> bool"},
+    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, exempt_bounds)"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> stop reason"},
     {"find_violation", (PyCFunction)Graph_find_violation, METH_NOARGS, "find_violation() -> state or None"},
     {"edges", (PyCFunction)Graph_edges, METH_O, "edges(state) -> [(instance, state)]"},

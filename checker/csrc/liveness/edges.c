@@ -88,8 +88,10 @@ void edges_store(GraphWorker *worker, u32 first, u32 end) {
             base = next->target > base ? next->target : base;
         memcpy(encoded, &base, sizeof base);
         u8 *out = encoded + sizeof base;
-        for (u32 state = (u32)group; state < group_end; state++)
+        for (u32 state = (u32)group; state < group_end; state++) {
+            if (edge == last || edge->source != state) label_add(graph->dead_ends, state);
             out = encode_state(graph, out, state, base, &edge, last);
+        }
         size_t bytes = (size_t)(out - encoded);
         graph->groups[group / GROUP_SIZE] = memcpy(allocate_group(worker, bytes), encoded, bytes);
     }

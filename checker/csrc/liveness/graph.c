@@ -64,6 +64,7 @@ bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_siz
     graph->states = graph_alloc(graph, state_bytes);
     graph->index = graph_alloc(graph, index_bytes);
     graph->groups = graph_alloc(graph, group_bytes);
+    graph->dead_ends = graph_alloc(graph, label_words(graph) * sizeof(u64));
     graph->scratch_rows = graph_alloc(graph, core->block_count * sizeof(u32));
     graph->workers = alloc_isolated(core->worker_count, sizeof(GraphWorker));
     for (u32 w = 0; w < core->worker_count; w++) {
@@ -84,13 +85,13 @@ void graph_close(Graph *graph) {
         for (u8 *slab; (slab = worker->slab); free(slab)) memcpy(&worker->slab, slab, sizeof slab);
         free(worker->keys);
     }
-    for (u32 l = 0; graph->labels && l < graph->predicate_count + 2; l++) free(graph->labels[l]);
+    for (u32 l = 0; graph->labels && l < graph->predicate_count; l++) free(graph->labels[l]);
     free_buffer(core, &graph->frames), free_buffer(core, &graph->stack);
     void *arrays[] = {graph->workers,      graph->roles,      graph->fair,       graph->level_starts,
-                      graph->states,       graph->words,      graph->row_shifts, graph->row_widths,
+                      graph->states,       graph->words,      graph->row_factors, graph->row_widths,
                       graph->scratch_rows, graph->index,      graph->groups,     graph->masks[0],
                       graph->masks[1],     graph->labels,     graph->label_of,
-                      graph->predicate_mask, graph->bound_trie, graph->marks,    graph->rindex};
+                      graph->predicate_mask, graph->bound_trie, graph->marks,    graph->rindex, graph->at_bound, graph->dead_ends};
     for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++) free(arrays[i]);
     core->allocated -= graph->allocated;
     *graph = (Graph){0};

@@ -8,7 +8,9 @@
  *   edges.c    stores the edges in compressed form
  *   build.c    the breadth-first search that finds the states and edges
  *   labels.c   evaluates predicates in all states
- *   scc.c      decides the properties
+ *   queries.c  decides the properties, by passes that compute the states that reach a target
+ *   sweeps.c   starts a pass: completes the easy states, on all workers
+ *   scc.c      ends a pass: completes the other states, by their strongly connected components
  *
  * bindings/graph_module.c is the Python type.
  */
@@ -20,7 +22,7 @@
 /* How a transition instance takes part in liveness checking. */
 enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
-/* The marks of a state in the current pass of scc.c. */
+/* The marks of a state in the current pass. */
 enum {
     MARK_TARGETS = 0xff,   /* one bit for each kind of target that the state is known to reach */
     MARK_OPEN = 1 << 8,    /* visited, in a component that is not yet complete */
@@ -89,7 +91,8 @@ typedef struct Graph {
     u32 stride; /* bytes per packed state */
     PackedWord *words;
     u32 word_count;
-    u8 *row_shifts, *row_widths; /* by block: the position of its row id in a word, in bits */
+    u64 *row_factors; /* by block: 2 to the power of its row id's position in a word */
+    u8 *row_widths; /* by block, in bits */
     u32 *scratch_rows;           /* one unpacked state */
     u32 *index;                  /* maps states to numbers; freed once the graph is complete */
     u64 index_capacity;
@@ -110,20 +113,22 @@ typedef struct Graph {
     u32 loop_end;
     bool has_loop;
 
-    /* The labels: one for each predicate, then the states at a bound, twice. */
-    Label *labels;
+    /* The labels. */
+    Label at_bound, dead_ends; /* require_bound disables a step; there is no edge */
+    Label *labels;             /* one for each predicate of a liveness property */
     u32 predicate_count;
     u32 *label_of;       /* by predicate */
     u64 *predicate_mask; /* the predicates whose value depends on the state */
     u32 *bound_trie;
     size_t bound_trie_words;
 
-    /* The current pass of scc.c. */
+    /* The current pass. */
     enum { PASS_CLOSURE, PASS_FAIRNESS, PASS_PREFIXES, PASS_COMPLETE } pass;
     Label targets[MAX_TARGETS]; /* of a closure */
     u32 target_count;
-    Label goal, exempt, trigger; /* of a query; the last two may be NULL */
-    bool is_recovery, stops_early;
+    Label goal, trigger; /* of a query; the trigger may be NULL */
+    bool is_recovery, exempt_bounds;
+    u32 sweep_count;           /* sweeps started in this pass; 0 once they have ended */
     bool has_pruned;
     bool needs_rescan; /* the remainder of a pruned component has yet to be visited */
     u16 *marks;
@@ -137,6 +142,7 @@ typedef struct Graph {
     /* Written by all workers. */
     u8 padding[128];
     atomic_ullong loop_next;
+    atomic_ullong sweep_progress; /* states visited by the current sweep << 32 | states completed by it */
     atomic_ullong found_count; /* states that have a number */
 } Graph;
 
@@ -205,10 +211,18 @@ static inline size_t label_words(const Graph *graph) { return ((size_t)graph->st
 static inline void label_add(Label label, u32 state) { label[state / 64] |= (u64)1 << state % 64; }
 bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const u32 *trie, size_t trie_words);
 int graph_label(Graph *graph, double seconds);
+bool graph_has_dead_end(const Graph *graph, Label goal, Label trigger);
 
-/* scc.c */
-bool graph_set_closure(Graph *graph, const u32 *labels, u32 count);
-bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label exempt, Label trigger, bool stops_early);
+/* sweeps.c and scc.c */
+#define REACHES_FAIR 1 /* the target bit of an eventuality */
+void start_sweeps(Graph *graph);
+int continue_sweeps(Graph *graph, double deadline);
+void start_component_search(Graph *graph);
+int find_components(Graph *graph, double deadline);
+
+/* queries.c */
+bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, u32 exempt_labels);
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, bool exempt_bounds);
 int graph_decide(Graph *graph, double seconds);
 u32 graph_find_violation(Graph *graph);
 

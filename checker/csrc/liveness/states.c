@@ -16,14 +16,14 @@ static u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(valu
 void states_choose_layout(Graph *graph) {
     const Core *core = graph->core;
     graph->words = graph_alloc(graph, core->block_count * sizeof(PackedWord));
-    graph->row_shifts = graph_alloc(graph, core->block_count);
+    graph->row_factors = graph_alloc(graph, core->block_count * sizeof(u64));
     graph->row_widths = graph_alloc(graph, core->block_count);
     for (u32 b = 0; b < core->block_count;) {
         u32 used = 0;
         for (; b < core->block_count; used += graph->row_widths[b++]) {
             graph->row_widths[b] = (u8)count_bits(core->symmetric ? MAX_ROWS : core->blocks[b].row_count - 1);
             if (used + graph->row_widths[b] > 64) break;
-            graph->row_shifts[b] = used % 64;
+            graph->row_factors[b] = (u64)1 << used % 64;
         }
         graph->words[graph->word_count++] =
             (PackedWord){used ? UINT64_MAX >> (64 - used) : 0, graph->stride, (used + 7) / 8, b};
@@ -47,7 +47,7 @@ void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows) {
     size_t stride = graph->stride, b = 0;
     for (u32 w = 0; w < graph->word_count; w++)
         for (const PackedWord word = graph->words[w]; b < word.end_block; b++) {
-            u32 shift = graph->row_shifts[b], mask = (u32)(((u64)1 << graph->row_widths[b]) - 1);
+            u32 shift = (u32)__builtin_ctzll(graph->row_factors[b]), mask = (u32)(((u64)1 << graph->row_widths[b]) - 1);
             for (size_t i = 0; i < count; i++) rows[i][b] = (u32)(load_word(states + i * stride, &word) >> shift) & mask;
         }
 }
@@ -60,23 +60,36 @@ static inline u64 next_bucket(const Graph *graph, u64 bucket) {
     return UNLIKELY(bucket + 1 == graph->index_capacity) ? 0 : bucket + 1;
 }
 
+/* Packs and hashes four states of a batch, starting at `first`; their independent work overlaps. */
+static inline void pack_four_states(GraphWorker *worker, u32 *const *rows, size_t first) {
+    const Graph *graph = worker->graph;
+    u64 hashes[4] = {GOLDEN_RATIO, GOLDEN_RATIO, GOLDEN_RATIO, GOLDEN_RATIO};
+    const u32 *a = rows[first], *b = rows[first + 1], *c = rows[first + 2], *d = rows[first + 3];
+    for (size_t w = 0, block = 0, words = graph->word_count; w < words; w++) {
+        u64 keys[4] = {0};
+        for (size_t end = graph->words[w].end_block; block < end; block++) {
+            u64 factor = graph->row_factors[block];
+            keys[0] += a[block] * factor, keys[1] += b[block] * factor;
+            keys[2] += c[block] * factor, keys[3] += d[block] * factor;
+        }
+        for (size_t i = 0; i < 4; i++) {
+            worker->keys[(first + i) * words + w] = keys[i];
+            unsigned __int128 product = (unsigned __int128)(hashes[i] ^ keys[i]) * 0xd6e8feb86659fd93u;
+            hashes[i] = ((u64)product ^ (u64)(product >> 64)) * GOLDEN_RATIO;
+        }
+    }
+    for (size_t i = 0; i < 4; i++) worker->hashes[first + i].lo = hashes[i] ^ hashes[i] >> 32;
+}
+
 /* Packs and hashes a batch of states, and prefetches their entries of the index. */
 void states_prefetch(GraphWorker *worker, const StateBatch *batch) {
     const Graph *graph = worker->graph;
-    const u8 *shifts = graph->row_shifts;
-    for (size_t i = 0, count = batch->count, words = graph->word_count; i < count; i++) {
-        const u32 *rows = batch->rows[i];
-        u64 hash = GOLDEN_RATIO;
-        for (size_t w = 0, b = 0; w < words; w++) {
-            u64 key = 0;
-            for (size_t end = graph->words[w].end_block; b < end; b++) key |= (u64)rows[b] << shifts[b];
-            worker->keys[i * words + w] = key;
-            hash = (hash ^ key) * 0xd6e8feb86659fd93u;
-            hash = (hash ^ hash >> 32) * GOLDEN_RATIO;
-            hash ^= hash >> 32;
+    for (size_t first = 0; first < batch->count; first += 4) {
+        pack_four_states(worker, batch->rows, first);
+        for (size_t i = first; i < first + 4 && i < batch->count; i++) {
+            if (graph->core->symmetric) worker->hashes[i] = fingerprint_of(graph->core, batch->rows[i], NULL);
+            __builtin_prefetch(&graph->index[home_bucket(graph, worker->hashes[i])], 1, 1);
         }
-        worker->hashes[i] = graph->core->symmetric ? fingerprint_of(graph->core, rows, NULL) : (Hash){hash, hash};
-        __builtin_prefetch(&graph->index[home_bucket(graph, worker->hashes[i])], 1, 1);
     }
 }
 

@@ -1,0 +1,62 @@
+/* Completes the states whose result follows from their successors' marks, by parallel sweeps over all states.
+ *
+ * A sweep reads memory almost sequentially and costs a fraction of a depth-first search. Edges lead to later and to
+ * earlier states, so the sweeps alternate in direction. They end when one completes less than an eighth of the
+ * remaining states, which bounds the total work; scc.c then completes the rest.
+ *
+ * Marks only gain bits, and each bit is a fact about the graph, so a worker may read a mark that another is writing.
+ */
+#include "liveness/graph.h"
+
+static inline u16 load_marks(const Graph *graph, u32 state) {
+    return __atomic_load_n(&graph->marks[state], __ATOMIC_RELAXED);
+}
+
+/* Returns the new marks of an incomplete state. In a closure, a state is complete once it reaches all targets. */
+static inline u16 update_marks(const Graph *graph, EdgeCursor cursor, u16 marks) {
+    u16 all_targets = graph->pass == PASS_CLOSURE ? (u16)((1 << graph->target_count) - 1) : REACHES_FAIR;
+    u16 is_done = MARK_DONE;
+    u32 instance;
+    if (graph->pass == PASS_FAIRNESS && !cursor.has_fair_edge) return marks; /* a fair component of its own, perhaps */
+    while (cursor.next < cursor.end && (marks != all_targets || graph->pass == PASS_FAIRNESS)) {
+        u16 successor = load_marks(graph, read_edge(graph, &cursor, &instance));
+        is_done &= successor;
+        marks |= successor & MARK_TARGETS;
+        if (!is_done && graph->pass == PASS_FAIRNESS) return marks;
+    }
+    return marks | (marks == all_targets ? MARK_DONE : is_done);
+}
+
+/* Sweeps one batch. In a backward sweep, the loop's range is mirrored. */
+static void sweep_states(Graph *graph, u32 thread, u32 first, u32 end) {
+    (void)thread;
+    bool is_backward = graph->sweep_count % 2;
+    u64 visited = 0, completed = 0;
+    for (u32 position = first; position < end; position++) {
+        u32 state = is_backward ? graph->state_count - 1 - position : position;
+        u16 marks = load_marks(graph, state);
+        if (marks & MARK_DONE) continue;
+        marks = update_marks(graph, open_edges(graph, state), marks);
+        __atomic_store_n(&graph->marks[state], marks, __ATOMIC_RELAXED);
+        visited++, completed += (marks & MARK_DONE) != 0;
+    }
+    if (visited) atomic_fetch_add(&graph->sweep_progress, visited << 32 | completed);
+}
+
+void start_sweeps(Graph *graph) {
+    graph->sweep_count = 1;
+    graph->sweep_progress = 0;
+    graph_start_loop(graph, 0, graph->state_count);
+}
+
+/* Continues sweeping until the sweeps end (STOP_NONE) or the deadline passes. */
+int continue_sweeps(Graph *graph, double deadline) {
+    while (graph->sweep_count) {
+        int reason = graph_continue_loop(graph, sweep_states, deadline);
+        if (reason) return reason;
+        u64 progress = atomic_exchange(&graph->sweep_progress, 0), visited = progress >> 32, completed = (u32)progress;
+        graph->sweep_count = completed < visited && completed * 8 >= visited ? graph->sweep_count + 1 : 0;
+        graph_start_loop(graph, 0, graph->state_count);
+    }
+    return STOP_NONE;
+}
