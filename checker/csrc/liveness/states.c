@@ -9,6 +9,8 @@
 
 #include <sched.h>
 
+#define PREFETCH_DISTANCE 16 /* in states; a longer burst of prefetches would stall the CPU */
+
 static u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 
 /* Assigns each block's row id to bits of one word. The core lacks at most the rows of the first levels, which the
@@ -81,16 +83,17 @@ static inline void pack_four_states(GraphWorker *worker, u32 *const *rows, size_
     for (size_t i = 0; i < 4; i++) worker->hashes[first + i].lo = hashes[i] ^ hashes[i] >> 32;
 }
 
-/* Packs and hashes a batch of states, and prefetches their entries of the index. */
+static inline void prefetch_entry(const GraphWorker *worker, size_t i) {
+    __builtin_prefetch(&worker->graph->index[home_bucket(worker->graph, worker->hashes[i])], 1, 1);
+}
+
+/* Packs and hashes a batch of states, and prefetches the index entries of the first ones. */
 void states_prefetch(GraphWorker *worker, const StateBatch *batch) {
     const Graph *graph = worker->graph;
-    for (size_t first = 0; first < batch->count; first += 4) {
-        pack_four_states(worker, batch->rows, first);
-        for (size_t i = first; i < first + 4 && i < batch->count; i++) {
-            if (graph->core->symmetric) worker->hashes[i] = fingerprint_of(graph->core, batch->rows[i], NULL);
-            __builtin_prefetch(&graph->index[home_bucket(graph, worker->hashes[i])], 1, 1);
-        }
-    }
+    for (size_t first = 0; first < batch->count; first += 4) pack_four_states(worker, batch->rows, first);
+    for (size_t i = 0; graph->core->symmetric && i < batch->count; i++)
+        worker->hashes[i] = fingerprint_of(graph->core, batch->rows[i], NULL);
+    for (size_t i = 0; i < PREFETCH_DISTANCE && i < batch->count; i++) prefetch_entry(worker, i);
 }
 
 /* Returns whether a stored state lies in the orbit with this fingerprint. */
@@ -166,6 +169,7 @@ void states_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers) {
     u64 buckets[BATCH_SIZE];
     u32 claimed[BATCH_SIZE], claim_count = 0, found[BATCH_SIZE], found_count = 0, number_mask = graph->number_mask;
     for (u32 i = 0; i < batch->count; i++) {
+        if (i + PREFETCH_DISTANCE < batch->count) prefetch_entry(worker, i + PREFETCH_DISTANCE);
         buckets[i] = home_bucket(graph, worker->hashes[i]);
         u32 number = find_or_claim(graph, &buckets[i], make_tag(graph, worker->hashes[i])) & number_mask;
         claimed[claim_count] = found[found_count] = i;
