@@ -85,7 +85,7 @@ class Core:
         self,
         block_of: Sequence[int],  # by field
         transitions: int,  # the number of transition instances
-        kinds: Sequence[int],  # by predicate: 0 invariant, 1 goal, 2 final, 3 liveness
+        kinds: Sequence[int],  # by predicate: 0 invariant, 1 goal or trigger, 2 final, 3 liveness
         permutations: int,  # the order of the symmetry group
         workers: int,
         exact: bool,  # store whole states rather than fingerprints

@@ -34,7 +34,7 @@ from zabcheck.checker.exploration.problem import (
 )
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.checker.native_engine.fallback import FallbackMonitor
-from zabcheck.checker.native_engine.liveness_graph import NativeGraph
+from zabcheck.checker.native_engine.liveness_graph import NativeGraph, is_triggered
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
 from zabcheck.checker.native_engine.persistence.cache import SEARCHES
 from zabcheck.checker.native_engine.persistence.checkpoint import rename_to_backup, require_replaceable
@@ -95,6 +95,8 @@ class NativeSearch:
         self.peak_allocated = 0
         # A resumed level must be finished even if its first part already decided the query.
         self._resumed_mid_level = False
+        # The triggers of liveness properties may not have been evaluated in the states of a checkpoint.
+        self._is_resumed = False
         self._may_regroup = True
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = CHECKPOINT_INTERVAL
@@ -140,6 +142,9 @@ class NativeSearch:
     def _check_liveness(self, stats: SearchStats) -> None:
         """Decide the liveness properties. The core's graph has no self-loops, so use the interpreter if they matter."""
         problem = self.problem
+        instances = problem.selection.liveness_instances
+        if not self._is_resumed and not any(is_triggered(self.session, liveness) for liveness in instances):
+            return
         uses_fairness = any(p.kind is PropertyKind.EVENTUALLY for p in problem.selection.checked)
         if (
             not (uses_fairness and self.builder.may_hide_steps)
@@ -149,7 +154,7 @@ class NativeSearch:
             check_liveness(problem, stats, lambda: NativeGraph(self))
             return
         reference = InterpretedSearch(problem).run()
-        names = [liveness.prop.name for liveness in problem.selection.liveness_instances]
+        names = [liveness.prop.name for liveness in instances]
         stats.hits |= {name: hit for name, hit in reference.hits.items() if name in names}
         stats.triggered, stats.bounded = reference.triggered, reference.bounded
         stop_reason = reference.stop_reason
@@ -222,7 +227,7 @@ class NativeSearch:
             states = self.core.statistics()["states"]
             self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_RESUMED, str(path), states=states))
         self._deactivate_decided()
-        self._resumed_mid_level = True
+        self._resumed_mid_level = self._is_resumed = True
         session.resolve_misses(self.core.next_miss)
 
     def _start_from_initial_states(self, states: int) -> None:

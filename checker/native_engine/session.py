@@ -65,8 +65,11 @@ class NativeSession:
         selection = problem.selection
         world = None if problem.is_simulation else MpiWorld.current
         make_core: Any = partial(DistributedCore, world) if world else _core.Core
+        # The search treats triggers as goals, because a property that is never triggered needs no liveness graph.
+        self._triggers = {liveness.when for liveness in selection.liveness_instances}
         kinds = [
-            CORE_PROPERTY_KINDS[prop.kind] for prop, _ in selection.predicates + selection.step_properties
+            CORE_PROPERTY_KINDS[PropertyKind.GOAL if number in self._triggers else prop.kind]
+            for number, (prop, _) in enumerate(selection.predicates + selection.step_properties)
         ]
         try:
             core = make_core(
@@ -226,6 +229,8 @@ class NativeSession:
             if number is None:
                 for name in sorted(self.builder.decode_state(ids)[self.problem.schema.failed_index]):
                     yield name, ids
+            elif number in self._triggers:
+                self.core.set_active(number, False)
             else:
                 yield self.problem.selection.predicates[number][0].name, ids
 

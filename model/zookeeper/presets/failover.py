@@ -30,8 +30,8 @@ class FailoverScope(Scope):
     release: str = override_default(Scope, "release", FIXED)
     start: str = override_default(Scope, "start", "serving")
     liveness: str = option(
-        "off",
-        "check the liveness properties, which takes much longer: on or off",
+        "on",
+        "check the liveness properties, which take more than half of the time: on or off",
         choices=("off", "on"),
         minor=True,
     )
