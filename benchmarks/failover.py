@@ -18,7 +18,13 @@ from statistics import median
 from typing import Any
 
 RUNS = 3
-TIMED = ("failover", "failover --release 3.9.5 --grain fine", "fle")
+TIMED = (
+    "failover",
+    "failover --release 3.9.5 --grain fine",
+    "fle",
+    "failover --compose --crashes 2",
+    "failover --compose --servers 5",
+)
 MUTANTS = (
     ("CommittedSurvives", "vote-by-sid"),
     ("CommittedSurvives", "acknowledged-before-logged"),
