@@ -299,7 +299,7 @@ typedef struct Worker {
     PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */
     u32 *hit_rows, hit_capacity;
     u64 batch_position; /* the parent position of the first state of the expanding batch */
-    u64 parent; /* parent, branch and instance make up the ParentLink of the successor being built */
+    u64 parent;         /* parent, branch and instance make up the ParentLink of the successor being built */
     u32 branch, instance;
     bool has_new_hit; /* set by record_hit, cleared by simulate */
     bool all_known;   /* result of for_each_leaf: false if there was a miss */

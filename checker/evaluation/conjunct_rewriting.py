@@ -57,7 +57,7 @@ def rewrite_function(function: FunctionType) -> CodeType | None:
             local_names.add(name)
     namespace = vars(builtins) | function.__globals__
     known = {n for n, f in _KNOWN_FUNCTIONS.items() if namespace.get(n) is f and n not in local_names}
-    body = [ast.Return(node.body)] if isinstance(node, ast.Lambda) else node.body
+    body: list[ast.stmt] = [ast.Return(node.body)] if isinstance(node, ast.Lambda) else node.body
     parameters = {part.arg for part in ast.walk(node.args) if isinstance(part, ast.arg)}
     module: Any = ast.parse(f"def __outer({', '.join((SELECTOR, *code.co_freevars))}):\n def __inner(): pass")
     inner = module.body[0].body[0]

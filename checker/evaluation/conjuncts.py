@@ -43,7 +43,7 @@ MAX_SHARED_READS = 3
 MAX_GUARDED_CONJUNCTS = 64
 
 _VIEWS = (_Keys, _Values, _Items)
-_DICT_VIEWS = (type({}.keys()), type({}.values()), type({}.items()))
+_DICT_VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
 # Iterables whose members can be listed ahead of the loop without running the loop's own code.
 _LISTABLE = frozenset(
     {

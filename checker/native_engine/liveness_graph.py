@@ -11,10 +11,9 @@ from zabcheck.checker import _core
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
-from zabcheck.checker.native_engine.bound_trie import encode_trie
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
@@ -33,6 +32,14 @@ def is_triggered(session: NativeSession, liveness: LivenessInstance) -> bool:
     return liveness.when is None or transitions + liveness.when in session.builder.satisfied_trees
 
 
+def _flatten_reads(paths: Iterable[tuple[int, ...]]) -> Iterator[int]:
+    """Yield the path number, slot and value id of each read. A negative slot is a choice, which any state allows."""
+    for number, path in enumerate(paths):
+        for slot, value_id in zip(path[::2], path[1::2], strict=True):
+            if slot >= 0:
+                yield from (number, slot, value_id)
+
+
 class NativeGraph:
     """The `LivenessGraph` of a completed native search: all states, and all steps between them except faults."""
 
@@ -49,7 +56,8 @@ class NativeGraph:
         with self._limit_memory():
             while not self._build():
                 del self._graph  # release its memory before the next attempt
-            self._graph.set_labels(labelled, encode_trie(self._session.builder.bound_paths))
+            paths = self._session.builder.bound_paths
+            self._graph.set_labels(labelled, list(_flatten_reads(paths)), len(paths))
         self._run_phase(self._graph.label, "evaluating the liveness predicates")
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
         # By goal of a recovery: whether its label, now a closure, includes the states that reach a bound.

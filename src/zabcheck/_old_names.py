@@ -24,7 +24,6 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
             "STEEP=MIN_LEVEL_GROWTH is_wasteful=has_too_many_rows joined=select_blocks"
         ),
     ),
-    "zabcheck.checker.bound_trie": ("zabcheck.checker.native_engine.bound_trie", ""),
     "zabcheck.checker.bounds": (
         "zabcheck.checker.dsl.scope",
         (

@@ -94,29 +94,27 @@ static u32 *parse_indexes(PyObject *sequence, Py_ssize_t *count, size_t end, con
     return indexes;
 }
 
-/* Returns whether labels.c can traverse the trie without looping or reading out of bounds. */
-static bool is_valid_trie(const Core *core, const u32 *trie, Py_ssize_t words) {
+static bool are_valid_reads(const Core *core, const u32 *reads, Py_ssize_t words, u32 path_count) {
     bool valid = words % 3 == 0;
-    for (Py_ssize_t node = 0; valid && node < words; node += 3) {
-        Py_ssize_t skip = trie[node + 2];
-        valid = !skip || (trie[node] < core->slot_count && skip > node && skip <= words && skip % 3 == 0);
-    }
+    for (Py_ssize_t i = 0; valid && i < words; i += 3) valid = reads[i] < path_count && reads[i + 1] < core->slot_count;
     return valid;
 }
 
 static PyObject *Graph_set_labels(GraphObject *self, PyObject *args) {
     Graph *graph = &self->graph;
-    PyObject *predicate_list, *trie_list;
+    PyObject *predicate_list, *read_list;
     Py_ssize_t count, words;
-    if (!PyArg_ParseTuple(args, "OO", &predicate_list, &trie_list)) return NULL;
+    unsigned path_count;
+    if (!PyArg_ParseTuple(args, "OOI", &predicate_list, &read_list, &path_count)) return NULL;
     if (!check_order(graph->level == graph->level_count, "build()")) return NULL;
     u32 *predicates = parse_indexes(predicate_list, &count, graph->core->predicate_count, "predicate");
-    u32 *trie = predicates ? parse_u32_array(trie_list, &words) : NULL;
-    if (trie && (graph->labels || !is_valid_trie(graph->core, trie, words)))
-        PyErr_SetString(PyExc_ValueError, "set the labels once, with a valid trie");
-    else if (trie && !graph_set_labels(graph, predicates, (u32)count, trie, (size_t)words))
+    u32 *reads = predicates ? parse_u32_array(read_list, &words) : NULL;
+    if (reads && (graph->bound_matches || !are_valid_reads(graph->core, reads, words, path_count)))
+        PyErr_SetString(PyExc_ValueError, "set the labels once, with valid reads");
+    else if (reads &&
+             !graph_set_labels(graph, predicates, (u32)count, (BoundRead *)reads, (size_t)words / 3, path_count))
         PyErr_NoMemory();
-    free(predicates), free(trie);
+    free(predicates), free(reads);
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
@@ -215,7 +213,7 @@ static PyObject *Graph_fair_component(GraphObject *self, PyObject *number) {
 
 static PyMethodDef methods[] = {
     {"build", (PyCFunction)Graph_build, METH_VARARGS, "build(seconds, memory_limit) -> stop reason"},
-    {"set_labels", (PyCFunction)Graph_set_labels, METH_VARARGS, "set_labels(predicates, trie)"},
+    {"set_labels", (PyCFunction)Graph_set_labels, METH_VARARGS, "set_labels(predicates, reads, path_count)"},
     {"label", (PyCFunction)Graph_label, METH_VARARGS, "label(seconds, memory_limit) -> stop reason"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_labels)"},

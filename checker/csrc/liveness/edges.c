@@ -26,7 +26,8 @@ void edges_choose_layout(Graph *graph) {
 /* Returns room for `bytes` that lives as long as the graph. A word can be read at any of those bytes. */
 static u8 *allocate_group(GraphWorker *worker, size_t bytes) {
     if (worker->slab_used + bytes + sizeof(u64) > worker->slab_size) {
-        size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES, needed = sizeof(u8 *) + bytes + sizeof(u64);
+        size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES,
+               needed = sizeof(u8 *) + bytes + sizeof(u64);
         size = needed > MAX_SLAB_BYTES / 8 ? needed : size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size + needed;
         core_lock();
         u8 *slab = graph_alloc(worker->graph, size);
@@ -40,7 +41,8 @@ static u8 *allocate_group(GraphWorker *worker, size_t bytes) {
 }
 
 /* Encodes the edges of one state, which start at `*edges`, and advances that pointer. Returns the end of the output. */
-static u8 *encode_state(const Graph *graph, u8 *out, u32 state, u32 base, const GraphEdge **edges, const GraphEdge *end) {
+static u8 *encode_state(const Graph *graph, u8 *out, u32 state, u32 base, const GraphEdge **edges,
+                        const GraphEdge *end) {
     u8 *first = ++out;
     const GraphEdge *edge = *edges;
     const u8 *sizes = graph->edge_sizes;

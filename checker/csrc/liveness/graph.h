@@ -24,11 +24,11 @@ enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
 /* The marks of a state in the current pass. */
 enum {
-    MARK_TARGETS = 0xff,   /* one bit for each kind of target that the state is known to reach */
-    MARK_OPEN = 1 << 8,    /* visited, in a component that is not yet complete */
-    MARK_DONE = 1 << 9,    /* the target bits are final */
-    MARK_ROOT = 1 << 10,   /* Pearce's root flag: no edge to an earlier open state has been found */
-    MARK_FAIR = 1 << 11,   /* a fair run can stay in this state's component forever */
+    MARK_TARGETS = 0xff, /* one bit for each kind of target that the state is known to reach */
+    MARK_OPEN = 1 << 8,  /* visited, in a component that is not yet complete */
+    MARK_DONE = 1 << 9,  /* the target bits are final */
+    MARK_ROOT = 1 << 10, /* Pearce's root flag: no edge to an earlier open state has been found */
+    MARK_FAIR = 1 << 11, /* a fair run can stay in this state's component forever */
 };
 #define MAX_TARGETS 8
 
@@ -48,15 +48,20 @@ typedef struct {
     u32 source, target, instance;
 } GraphEdge;
 
+/* A read on a decision-tree path that ended in require_bound. */
+typedef struct {
+    u32 path, slot, value;
+} BoundRead;
+
 /* The private state of one thread while the graph is built. */
 typedef struct {
     _Alignas(128) struct Graph *graph;
-    u64 *keys;             /* the packed states of the prefetched batch, one after the other */
+    u64 *keys; /* the packed states of the prefetched batch, one after the other */
     Hash hashes[BATCH_SIZE];
-    Buffer edges;          /* GraphEdge: the edges of the current batch, by source */
-    Buffer encoded;        /* one group in compressed form */
-    Buffer deferred;       /* u32: the first states of batches that had a miss */
-    u8 *slab;              /* the newest block of compressed edges; starts with a pointer to the previous one */
+    Buffer edges;    /* GraphEdge: the edges of the current batch, by source */
+    Buffer encoded;  /* one group in compressed form */
+    Buffer deferred; /* u32: the first states of batches that had a miss */
+    u8 *slab;        /* the newest block of compressed edges; starts with a pointer to the previous one */
     size_t slab_used, slab_size;
 } GraphWorker;
 
@@ -91,10 +96,10 @@ typedef struct Graph {
     u32 stride; /* bytes per packed state */
     PackedWord *words;
     u32 word_count;
-    u64 *row_factors; /* by block: 2 to the power of its row id's position in a word */
-    u8 *row_widths; /* by block, in bits */
-    u32 *scratch_rows;           /* one unpacked state */
-    u32 *index;                  /* maps states to numbers; freed once the graph is complete */
+    u64 *row_factors;  /* by block: 2 to the power of its row id's position in a word */
+    u8 *row_widths;    /* by block, in bits */
+    u32 *scratch_rows; /* one unpacked state */
+    u32 *index;        /* maps states to numbers; freed once the graph is complete */
     u64 index_capacity;
     u32 number_mask; /* the bits of an index entry that hold a state's number + 1; the others hold a hash tag */
 
@@ -104,8 +109,8 @@ typedef struct Graph {
     u8 edge_sizes[4]; /* in bytes, by the two lowest bits of an edge */
 
     /* The breadth-first search. */
-    u32 level;      /* the level being expanded */
-    u8 *masks[2];   /* by parity of the level: each state's transitions that may be enabled */
+    u32 level;    /* the level being expanded */
+    u8 *masks[2]; /* by parity of the level: each state's transitions that may be enabled */
     size_t mask_capacities[2], mask_bytes;
     atomic_bool is_inconsistent; /* a level is larger than in the safety search */
 
@@ -119,8 +124,10 @@ typedef struct Graph {
     u32 predicate_count;
     u32 *label_of;       /* by predicate */
     u64 *predicate_mask; /* the predicates whose value depends on the state */
-    u32 *bound_trie;
-    size_t bound_trie_words;
+    /* By block, word and row: the bit set of bound paths that the row agrees with; NULL for a block that none reads. */
+    u64 **bound_matches;
+    size_t bound_words;
+    u64 last_bound_mask; /* the paths in the last word */
 
     /* The current pass. */
     enum { PASS_CLOSURE, PASS_FAIRNESS, PASS_PREFIXES, PASS_COMPLETE } pass;
@@ -128,7 +135,7 @@ typedef struct Graph {
     u32 target_count;
     Label goal, trigger; /* of a query; the trigger may be NULL */
     bool is_recovery, exempt_bounds;
-    u32 sweep_count;           /* sweeps started in this pass; 0 once they have ended */
+    u32 sweep_count; /* sweeps started in this pass; 0 once they have ended */
     bool has_pruned;
     bool needs_rescan; /* the remainder of a pruned component has yet to be visited */
     u16 *marks;
@@ -143,7 +150,7 @@ typedef struct Graph {
     u8 padding[128];
     atomic_ullong loop_next;
     atomic_ullong sweep_progress; /* states visited by the current sweep << 32 | states completed by it */
-    atomic_ullong found_count; /* states that have a number */
+    atomic_ullong found_count;    /* states that have a number */
 } Graph;
 
 /* Processes the states in [first, end), which lie in one aligned range of BATCH_SIZE states. */
@@ -209,7 +216,8 @@ int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double
 /* labels.c */
 static inline size_t label_words(const Graph *graph) { return ((size_t)graph->state_count + 63) / 64; }
 static inline void label_add(Label label, u32 state) { label[state / 64] |= (u64)1 << state % 64; }
-bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const u32 *trie, size_t trie_words);
+bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const BoundRead *reads, size_t read_count,
+                      u32 path_count);
 int graph_label(Graph *graph, double seconds);
 bool graph_has_dead_end(const Graph *graph, Label goal, Label trigger);
 

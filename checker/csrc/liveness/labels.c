@@ -3,12 +3,34 @@
 
 #include "search/worker.h"
 
-/* Prepares one label for each predicate, and one for the states that match the trie. Returns false if they do not fit
- * in memory. */
-bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const u32 *trie, size_t trie_words) {
+/* Computes, for each row, the set of bound paths whose reads of that row's block agree with the row. Returns false if
+ * the sets do not fit in memory. */
+static bool match_rows(Graph *graph, const BoundRead *reads, size_t read_count, u32 path_count) {
+    const Core *core = graph->core;
+    size_t words = graph->bound_words = ((size_t)path_count + 63) / 64;
+    graph->bound_matches = graph_alloc(graph, core->block_count * sizeof(u64 *));
+    for (const BoundRead *read = reads; read < reads + read_count; read++) {
+        const Slot *slot = &core->slots[read->slot];
+        size_t rows = core->blocks[slot->block].row_count, bytes = rows * words * sizeof(u64);
+        u64 **matches = &graph->bound_matches[slot->block];
+        if (!*matches && !graph_fits(graph, bytes)) return false;
+        if (!*matches) *matches = memset(graph_alloc(graph, bytes), 0xff, bytes);
+        u64 *column = *matches + read->path / 64 * rows;
+        for (u32 row = 0; row < rows; row++)
+            column[row] &= ~((u64)(slot_key(slot, row) != read->value + 1) << read->path % 64);
+    }
+    graph->last_bound_mask = UINT64_MAX >> (words * 64 - path_count);
+    return true;
+}
+
+/* Prepares one label for each predicate, and one for the states that agree with all reads of one of the paths on which
+ * a bound disabled a step. Returns false if they do not fit in memory. */
+bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const BoundRead *reads, size_t read_count,
+                      u32 path_count) {
     const Core *core = graph->core;
     size_t bytes = label_words(graph) * sizeof(u64);
-    if (!graph_fits(graph, (count + (size_t)1) * bytes)) return false;
+    if (!match_rows(graph, reads, read_count, path_count) || !graph_fits(graph, (count + (size_t)1) * bytes))
+        return false;
     graph->labels = graph_alloc(graph, count * sizeof(Label));
     for (u32 l = 0; l < count; l++) graph->labels[l] = graph_alloc(graph, bytes);
     graph->at_bound = graph_alloc(graph, bytes);
@@ -23,31 +45,23 @@ bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const u32 
         else if (root != REF_FALSE)
             label_add(graph->predicate_mask, predicates[l]);
     }
-    graph->bound_trie = memcpy(graph_alloc(graph, trie_words * sizeof(u32)), trie, trie_words * sizeof(u32));
-    graph->bound_trie_words = trie_words;
     graph_start_loop(graph, 0, graph->state_count);
     return true;
 }
 
-/* Returns those of `candidates`, a bit set of `states`, that match a path in the trie's nodes from `node` up to `end`.
- * The nodes are in preorder, three words each: a slot, the value id that the slot must have, and the offset after the
- * node's subtree. A node with offset 0 ends a path. */
-static u64 match_bounds(const Graph *graph, u32 *const *states, u64 candidates, size_t node, size_t end) {
-    const u32 *trie = graph->bound_trie;
-    u64 matches = 0, with_other_value = 0;
-    for (u32 previous_slot = NO_ID; node < end && candidates; previous_slot = trie[node], node = trie[node + 2]) {
-        if (!trie[node + 2]) return matches | candidates;
-        const Slot slot = graph->core->slots[trie[node]];
-        u64 tested = trie[node] == previous_slot ? with_other_value : candidates, with_value = 0;
-        for (u64 bits = tested; bits; bits &= bits - 1) {
-            u32 key = slot_key(&slot, states[__builtin_ctzll(bits)][slot.block]);
-            with_value |= bits & -bits & -(u64)(key == trie[node + 1] + 1);
+/* Labels the states of a batch whose rows all agree with one bound path. */
+static void label_bounds(Graph *graph, u32 *const *states, u32 first, u32 count) {
+    const Core *core = graph->core;
+    for (size_t w = 0; w < graph->bound_words; w++) {
+        u64 paths[BATCH_SIZE];
+        for (u32 i = 0; i < count; i++) paths[i] = w + 1 < graph->bound_words ? UINT64_MAX : graph->last_bound_mask;
+        for (u32 b = 0; b < core->block_count; b++) {
+            if (!graph->bound_matches[b]) continue;
+            const u64 *column = graph->bound_matches[b] + w * core->blocks[b].row_count;
+            for (u32 i = 0; i < count; i++) paths[i] &= column[states[i][b]];
         }
-        with_other_value = tested & ~with_value;
-        matches |= match_bounds(graph, states, with_value, node + 3, trie[node + 2]);
-        candidates &= ~matches;
+        for (u32 i = 0; i < count; i++) graph->at_bound[(first + i) / 64] |= (u64)(paths[i] != 0) << i % 64;
     }
-    return matches;
 }
 
 /* Stores the values of the predicates that the cursors hold for `count` states, from state `first` on. */
@@ -75,17 +89,15 @@ static void label_states(Graph *graph, u32 thread, u32 first, u32 end) {
     size_t bytes = graph->core->predicate_words * sizeof(u64);
     states_unpack(graph, first, count, states);
     for (size_t k = 0; k < bytes; k += sizeof(Vec128))
-        for (u32 i = 0; i < count; i++) memcpy((u8 *)states[i] - bytes + k, (u8 *)graph->predicate_mask + k, sizeof(Vec128));
+        for (u32 i = 0; i < count; i++)
+            memcpy((u8 *)states[i] - bytes + k, (u8 *)graph->predicate_mask + k, sizeof(Vec128));
     for (u32 done = 0, evaluated; done < count; done += evaluated) {
         evaluated = evaluate_trees(worker, states + done, count - done, true);
         store_values(graph, worker, first + done, evaluated);
     }
     for (size_t k = 0; k < bytes; k += sizeof(Vec128)) /* as load_masks requires */
         for (u32 i = 0; i < count; i++) memset((u8 *)states[i] - bytes + k, 0, sizeof(Vec128));
-    for (u32 i = 0; i < count; i += 64) {
-        u64 all = count - i < 64 ? ((u64)1 << (count - i)) - 1 : UINT64_MAX;
-        graph->at_bound[(first + i) / 64] = match_bounds(graph, states + i, all, 0, graph->bound_trie_words);
-    }
+    label_bounds(graph, states, first, count);
 }
 
 /* Continues labelling until all states are labelled (STOP_NONE), there are misses or the time slice ends. */

@@ -116,6 +116,11 @@ static bool advance_search(Graph *graph) {
     u16 *marks = graph->marks;
     EdgeCursor cursor = open_edges(graph, state);
     const u8 *first = cursor.next;
+    for (EdgeCursor ahead = cursor; !frame->offset && ahead.next < ahead.end;) {
+        u32 target = read_edge(graph, &ahead, &instance);
+        __builtin_prefetch(&marks[target]);
+        __builtin_prefetch(graph->groups[target / GROUP_SIZE]);
+    }
     for (cursor.next += frame->offset; cursor.next < cursor.end;) {
         const u8 *edge = cursor.next;
         u32 target = read_edge(graph, &cursor, &instance);
@@ -134,7 +139,7 @@ static bool advance_search(Graph *graph) {
 
 /* Continues the current pass until it ends (STOP_NONE), the deadline passes or memory is exhausted. */
 int find_components(Graph *graph, double deadline) {
-    for (u32 iteration = 1; ; iteration++) {
+    for (u32 iteration = 1;; iteration++) {
         if ((iteration & CLOCK_MASK) == 0 && monotonic_seconds() > deadline) return STOP_TIME;
         if (graph->frames.count) {
             if (!advance_search(graph)) return STOP_MEMORY;

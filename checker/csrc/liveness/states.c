@@ -9,7 +9,8 @@
 
 #include <sched.h>
 
-#define PREFETCH_DISTANCE 16 /* in states; a longer burst of prefetches would stall the CPU */
+#define PREFETCHED_ENTRIES 12 /* from the home bucket on */
+#define PREFETCH_DISTANCE 16  /* in states; a longer burst of prefetches would stall the CPU */
 
 static u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 
@@ -50,7 +51,8 @@ void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows) {
     for (u32 w = 0; w < graph->word_count; w++)
         for (const PackedWord word = graph->words[w]; b < word.end_block; b++) {
             u32 shift = (u32)__builtin_ctzll(graph->row_factors[b]), mask = (u32)(((u64)1 << graph->row_widths[b]) - 1);
-            for (size_t i = 0; i < count; i++) rows[i][b] = (u32)(load_word(states + i * stride, &word) >> shift) & mask;
+            for (size_t i = 0; i < count; i++)
+                rows[i][b] = (u32)(load_word(states + i * stride, &word) >> shift) & mask;
         }
 }
 
@@ -84,7 +86,9 @@ static inline void pack_four_states(GraphWorker *worker, u32 *const *rows, size_
 }
 
 static inline void prefetch_entry(const GraphWorker *worker, size_t i) {
-    __builtin_prefetch(&worker->graph->index[home_bucket(worker->graph, worker->hashes[i])], 1, 1);
+    const u32 *entry = &worker->graph->index[home_bucket(worker->graph, worker->hashes[i])];
+    __builtin_prefetch(entry);
+    __builtin_prefetch(entry + PREFETCHED_ENTRIES - 1);
 }
 
 /* Packs and hashes a batch of states, and prefetches the index entries of the first ones. */
@@ -114,11 +118,28 @@ static inline bool matches_state(const GraphWorker *worker, size_t i, u32 state)
 
 static inline u32 make_tag(const Graph *graph, Hash hash) { return (u32)hash.lo & ~graph->number_mask; }
 
+/* Returns the first bucket from `bucket` on that is empty or has the tag, or else one near the end of the table.
+ * Comparing eight entries at once avoids most mispredicted branches. The loads need no ordering: the entries that
+ * they skip hold other tags, and a tag never changes. */
+static inline __attribute__((no_sanitize("thread"))) u64 skip_other_tags(const Graph *graph, u64 bucket, u32 tag) {
+    typedef u32 Entries __attribute__((vector_size(16), aligned(4), may_alias));
+    for (u32 tag_mask = ~graph->number_mask; bucket + 8 < graph->index_capacity; bucket += 8) {
+        const volatile Entries *shared = (const volatile Entries *)(graph->index + bucket);
+        Entries entries[2] = {shared[0], shared[1]}; /* both comparisons must see the same values */
+        Entries low = (Entries)((entries[0] == 0) | ((entries[0] & tag_mask) == tag)) & (Entries){1, 2, 4, 8};
+        Entries high = (Entries)((entries[1] == 0) | ((entries[1] & tag_mask) == tag)) & (Entries){16, 32, 64, 128};
+        Vec128 both = (Vec128)(low | high);
+        u64 halves = both[0] | both[1];
+        if (halves) return bucket + (u32)__builtin_ctz((u32)(halves | halves >> 32));
+    }
+    return bucket;
+}
+
 /* Advances `bucket` to the first entry with the tag and returns that entry. Claims an empty entry instead, if one
  * comes first, and returns 0. */
 static inline u32 find_or_claim(const Graph *graph, u64 *bucket, u32 tag) {
     u32 *index = graph->index, number_mask = graph->number_mask;
-    for (u64 probe = *bucket;; probe = next_bucket(graph, probe)) {
+    for (u64 probe = skip_other_tags(graph, *bucket, tag);; probe = next_bucket(graph, probe)) {
         u32 entry = __atomic_load_n(&index[probe], __ATOMIC_ACQUIRE);
         if (!entry)
             __atomic_compare_exchange_n(&index[probe], &entry, tag | number_mask, false, __ATOMIC_ACQUIRE,

@@ -12,6 +12,16 @@ static inline u16 load_marks(const Graph *graph, u32 state) {
     return __atomic_load_n(&graph->marks[state], __ATOMIC_RELAXED);
 }
 
+/* Opens the edges of all states of a group, which takes little longer than opening those of its last state. */
+static inline void open_group_edges(const Graph *graph, u32 group, EdgeCursor *cursors) {
+    cursors[0] = open_edges(graph, group * GROUP_SIZE);
+    for (u32 i = 1; i < GROUP_SIZE && i < graph->state_count - group * GROUP_SIZE; i++) {
+        const u8 *bytes = cursors[i - 1].end;
+        u64 header = read_header(&bytes);
+        cursors[i] = (EdgeCursor){bytes, bytes + (header >> 1), cursors[0].base, header & 1};
+    }
+}
+
 /* Returns the new marks of an incomplete state. In a closure, a state is complete once it reaches all targets. */
 static inline u16 update_marks(const Graph *graph, EdgeCursor cursor, u16 marks) {
     u16 all_targets = graph->pass == PASS_CLOSURE ? (u16)((1 << graph->target_count) - 1) : REACHES_FAIR;
@@ -32,11 +42,13 @@ static void sweep_states(Graph *graph, u32 thread, u32 first, u32 end) {
     (void)thread;
     bool is_backward = graph->sweep_count % 2;
     u64 visited = 0, completed = 0;
-    for (u32 position = first; position < end; position++) {
+    EdgeCursor cursors[GROUP_SIZE];
+    for (u32 position = first, open_group = NO_ID; position < end; position++) {
         u32 state = is_backward ? graph->state_count - 1 - position : position;
         u16 marks = load_marks(graph, state);
         if (marks & MARK_DONE) continue;
-        marks = update_marks(graph, open_edges(graph, state), marks);
+        if (state / GROUP_SIZE != open_group) open_group_edges(graph, open_group = state / GROUP_SIZE, cursors);
+        marks = update_marks(graph, cursors[state % GROUP_SIZE], marks);
         __atomic_store_n(&graph->marks[state], marks, __ATOMIC_RELAXED);
         visited++, completed += (marks & MARK_DONE) != 0;
     }

@@ -173,7 +173,7 @@ def test_the_serving_start_refines_the_proved_protocol(zabcheck):
 
 def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     reports = ("--json", "r.json", "--junit", "r.xml", "--sarif", "r.sarif", "--markdown", "r.md", "--github")
-    outcome = zabcheck("check", *SMALL, "--crashes", 0, *reports)
+    outcome = zabcheck("check", *SMALL, "--crashes", 0, "--liveness", "off", *reports)
     assert outcome.status == 0
     golden_output(replace(outcome, err=""))  # the annotations contain source line numbers
     assert read_json("r.json")["vacuous"] == ["P1s", "P2"]

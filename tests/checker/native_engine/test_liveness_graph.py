@@ -1,0 +1,138 @@
+"""The native liveness graph at sizes that use several workers, long edge lists and several closure passes."""
+
+from dataclasses import dataclass
+
+import pytest
+
+from tests.checker.agreement import agree, native, needs_core
+from zabcheck.checker import Limits, Model, choose, option, require, require_bound
+from zabcheck.checker.native_engine import bfs, block_selection
+
+pytestmark = needs_core
+
+
+@dataclass(frozen=True)
+class Scope:
+    size: int = option(7, "the number of dials")
+
+
+@dataclass
+class Dial:
+    position: int = 0
+
+
+@dataclass
+class State:
+    dials: dict[int, Dial]
+
+
+def each_dial(scope):
+    return range(scope.size)
+
+
+def make_dials(*, finish_fairness=True, is_bounded=False):
+    """Return a model of independent dials: each turns from 0 to 3, may slip back to 2, and stops at 4."""
+    model = Model("dials", "independent dials", Scope)
+
+    @model.initial
+    def initial(scope):
+        return State({dial: Dial() for dial in each_dial(scope)})
+
+    @model.transition(over=each_dial)
+    def turn(s, dial):
+        require(s.dials[dial].position < 3)
+        s.dials[dial].position += 1
+
+    @model.transition(over=each_dial, fair=False)
+    def slip(s, dial):
+        require(s.dials[dial].position == 3)
+        s.dials[dial].position = 2
+
+    @model.transition(over=each_dial, fair=finish_fairness)
+    def finish(s, dial):
+        require(s.dials[dial].position == 3)
+        s.dials[dial].position = 4
+
+    @model.transition()
+    def overflow(s):
+        require(s.dials[0].position == 4)
+        require_bound(not is_bounded)
+
+    @model.recoverable(over=each_dial)
+    def can_finish(s, dial):
+        return s.dials[dial].position == 4
+
+    @model.recoverable(over=each_dial)
+    def can_slip(s, dial):
+        return s.dials[dial].position == 2
+
+    @model.eventually()
+    def finishes(s):
+        return s.dials[1].position == 4
+
+    return model
+
+
+def list_violations(result):
+    return {name: outcome.depth for name, outcome in result.properties.items() if outcome.verdict != "holds"}
+
+
+@pytest.mark.parametrize("workers", [1, 3])
+@pytest.mark.parametrize(
+    ("options", "violations"),
+    [
+        # A dial is stuck at 4 after four steps. Slipping forever disables `finish`, which is only weakly fair.
+        ({}, {"can_slip": 5, "finishes": 1}),
+        ({"finish_fairness": "strongly"}, {"can_slip": 5}),
+        # Dial 0 can always reach its bound, and every fair run takes it there.
+        ({"finish_fairness": "strongly", "is_bounded": True}, {}),
+    ],
+)
+def test_wide_levels_give_the_derived_verdicts(options, violations, workers):
+    result = native(make_dials(**options), Scope(), workers=workers)
+    assert result.distinct_states == 5**7
+    assert list_violations(result) == violations
+
+
+def test_rows_that_regrouping_dropped_are_added_again(monkeypatch):
+    monkeypatch.setattr(block_selection, "SELECT_AFTER_STATES", 2000)
+    monkeypatch.setattr(
+        block_selection, "select_blocks", lambda columns, _: (0,) * 6 + (1, 2)[: len(columns) - 6]
+    )
+    result = native(make_dials(), Scope(), workers=3)
+    assert list_violations(result) == {"can_slip": 5, "finishes": 1}
+
+
+def test_engines_agree_on_states_with_hundreds_of_edges():
+    model = make_dials()
+
+    @model.transition(fair=False)
+    def scatter(s):
+        require(all(dial.position == 1 for dial in s.dials.values()))
+        for dial in s.dials.values():
+            dial.position = choose(range(5))
+
+    assert list_violations(agree(model, Scope(4))) == {"can_slip": 5, "finishes": 1}
+
+
+def make_triggered(position):
+    model = make_dials()
+
+    @model.eventually(when=lambda s: s.dials[0].position == position)
+    def restarts(s):
+        return s.dials[0].position == 0
+
+    return model
+
+
+def test_property_that_is_never_triggered_needs_no_graph(monkeypatch):
+    monkeypatch.setattr(bfs, "NativeGraph", lambda _: pytest.fail("the graph was built"))
+    outcome = agree(make_triggered(5), Scope(3), properties=("restarts",)).properties["restarts"]
+    assert (outcome.verdict, outcome.vacuous) == ("holds", True)
+
+
+def test_trigger_before_a_checkpoint_is_not_lost(tmp_path):
+    model, path = make_triggered(1), tmp_path / "checkpoint"
+    stopped = native(model, Scope(3), properties=("restarts",), limits=Limits(depth=10), checkpoint=path)
+    assert stopped.verdict == "incomplete"
+    assert list_violations(native(model, Scope(3), properties=("restarts",), resume=path)) == {"restarts": 2}
