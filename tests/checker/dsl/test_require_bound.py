@@ -121,7 +121,7 @@ def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bo
 
 def test_liveness_that_a_limit_leaves_undecided_is_not_called_vacuous():
     def stop_after_the_search(progress):
-        if progress.phase:
+        if progress.phase == "building the liveness graph":
             raise StopSearch
 
     model = make_graph_model(RETRY_LOOP, {2}, explicit=False)

@@ -297,7 +297,7 @@ def test_partial_search_leaves_liveness_undecided(engine: str, limits: Limits) -
 @needs_core
 @pytest.mark.parametrize("megabytes", [28, 45, 60])
 def test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit(megabytes: int) -> None:
-    """The three limits are exceeded by the graph's states, its edges and its per-state marks."""
+    """The search fits in each limit, and the graph's edges do not."""
     program = f"from {__name__} import turn_within; turn_within({megabytes})"
     python_path = ":".join([str(Path(__file__).parents[3]), *sys.path])
     process = subprocess.run(  # a fresh process, so that memory freed by other tests is not reused
@@ -315,7 +315,10 @@ def test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit(megabytes: 
 def turn_within(megabytes: int) -> None:
     """Check the odometer with this much spare memory, and print the result as JSON."""
     limits = Limits(memory=read_current_memory() + RESERVE_BYTES + (megabytes << 20))
-    result = native(make_odometer(), protocols.Scope(6), limits=limits)
+    model = make_odometer()
+    for copy in range(4):  # more edges between the same states
+        model.transition(over=protocols.people, name=f"turn_{copy}")(protocols.turn)
+    result = native(model, protocols.Scope(6), limits=limits)
     reason = get_stop_reason(result)
     stop = [reason.cause.name, reason.limit == limits.memory]
     print(json.dumps([result.verdict, result.distinct_states, *stop, verdicts(result)]))  # noqa: T201
@@ -342,7 +345,7 @@ def make_odometer() -> Model[Any]:
 @pytest.mark.parametrize("engine", ENGINES)
 def test_interrupt_while_building_the_graph_leaves_liveness_undecided(engine: str) -> None:
     def listen(progress: Progress) -> None:
-        if progress.phase:
+        if progress.phase == "building the liveness graph":
             raise StopSearch
 
     model, size = (make_odometer(), 5) if engine == "native" else (liveness_protocols.ring, 20)
