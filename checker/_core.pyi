@@ -1,6 +1,7 @@
 # The C extension of the native engine. csrc/core.h defines the terms; csrc/bindings/ implements these types.
 
 from collections.abc import Callable, Sequence
+from mmap import mmap
 from typing import TypeAlias, TypedDict
 
 # Why Core.run, Graph.build or Graph.decide returned. STOP_NONE means that the work is complete.
@@ -9,6 +10,7 @@ STOP_MISSES: int
 STOP_TIME: int
 STOP_STATES: int
 STOP_MEMORY: int
+STOP_MISMATCH: int
 # A write either sets a field to a value id or maps its value through a lookup table.
 WRITE_SET: int
 WRITE_APPLY: int
@@ -49,10 +51,18 @@ class Statistics(TypedDict):
 # The liveness graph of a completed search. States are numbered in breadth-first order.
 class Graph:
     # Frees the core's visited set. `roles` has one ROLE_* per transition; `level_sizes` are those of the search.
+    # `allocate` is called once, for the memory of the packed states.
     def __init__(
-        self, core: Core, roles: Sequence[int], level_sizes: Sequence[int], memory_limit: int
+        self,
+        core: Core,
+        roles: Sequence[int],
+        level_sizes: Sequence[int],
+        memory_limit: int,
+        allocate: Callable[[int], mmap],
+        compare_states: bool,
     ) -> None: ...
-    # Continue building the graph for one time slice; return a STOP_* code. STOP_STATES asks for a new graph.
+    # Continue building the graph for one time slice; return a STOP_* code. STOP_STATES asks for a new graph,
+    # and STOP_MISMATCH for one with `compare_states`.
     def build(self, seconds: float, memory_limit: int, /) -> int: ...
     # Define the labels: one per predicate, and the states at a bound. Those agree with all reads of one of the paths;
     # `reads` holds flattened (path, slot, value id) triples.

@@ -31,6 +31,9 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 typedef uint8_t u8;
 typedef uint16_t u16;
@@ -47,6 +50,17 @@ typedef struct {
 /* A 128-bit SIMD vector. Masks, hashes and the row ids of a state are padded and aligned to whole vectors. */
 typedef u64 Vec128 __attribute__((vector_size(16), may_alias));
 static inline bool vec_any(Vec128 vector) { return vector[0] | vector[1]; }
+
+typedef u32 Words32 __attribute__((vector_size(16), may_alias));
+/* Returns the highest bit of each of four words, as a bit set. */
+static inline u32 collect_signs(Words32 words) {
+#ifdef __SSE2__
+    return (u32)_mm_movemask_ps((__m128)words);
+#else
+    return words[0] >> 31 | words[1] >> 31 << 1 | words[2] >> 31 << 2 | words[3] >> 31 << 3;
+#endif
+}
+
 static inline bool has_bit(const u64 *mask, u32 bit) { return mask[bit / 64] >> bit % 64 & 1; }
 
 static inline bool hash_less(Hash a, Hash b) { return (a.hi < b.hi) | ((a.hi == b.hi) & (a.lo < b.lo)); }
@@ -316,7 +330,7 @@ typedef struct {
 } WorkUnit;
 
 /* Why a phase ended. STOP_NONE means that the work is complete. STOP_FULL is never returned to Python. */
-enum { STOP_NONE, STOP_MISSES, STOP_TIME, STOP_FULL, STOP_STATES, STOP_MEMORY };
+enum { STOP_NONE, STOP_MISSES, STOP_TIME, STOP_FULL, STOP_STATES, STOP_MEMORY, STOP_MISMATCH };
 enum { STORE_FINGERPRINT, STORE_EXACT };
 
 /* The tables of one query, and the search that runs on them. */

@@ -11,6 +11,7 @@ from zabcheck.checker import _core
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
+from zabcheck.checker.native_engine.state_storage import StateStorage
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -54,8 +55,7 @@ class NativeGraph:
         labelled = [number for number, (prop, _) in enumerate(predicates) if prop.kind in LIVENESS_KINDS]
         self._label_of = {predicate: label for label, predicate in enumerate(labelled)}
         with self._limit_memory():
-            while not self._build():
-                del self._graph  # release its memory before the next attempt
+            self._build()
             paths = self._session.builder.bound_paths
             self._graph.set_labels(labelled, list(_flatten_reads(paths)), len(paths))
         self._run_phase(self._graph.label, "evaluating the liveness predicates")
@@ -65,13 +65,25 @@ class NativeGraph:
         self._dead_ends: dict[int, bool] = {}
         self._last_query: tuple[LivenessInstance, bool] | None = None
 
-    def _build(self) -> bool:
-        """Build the states and edges. Return false if new rows outgrew the packing, which the next attempt widens."""
-        session = self._session
-        self._graph = _core.Graph(
-            session.local_core, self._list_transition_roles(), self._search.level_sizes, session.memory_limit
-        )
-        return self._run_phase(self._graph.build, "building the liveness graph") == _core.STOP_NONE
+    def _build(self) -> None:
+        """Build the states and edges. Start again if new rows outgrow the packing, or if two hashes collide."""
+        session, roles, sizes = self._session, self._list_transition_roles(), self._search.level_sizes
+        compare_states = False
+        while True:
+            storage = self._storage = StateStorage(session.memory_limit)
+            self._graph = _core.Graph(
+                session.local_core, roles, sizes, session.memory_limit, storage.allocate, compare_states
+            )
+            # Comparing reads the states at random, so releasing their pages would only cause page faults.
+            self._releases_pages = not compare_states
+            reason = self._run_phase(self._graph.build, "building the liveness graph")
+            self._releases_pages = True
+            if reason == _core.STOP_NONE:
+                return
+            if reason == _core.STOP_MISMATCH and compare_states:
+                raise ValueError("the liveness graph and the search have different states")
+            compare_states |= reason == _core.STOP_MISMATCH
+            del self._graph  # release its memory before the next attempt
 
     def _list_transition_roles(self) -> list[int]:
         """Return the core's fault or fairness code for each transition instance."""
@@ -99,10 +111,12 @@ class NativeGraph:
         problem = self._search.problem
         self._search.phase = phase
         problem.poll_now()
-        while (reason := advance(POLL_INTERVAL, self._session.memory_limit)) in (
-            _core.STOP_TIME,
-            _core.STOP_MISSES,
-        ):
+        while True:
+            reason = advance(POLL_INTERVAL, max(0, self._session.memory_limit - self._storage.resident_bytes))
+            if self._releases_pages:
+                self._storage.release_pages()
+            if reason not in (_core.STOP_TIME, _core.STOP_MISSES):
+                break
             problem.poll()
             self._session.resolve_misses(self._graph.next_miss)
         if reason == _core.STOP_MEMORY:

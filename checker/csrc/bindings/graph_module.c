@@ -10,21 +10,34 @@ typedef struct {
     PyObject_HEAD
     CoreObject *owner;
     Graph graph;
+    Py_buffer states;
 } GraphObject;
 
 static void Graph_dealloc(GraphObject *self) {
     graph_close(&self->graph);
+    PyBuffer_Release(&self->states);
     Py_XDECREF((PyObject *)self->owner);
     free_object((PyObject *)self);
 }
 
+/* Calls `allocate` for the memory of the packed states. Sets an exception on failure. */
+static void attach_states(GraphObject *self, PyObject *allocate) {
+    PyObject *storage = PyObject_CallFunction(allocate, "n", (Py_ssize_t)self->graph.state_bytes);
+    if (storage && !PyObject_GetBuffer(storage, &self->states, PyBUF_WRITABLE)) {
+        if ((size_t)self->states.len < self->graph.state_bytes) PyErr_SetString(PyExc_ValueError, "buffer too small");
+        self->graph.states = self->states.buf;
+    }
+    Py_XDECREF(storage);
+}
+
 /* Attaches an empty graph to a core whose search is complete. */
 static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
-    static char *keywords[] = {"core", "roles", "level_sizes", "memory_limit", NULL};
-    PyObject *owner, *role_list, *size_list;
+    static char *keywords[] = {"core", "roles", "level_sizes", "memory_limit", "allocate", "compare_states", NULL};
+    PyObject *owner, *role_list, *size_list, *allocate;
+    int compare_states;
     unsigned long long memory_limit;
-    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OOK", keywords, CoreType, &owner, &role_list, &size_list,
-                                     &memory_limit))
+    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OOKOp", keywords, CoreType, &owner, &role_list, &size_list,
+                                     &memory_limit, &allocate, &compare_states))
         return -1;
     Py_ssize_t role_count, level_count;
     u32 *roles = parse_u32_array(role_list, &role_count);
@@ -35,7 +48,11 @@ static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
         Py_INCREF(owner);
         self->owner = (CoreObject *)owner;
         core->memory_limit = memory_limit;
-        if (!graph_open(&self->graph, core, roles, level_sizes, (u32)level_count)) PyErr_NoMemory();
+        if (!graph_open(&self->graph, core, roles, level_sizes, (u32)level_count))
+            PyErr_NoMemory();
+        else
+            attach_states(self, allocate);
+        self->graph.compares_states = compare_states;
     } else if (level_sizes) {
         PyErr_SetString(PyExc_ValueError, "build a graph once, after a search, with one role per transition");
     }
@@ -65,7 +82,6 @@ static PyObject *run_phase(GraphObject *self, PyObject *args, Phase phase) {
               : phase == PHASE_LABEL ? graph_label(graph, seconds)
                                      : graph_decide(graph, seconds);
     Py_END_ALLOW_THREADS
-    if (outcome == STOP_FULL) return PyErr_Format(PyExc_ValueError, "the graph and the search have different states");
     return PyLong_FromLong(outcome);
 }
 

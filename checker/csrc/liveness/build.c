@@ -18,7 +18,7 @@ static void number_successors(Worker *worker) {
     const Graph *graph = builder->graph;
     StateBatch *batch = worker->prefetched;
     u32 numbers[BATCH_SIZE];
-    states_intern(builder, batch, numbers);
+    index_intern(builder, batch, numbers);
     GraphEdge *first = buffer_reserve(worker->core, &builder->edges, sizeof *first, BATCH_SIZE), *edge = first;
     for (u32 i = 0; graph->has_loop && i < batch->count; i++) {
         const ParentLink *link = &batch->parent_links[i];
@@ -29,7 +29,7 @@ static void number_successors(Worker *worker) {
     worker->prefetched = worker->filling;
     worker->filling = batch;
     batch->count = 0;
-    states_prefetch(builder, worker->prefetched);
+    index_prefetch(builder, worker->prefetched);
 }
 
 static Worker *attach_worker(Graph *graph, u32 thread) {
@@ -109,18 +109,18 @@ static void add_initial_states(Graph *graph, const u32 *rows, u32 count) {
 static int check_level(const Graph *graph, u32 level) {
     for (u32 b = 0; b < graph->core->block_count; b++)
         if ((u64)(graph->core->blocks[b].row_count - 1) >> graph->row_widths[b]) return STOP_STATES;
-    return graph->is_inconsistent || graph->found_count != graph->level_starts[level + 1] ? STOP_FULL : STOP_NONE;
+    return graph->is_inconsistent || graph->found_count != graph->level_starts[level + 1] ? STOP_MISMATCH : STOP_NONE;
 }
 
 /* Continues building until the graph is complete (STOP_NONE), there are misses, the time slice ends or memory is
- * exhausted. After STOP_STATES, a row id has outgrown its packed width and the caller must start a new graph. STOP_FULL
- * means that the states differ from those of the safety search. */
+ * exhausted. After STOP_STATES, a row id has outgrown its packed width and the caller must start a new graph. STOP_MISMATCH
+ * means that the states differ from those of the safety search, as they do after a collision in the index. */
 int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds) {
     double deadline = monotonic_seconds() + seconds;
     if (!graph->found_count) {
         if (!allocate_masks(graph, 0)) return STOP_MEMORY;
         add_initial_states(graph, initial_rows, initial_count);
-        if (check_level(graph, 0)) return STOP_FULL;
+        if (check_level(graph, 0)) return STOP_MISMATCH;
     }
     for (; graph->level < graph->level_count; graph->level++, graph->has_loop = false) {
         if (!graph->has_loop) {
@@ -132,7 +132,7 @@ int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double
         int reason = graph_continue_loop(graph, expand_states, deadline);
         if (reason || (reason = check_level(graph, graph->level + 1))) return reason;
     }
-    graph_free(graph, graph->index, graph->index_capacity * sizeof(u32));
-    graph->index = NULL, graph->index_capacity = 0;
+    graph_free(graph, graph->index_memory, graph->index_bytes);
+    graph->index_memory = graph->buckets = NULL, graph->index_bytes = 0;
     return STOP_NONE;
 }

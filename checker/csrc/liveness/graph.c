@@ -7,7 +7,6 @@
 
 #include "search/worker.h"
 
-#define INDEX_LOAD 0.8
 #define UNIT_STATES (8 * BATCH_SIZE) /* states that a worker claims at once */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 
@@ -57,12 +56,12 @@ bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_siz
     states_choose_layout(graph);
     edges_choose_layout(graph);
     size_t count = graph->state_count;
-    graph->index_capacity = (u64)((double)count / INDEX_LOAD) + 64;
-    size_t state_bytes = count * graph->stride + sizeof(u64), index_bytes = graph->index_capacity * sizeof(u32);
+    graph->state_bytes = count * graph->stride + sizeof(u64);
+    graph->index_bytes = index_choose_layout(graph);
     size_t group_bytes = (count / GROUP_SIZE + 1) * sizeof(u8 *);
-    if (!graph_fits(graph, state_bytes + index_bytes + group_bytes)) return false;
-    graph->states = graph_alloc(graph, state_bytes);
-    graph->index = graph_alloc(graph, index_bytes);
+    if (!graph_fits(graph, graph->index_bytes + group_bytes)) return false;
+    u8 *index = graph->index_memory = graph_alloc(graph, graph->index_bytes);
+    graph->buckets = (IndexBucket *)(void *)(index + -(uintptr_t)index % sizeof(IndexBucket));
     graph->groups = graph_alloc(graph, group_bytes);
     graph->dead_ends = graph_alloc(graph, label_words(graph) * sizeof(u64));
     graph->scratch_rows = graph_alloc(graph, core->block_count * sizeof(u32));
@@ -89,8 +88,8 @@ void graph_close(Graph *graph) {
     for (u32 b = 0; graph->bound_matches && b < core->block_count; b++) free(graph->bound_matches[b]);
     free_buffer(core, &graph->frames), free_buffer(core, &graph->stack);
     void *arrays[] = {graph->workers,       graph->roles,  graph->fair,        graph->level_starts,
-                      graph->states,        graph->words,  graph->row_factors, graph->row_widths,
-                      graph->scratch_rows,  graph->index,  graph->groups,      graph->masks[0],
+                      graph->words,  graph->row_factors, graph->row_widths,
+                      graph->scratch_rows,  graph->index_memory, graph->groups,      graph->masks[0],
                       graph->masks[1],      graph->labels, graph->label_of,    graph->predicate_mask,
                       graph->bound_matches, graph->marks,  graph->rindex,      graph->at_bound,
                       graph->dead_ends};

@@ -4,7 +4,8 @@
  * level; the order within a level depends on thread scheduling, and no result depends on that order.
  *
  *   graph.c    allocation, and the parallel loop over states
- *   states.c   packs states and maps them to their numbers
+ *   states.c   packs and stores the states
+ *   index.c    maps states to their numbers
  *   edges.c    stores the edges in compressed form
  *   build.c    the breadth-first search that finds the states and edges
  *   labels.c   evaluates predicates in all states
@@ -43,6 +44,13 @@ typedef struct {
     u32 offset, bytes;
     u32 end_block; /* the word holds the row ids from the previous word's end_block up to this one */
 } PackedWord;
+
+#define BUCKET_ENTRIES 8
+
+/* One CPU cache line of the index. */
+typedef struct {
+    u32 tags[BUCKET_ENTRIES], words[BUCKET_ENTRIES];
+} IndexBucket;
 
 typedef struct {
     u32 source, target, instance;
@@ -92,16 +100,22 @@ typedef struct Graph {
     /* The states. */
     u32 state_count, level_count;
     u32 *level_starts; /* level_count + 1 entries, and state_count once more */
-    u8 *states;
+    u8 *states; /* state_bytes bytes, owned by the caller */
+    size_t state_bytes;
     u32 stride; /* bytes per packed state */
     PackedWord *words;
     u32 word_count;
     u64 *row_factors;  /* by block: 2 to the power of its row id's position in a word */
     u8 *row_widths;    /* by block, in bits */
     u32 *scratch_rows; /* one unpacked state */
-    u32 *index;        /* maps states to numbers; freed once the graph is complete */
-    u64 index_capacity;
-    u32 number_mask; /* the bits of an index entry that hold a state's number + 1; the others hold a hash tag */
+
+    /* The index, which is freed once the graph is complete. */
+    void *index_memory;
+    size_t index_bytes;
+    IndexBucket *buckets;
+    u64 bucket_count;
+    u32 number_mask;      /* the bits of an entry's word that hold a state's number + 1 */
+    bool compares_states; /* a lookup compares the stored state, not only hash bits */
 
     /* The edges. */
     u8 **groups;
@@ -167,15 +181,22 @@ int graph_continue_loop(Graph *graph, BatchTask task, double deadline);
 const Miss *graph_next_miss(Graph *graph);
 
 /* states.c */
+static inline u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 void states_choose_layout(Graph *graph);
 void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows);
-void states_prefetch(GraphWorker *worker, const StateBatch *batch);
-void states_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers);
+void states_pack_four(GraphWorker *worker, u32 *const *rows, size_t first);
+void states_store(const GraphWorker *worker, size_t i, u32 state);
+bool states_match(const GraphWorker *worker, size_t i, u32 state);
 /* Unpacks one state into Graph.scratch_rows and returns that array. */
 static inline const u32 *graph_read_state(Graph *graph, u32 state) {
     states_unpack(graph, state, 1, &graph->scratch_rows);
     return graph->scratch_rows;
 }
+
+/* index.c */
+size_t index_choose_layout(Graph *graph);
+void index_prefetch(GraphWorker *worker, const StateBatch *batch);
+void index_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers);
 
 /* edges.c */
 void edges_choose_layout(Graph *graph);

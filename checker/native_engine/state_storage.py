@@ -1,0 +1,40 @@
+"""Memory for the packed states of the liveness graph, which large graphs keep in a temporary file."""
+
+from __future__ import annotations
+
+import mmap
+import os
+import tempfile
+from contextlib import suppress
+
+# States that take more bytes than this, or more than this share of the memory limit, go into a file.
+MAX_RESIDENT_BYTES, MAX_RESIDENT_SHARE = 256 << 20, 1 / 8
+
+
+class StateStorage:
+    """A buffer that the core writes once and then reads in order. Without a usable file, the buffer is in memory."""
+
+    def __init__(self, memory_limit: int) -> None:
+        self._max_resident_bytes = min(MAX_RESIDENT_BYTES, memory_limit * MAX_RESIDENT_SHARE)
+        self._file_mapping: mmap.mmap | None = None
+        # The bytes that count towards the memory limit.
+        self.resident_bytes = 0
+
+    def allocate(self, size: int) -> mmap.mmap:
+        """Return a buffer of ``size`` bytes. Its pages stay uncommitted until they are written."""
+        # Blocks must be reserved first: a write to a mapping of a sparse file kills the process if the disk is full.
+        if size > self._max_resident_bytes and hasattr(os, "posix_fallocate"):
+            with suppress(OSError), tempfile.TemporaryFile() as file:
+                os.posix_fallocate(file.fileno(), 0, size)
+                self._file_mapping = mmap.mmap(file.fileno(), size)
+                return self._file_mapping
+        self.resident_bytes = size
+        try:
+            return mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
+        except OSError:
+            raise MemoryError from None
+
+    def release_pages(self) -> None:
+        """Unmap the pages of the file, which keeps their contents. The next access maps a page again."""
+        if self._file_mapping is not None:
+            self._file_mapping.madvise(mmap.MADV_DONTNEED)
