@@ -1,12 +1,15 @@
 /* Stores the edges of the graph in compressed form; graph.h has the functions that read them.
  *
- * The edges of GROUP_SIZE consecutive states form a group. A group starts with its base, the largest target, in 32
- * bits. For each state follow a header and the edges, in the order of their instances.
+ * The edges of GROUP_SIZE consecutive states form a group. A group starts with a GroupHeader. Each state then has
+ * these parts:
  *
- *   header   bytes of edges << 1 | whether one of them is fair; one byte, or UINT8_MAX and then eight bytes
- *   edge     ((base - target) << instance_bits | instance) << 2 | index into Graph.edge_sizes
+ *   header    bytes of the next two parts << 1 | whether an edge is fair; one byte, or UINT8_MAX and then eight bytes
+ *   list      a varint: the distance from the list of the edges' instances to the end of the slab
+ *   targets   a varint for each edge: the group's base - target
  *
- * States that are discovered together have successors that are discovered together, so most differences are small.
+ * A varint is its value << 2 | an index into Graph.varint_sizes. States that are discovered together have successors
+ * that are discovered together, so many differences are small. Many states also have equal lists, which they share.
+ * Groups fill a slab from its start, and lists from its end.
  */
 #include "liveness/graph.h"
 
@@ -14,55 +17,99 @@
 
 #define MIN_SLAB_BYTES ((size_t)4 << 10)
 #define MAX_SLAB_BYTES ((size_t)1 << 20)
-#define MAX_HEADER_BYTES (1 + sizeof(u64))
+#define MAX_STATE_BYTES (1 + 2 * sizeof(u64)) /* of a header and the distance to a list */
+#define MAX_LIST_DISTANCE ((size_t)1 << 30) /* fits in a four-byte varint */
 
 void edges_choose_layout(Graph *graph) {
-    while (1u << graph->instance_bits < graph->core->transition_count) graph->instance_bits++;
-    u32 smallest = (2 + graph->instance_bits + 4 + 7) / 8;
-    for (u32 code = 0; code < 3; code++) graph->edge_sizes[code] = (u8)(smallest + code);
-    graph->edge_sizes[3] = (u8)((2 + graph->instance_bits + 32 + 7) / 8);
+    graph->instance_bytes = row_width(graph->core->transition_count | 2);
+    for (u32 code = 0; code < 4; code++) graph->varint_sizes[code] = (u8)(code + 1);
+    if ((u64)graph->state_count << core_narrowed_bits > 1 << 30) graph->varint_sizes[3]++;
 }
 
-/* Returns room for `bytes` that lives as long as the graph. A word can be read at any of those bytes. */
-static u8 *allocate_group(GraphWorker *worker, size_t bytes) {
-    if (worker->slab_used + bytes + sizeof(u64) > worker->slab_size) {
-        size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES,
-               needed = sizeof(u8 *) + bytes + sizeof(u64);
-        size = needed > MAX_SLAB_BYTES / 8 ? needed : size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size + needed;
-        core_lock();
-        u8 *slab = graph_alloc(worker->graph, size);
-        if (!graph_fits(worker->graph, 0)) request_stop(worker->graph->core, STOP_MEMORY);
-        core_unlock();
-        memcpy(slab, &worker->slab, sizeof slab);
-        worker->slab = slab, worker->slab_size = size, worker->slab_used = sizeof slab;
+/* Ensures that the worker's slab, which lives as long as the graph, has room for `bytes` and then one word. */
+static void reserve_slab(GraphWorker *worker, size_t bytes) {
+    if (worker->slab_used + bytes + sizeof(u64) + worker->list_bytes <= worker->slab_size) return;
+    size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES, needed = sizeof(u8 *) + bytes + sizeof(u64);
+    if (needed >= MAX_LIST_DISTANCE - MAX_SLAB_BYTES) exit_out_of_memory(needed);
+    size = (size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size) + needed;
+    core_lock();
+    u8 *slab = graph_alloc(worker->graph, size + sizeof(u32)); /* read_edge loads 32 bits */
+    if (!graph_fits(worker->graph, 0)) request_stop(worker->graph->core, STOP_MEMORY);
+    core_unlock();
+    memcpy(slab, &worker->slab, sizeof slab);
+    worker->slab = slab, worker->slab_size = size, worker->slab_used = sizeof slab, worker->list_bytes = 0;
+}
+
+/* Writes a varint, and may overwrite the rest of a word. Returns the end of the varint. */
+static inline u8 *write_varint(const u8 *sizes, u8 *out, u32 value) {
+    u32 code = (u32)(value >= 1 << 6) + (value >= 1 << 14) + (value >= 1 << 22);
+    u64 word = (u64)value << 2 | code;
+    memcpy(out, &word, sizeof word);
+    return out + sizes[code];
+}
+
+/* The edges of one state while its group is encoded. */
+typedef struct {
+    const GraphEdge *first, *end;
+    u32 list; /* the distance from their instances to the end of the slab */
+    bool has_fair_edge;
+} StateEdges;
+
+/* Collects the edges of a state, which start at `first`, and finds or stores the list of their instances. Raises
+ * `base` to their largest target. */
+static inline StateEdges store_list(GraphWorker *worker, u32 state, const GraphEdge *first, u32 *base) {
+    const u8 *roles = worker->graph->roles;
+    size_t width = worker->graph->instance_bytes, bytes = 0;
+    u8 *scratch = worker->slab + worker->slab_used, *slab_end = worker->slab + worker->slab_size;
+    StateEdges edges = {first, first, 0, false};
+    u32 largest = *base;
+    u64 hash = 0;
+    for (; edges.end->source == state; edges.end++, bytes += width) {
+        GraphEdge edge = *edges.end;
+        memcpy(scratch + bytes, &edge.instance, sizeof edge.instance);
+        hash = (hash + edge.instance + 1) * GOLDEN_RATIO;
+        edges.has_fair_edge |= roles[edge.instance] >= ROLE_FAIR;
+        largest = edge.target > largest ? edge.target : largest;
     }
-    worker->slab_used += bytes;
-    return worker->slab + worker->slab_used - bytes;
+    *base = largest;
+    /* An entry may date from an earlier slab, or belong to another list; the comparison decides. */
+    u32 *recent = &worker->recent_lists[hash >> (64 - RECENT_LIST_BITS)];
+    if (*recent < bytes || *recent > worker->list_bytes || memcmp(slab_end - *recent, scratch, bytes))
+        memmove(slab_end - (*recent = worker->list_bytes += (u32)bytes), scratch, bytes);
+    edges.list = *recent;
+    return edges;
 }
 
-/* Encodes the edges of one state, which start at `*edges`, and advances that pointer. Returns the end of the output. */
-static u8 *encode_state(const Graph *graph, u8 *out, u32 state, u32 base, const GraphEdge **edges,
-                        const GraphEdge *end) {
+/* Encodes one state. Returns the end of the output. */
+static inline u8 *encode_state(const u8 *sizes, u8 *out, StateEdges edges, u32 base) {
     u8 *first = ++out;
-    const GraphEdge *edge = *edges;
-    const u8 *sizes = graph->edge_sizes;
-    bool has_fair_edge = false;
-    for (; edge < end && edge->source == state; edge++) {
-        u64 word = ((u64)(base - edge->target) << graph->instance_bits | edge->instance) << 2;
-        u32 size = (71 - (u32)__builtin_clzll(word | 1)) / 8;
-        u32 code = size <= sizes[0] ? 0 : size - sizes[0] < 3 ? size - sizes[0] : 3;
-        word |= code;
-        memcpy(out, &word, sizeof word);
-        out += sizes[code];
-        has_fair_edge |= graph->roles[edge->instance] >= ROLE_FAIR;
-    }
-    *edges = edge;
-    u64 header = (u64)(out - first) << 1 | has_fair_edge;
+    out = write_varint(sizes, out, edges.list);
+    for (const GraphEdge *edge = edges.first; edge < edges.end; edge++)
+        out = write_varint(sizes, out, base - edge->target);
+    u64 header = (u64)(out - first) << 1 | edges.has_fair_edge;
     first[-1] = header < UINT8_MAX ? (u8)header : UINT8_MAX;
     if (header < UINT8_MAX) return out;
     memmove(first + sizeof header, first, header >> 1);
     memcpy(first, &header, sizeof header);
     return out + sizeof header;
+}
+
+/* Stores the group of `count` states from `first` on, whose edges start at `edge`. Returns the end of their edges. */
+static const GraphEdge *store_group(GraphWorker *worker, u32 first, u32 count, const GraphEdge *edge) {
+    Graph *graph = worker->graph;
+    StateEdges states[GROUP_SIZE];
+    u32 base = 0;
+    for (u32 i = 0; i < count; edge = states[i++].end) {
+        states[i] = store_list(worker, first + i, edge, &base);
+        if (states[i].end == edge) label_add(graph->dead_ends, first + i);
+    }
+    u8 *out = graph->groups[first / GROUP_SIZE] = worker->slab + worker->slab_used, sizes[4];
+    memcpy(sizes, graph->varint_sizes, sizeof sizes); /* a local copy cannot alias the output */
+    memcpy(out, &(GroupHeader){base, (u32)(worker->slab_size - worker->slab_used)}, sizeof(GroupHeader));
+    out += sizeof(GroupHeader);
+    for (u32 i = 0; i < count; i++) out = encode_state(sizes, out, states[i], base);
+    worker->slab_used = (size_t)(out - worker->slab);
+    return edge;
 }
 
 /* Starts the worker's list of edges for a batch that begins at state `first`. If the previous level ended inside that
@@ -80,21 +127,11 @@ void edges_reopen_group(GraphWorker *worker, u32 first) {
 
 /* Stores the worker's list of edges as those of the states in [first, end). */
 void edges_store(GraphWorker *worker, u32 first, u32 end) {
-    Graph *graph = worker->graph;
-    const GraphEdge *edge = (const GraphEdge *)(void *)worker->edges.items, *last = edge + worker->edges.count;
-    u8 *encoded = buffer_reserve(graph->core, &worker->encoded, 1,
-                                 sizeof(u32) + GROUP_SIZE * MAX_HEADER_BYTES + (worker->edges.count + 1) * sizeof(u64));
-    for (u64 group = first - first % GROUP_SIZE; group < end; group += GROUP_SIZE) {
-        u32 group_end = group + GROUP_SIZE < end ? (u32)group + GROUP_SIZE : end, base = 0;
-        for (const GraphEdge *next = edge; next < last && next->source < group_end; next++)
-            base = next->target > base ? next->target : base;
-        memcpy(encoded, &base, sizeof base);
-        u8 *out = encoded + sizeof base;
-        for (u32 state = (u32)group; state < group_end; state++) {
-            if (edge == last || edge->source != state) label_add(graph->dead_ends, state);
-            out = encode_state(graph, out, state, base, &edge, last);
-        }
-        size_t bytes = (size_t)(out - encoded);
-        graph->groups[group / GROUP_SIZE] = memcpy(allocate_group(worker, bytes), encoded, bytes);
-    }
+    const Graph *graph = worker->graph;
+    ((GraphEdge *)buffer_push(graph->core, &worker->edges, sizeof(GraphEdge)))->source = NO_ID; /* a sentinel */
+    reserve_slab(worker, BATCH_SIZE * (MAX_STATE_BYTES + sizeof(GroupHeader)) +
+                             worker->edges.count * (graph->instance_bytes + graph->varint_sizes[3]));
+    const GraphEdge *edge = (const GraphEdge *)(void *)worker->edges.items;
+    for (u64 group = first - first % GROUP_SIZE; group < end; group += GROUP_SIZE)
+        edge = store_group(worker, (u32)group, end - group < GROUP_SIZE ? (u32)(end - group) : GROUP_SIZE, edge);
 }

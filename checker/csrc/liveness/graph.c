@@ -80,7 +80,7 @@ void graph_close(Graph *graph) {
     if (!core) return;
     for (u32 w = 0; graph->workers && w < core->worker_count; w++) {
         GraphWorker *worker = &graph->workers[w];
-        free_buffer(core, &worker->edges), free_buffer(core, &worker->encoded), free_buffer(core, &worker->deferred);
+        free_buffer(core, &worker->edges), free_buffer(core, &worker->deferred);
         for (u8 *slab; (slab = worker->slab); free(slab)) memcpy(&worker->slab, slab, sizeof slab);
         free(worker->keys);
     }

@@ -35,6 +35,8 @@ enum {
 
 #define GROUP_SIZE 16 /* consecutive states whose edges are stored together; divides BATCH_SIZE */
 
+#define RECENT_LIST_BITS 14
+
 /* A set of states, one bit each. */
 typedef u64 *Label;
 
@@ -67,20 +69,27 @@ typedef struct {
     u64 *keys; /* the packed states of the prefetched batch, one after the other */
     Hash hashes[BATCH_SIZE];
     Buffer edges;    /* GraphEdge: the edges of the current batch, by source */
-    Buffer encoded;  /* one group in compressed form */
     Buffer deferred; /* u32: the first states of batches that had a miss */
     u8 *slab;        /* the newest block of compressed edges; starts with a pointer to the previous one */
     size_t slab_used, slab_size;
+    u32 list_bytes; /* at the end of the slab */
+    u32 recent_lists[1 << RECENT_LIST_BITS]; /* by hash of a list of instances: its distance to the end of the slab */
 } GraphWorker;
 
 typedef struct {
     u32 state;
+    u32 header; /* the position of the state's header, in bytes from the start of its group */
     u32 offset; /* of the next edge to follow, in bytes from the state's first edge */
 } DfsFrame;
 
+typedef struct {
+    u32 base;          /* the largest target of the group's edges */
+    u32 slab_distance; /* from the group to the end of its slab, in bytes */
+} GroupHeader;
+
 /* An iterator over the outgoing edges of a state; see edges.c. */
 typedef struct {
-    const u8 *next, *end;
+    const u8 *next, *end, *instances;
     u32 base;
     bool has_fair_edge;
 } EdgeCursor;
@@ -119,8 +128,8 @@ typedef struct Graph {
 
     /* The edges. */
     u8 **groups;
-    u32 instance_bits;
-    u8 edge_sizes[4]; /* in bytes, by the two lowest bits of an edge */
+    u32 instance_bytes;
+    u8 varint_sizes[4]; /* in bytes, by the two lowest bits of a varint */
 
     /* The breadth-first search. */
     u32 level;    /* the level being expanded */
@@ -210,25 +219,53 @@ static inline u64 read_header(const u8 **bytes) {
     return header;
 }
 
-static inline EdgeCursor open_edges(const Graph *graph, u32 state) {
-    const u8 *bytes = graph->groups[state / GROUP_SIZE];
-    u32 base;
-    memcpy(&base, bytes, sizeof base);
-    bytes += sizeof base;
-    u64 header = read_header(&bytes);
-    for (u32 skipped = state % GROUP_SIZE; skipped; skipped--) bytes += header >> 1, header = read_header(&bytes);
-    return (EdgeCursor){bytes, bytes + (header >> 1), base, header & 1};
+/* Reads a varint and advances `bytes` past it. */
+static inline u32 read_varint(const Graph *graph, const u8 **bytes) {
+    u64 word;
+    memcpy(&word, *bytes, sizeof word);
+    u32 size = graph->varint_sizes[word & 3];
+    *bytes += size;
+    return (u32)((word & UINT64_MAX >> (64 - 8 * size)) >> 2);
 }
 
-/* Returns the target of the next edge, stores its instance and advances the cursor. Requires next < end. */
+/* Returns a cursor for the state of a group whose header is at `bytes`. */
+static inline EdgeCursor open_edges_at(const Graph *graph, const u8 *group, const u8 *bytes) {
+    u64 header = read_header(&bytes);
+    GroupHeader shared;
+    memcpy(&shared, group, sizeof shared);
+    EdgeCursor cursor = {bytes, bytes + (header >> 1), group + shared.slab_distance, shared.base, header & 1};
+    cursor.instances -= read_varint(graph, &cursor.next);
+    return cursor;
+}
+
+/* Returns the header of the next state in a group. */
+static inline const u8 *skip_state(const u8 *bytes) {
+    u64 header = read_header(&bytes);
+    return bytes + (header >> 1);
+}
+
+static inline const u8 *find_header(const u8 *group, u32 state) {
+    const u8 *bytes = group + sizeof(GroupHeader);
+    for (u32 skipped = state % GROUP_SIZE; skipped; skipped--) bytes = skip_state(bytes);
+    return bytes;
+}
+
+static inline EdgeCursor open_edges(const Graph *graph, u32 state) {
+    const u8 *group = graph->groups[state / GROUP_SIZE];
+    return open_edges_at(graph, group, find_header(group, state));
+}
+
+/* Returns the target of the next edge and advances the cursor, except for its instances. Requires next < end. */
+static inline u32 read_target(const Graph *graph, EdgeCursor *cursor) {
+    return cursor->base - read_varint(graph, &cursor->next);
+}
+
+/* Like read_target, but also stores the edge's instance. Use only one of the two on a cursor. */
 static inline u32 read_edge(const Graph *graph, EdgeCursor *cursor, u32 *instance) {
-    u64 word;
-    memcpy(&word, cursor->next, sizeof word);
-    u32 size = graph->edge_sizes[word & 3];
-    cursor->next += size;
-    word = (word & UINT64_MAX >> (64 - 8 * size)) >> 2;
-    *instance = (u32)word & ((1u << graph->instance_bits) - 1);
-    return cursor->base - (u32)(word >> graph->instance_bits);
+    memcpy(instance, cursor->instances, sizeof *instance);
+    *instance &= UINT32_MAX >> (32 - 8 * graph->instance_bytes);
+    cursor->instances += graph->instance_bytes;
+    return read_target(graph, cursor);
 }
 
 /* build.c */

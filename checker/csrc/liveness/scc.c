@@ -88,8 +88,10 @@ static inline void *push_item(Graph *graph, Buffer *buffer, size_t item_bytes) {
 static bool enter_state(Graph *graph, u32 state) {
     DfsFrame *frame = push_item(graph, &graph->frames, sizeof *frame);
     if (!frame) return false;
-    *frame = (DfsFrame){state, 0};
+    const u8 *group = graph->groups[state / GROUP_SIZE];
+    for (size_t line = 0; line < 4; line++) __builtin_prefetch(group + 64 * line); /* a group of typical size */
     graph->rindex[state] = graph->next_index++;
+    *frame = (DfsFrame){state, (u32)(find_header(group, state) - group), 0};
     graph->marks[state] |= MARK_OPEN | MARK_ROOT;
     return true;
 }
@@ -112,18 +114,19 @@ static bool leave_state(Graph *graph, u32 state, bool has_fair_edge) {
  * otherwise finishes the top state. Returns false if memory is exhausted. */
 static bool advance_search(Graph *graph) {
     DfsFrame *frame = (DfsFrame *)(void *)graph->frames.items + graph->frames.count - 1;
-    u32 state = frame->state, instance;
+    u32 state = frame->state;
     u16 *marks = graph->marks;
-    EdgeCursor cursor = open_edges(graph, state);
+    const u8 *group = graph->groups[state / GROUP_SIZE];
+    EdgeCursor cursor = open_edges_at(graph, group, group + frame->header);
     const u8 *first = cursor.next;
     for (EdgeCursor ahead = cursor; !frame->offset && ahead.next < ahead.end;) {
-        u32 target = read_edge(graph, &ahead, &instance);
+        u32 target = read_target(graph, &ahead);
         __builtin_prefetch(&marks[target]);
-        __builtin_prefetch(graph->groups[target / GROUP_SIZE]);
+        __builtin_prefetch(&graph->groups[target / GROUP_SIZE]);
     }
     for (cursor.next += frame->offset; cursor.next < cursor.end;) {
         const u8 *edge = cursor.next;
-        u32 target = read_edge(graph, &cursor, &instance);
+        u32 target = read_target(graph, &cursor);
         if (!(marks[target] & (MARK_OPEN | MARK_DONE))) {
             frame->offset = (u32)(edge - first); /* the edge is examined again after the target is finished */
             return enter_state(graph, target);

@@ -12,24 +12,21 @@ static inline u16 load_marks(const Graph *graph, u32 state) {
     return __atomic_load_n(&graph->marks[state], __ATOMIC_RELAXED);
 }
 
-/* Opens the edges of all states of a group, which takes little longer than opening those of its last state. */
-static inline void open_group_edges(const Graph *graph, u32 group, EdgeCursor *cursors) {
-    cursors[0] = open_edges(graph, group * GROUP_SIZE);
-    for (u32 i = 1; i < GROUP_SIZE && i < graph->state_count - group * GROUP_SIZE; i++) {
-        const u8 *bytes = cursors[i - 1].end;
-        u64 header = read_header(&bytes);
-        cursors[i] = (EdgeCursor){bytes, bytes + (header >> 1), cursors[0].base, header & 1};
-    }
+/* Finds the headers of all states of a group, which takes no longer than finding the last one. Returns the group. */
+static inline const u8 *find_headers(const Graph *graph, u32 group, const u8 **headers) {
+    headers[0] = graph->groups[group] + sizeof(GroupHeader);
+    for (u32 i = 1; i < GROUP_SIZE && i < graph->state_count - group * GROUP_SIZE; i++)
+        headers[i] = skip_state(headers[i - 1]);
+    return graph->groups[group];
 }
 
 /* Returns the new marks of an incomplete state. In a closure, a state is complete once it reaches all targets. */
 static inline u16 update_marks(const Graph *graph, EdgeCursor cursor, u16 marks) {
     u16 all_targets = graph->pass == PASS_CLOSURE ? (u16)((1 << graph->target_count) - 1) : REACHES_FAIR;
     u16 is_done = MARK_DONE;
-    u32 instance;
     if (graph->pass == PASS_FAIRNESS && !cursor.has_fair_edge) return marks; /* a fair component of its own, perhaps */
     while (cursor.next < cursor.end && (marks != all_targets || graph->pass == PASS_FAIRNESS)) {
-        u16 successor = load_marks(graph, read_edge(graph, &cursor, &instance));
+        u16 successor = load_marks(graph, read_target(graph, &cursor));
         is_done &= successor;
         marks |= successor & MARK_TARGETS;
         if (!is_done && graph->pass == PASS_FAIRNESS) return marks;
@@ -42,13 +39,13 @@ static void sweep_states(Graph *graph, u32 thread, u32 first, u32 end) {
     (void)thread;
     bool is_backward = graph->sweep_count % 2;
     u64 visited = 0, completed = 0;
-    EdgeCursor cursors[GROUP_SIZE];
+    const u8 *group = NULL, *headers[GROUP_SIZE];
     for (u32 position = first, open_group = NO_ID; position < end; position++) {
         u32 state = is_backward ? graph->state_count - 1 - position : position;
         u16 marks = load_marks(graph, state);
         if (marks & MARK_DONE) continue;
-        if (state / GROUP_SIZE != open_group) open_group_edges(graph, open_group = state / GROUP_SIZE, cursors);
-        marks = update_marks(graph, cursors[state % GROUP_SIZE], marks);
+        if (state / GROUP_SIZE != open_group) group = find_headers(graph, open_group = state / GROUP_SIZE, headers);
+        marks = update_marks(graph, open_edges_at(graph, group, headers[state % GROUP_SIZE]), marks);
         __atomic_store_n(&graph->marks[state], marks, __ATOMIC_RELAXED);
         visited++, completed += (marks & MARK_DONE) != 0;
     }
