@@ -191,13 +191,16 @@ typedef struct {
 
 /* The decision tree of one instance. */
 typedef struct {
+    /* Copies from the classifiers, so that computing a cache key reads one CPU cache line and follows no pointer. */
+    const u16 *row_classes[MAX_CLASSIFIERS];
+    u16 blocks[MAX_CLASSIFIERS];
+    u32 version; /* unique per tree and set of classifiers; 0 while the classifiers are out of date */
+    TreeRef idle_outcome;  /* the outcome that needs no action: disabled, invariant true or goal false */
     RowClassifier *classifiers[MAX_CLASSIFIERS];
     u32 *slots, slot_count; /* the slots that the classifiers must cover, sorted */
-    u32 version;            /* unique per tree and set of classifiers; 0 while the classifiers are out of date */
     TreeRef root;
     u32 root_block;        /* block of the first read */
     u32 bit;               /* in masks: transitions start at 0, predicates at word Core.transition_words */
-    TreeRef idle_outcome;  /* the outcome that needs no action: disabled, invariant true or goal false */
     bool candidates_stale; /* a new path may clear this tree's bit in more rows of Block.candidates */
 } Tree;
 
@@ -439,7 +442,7 @@ bool visited_grow(Core *core);
 bool visited_reserve(Core *core, size_t more);
 bool visited_insert(const VisitedSet *set, const u64 *key);
 void visited_prefetch(const Core *core, const u64 *keys, size_t count);
-void visited_insert_batch(const Core *core, const u64 *keys, size_t count, bool *is_new);
+void visited_insert_batch(const Worker *worker, size_t count, bool *is_new);
 
 /* search/state_keys.c */
 /* Returns an upper bound on the words of a key, given that a row id takes at most 31 bits. */
@@ -515,6 +518,7 @@ static inline u16 row_class(const RowClassifier *classifier, u32 row) {
 bool tree_cover_slot(Core *core, Tree *tree, u32 slot);
 void classifier_release(Core *core, RowClassifier *classifier);
 void tree_rebuild_classifiers(Core *core, Tree *tree);
+void classifiers_grow(Core *core, Block *block);
 bool classify_row(Core *core, RowClassifier *classifier, u32 row);
 
 /* search/predicates.c */

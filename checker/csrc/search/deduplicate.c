@@ -13,7 +13,7 @@ static void insert_prefetched_batch(Worker *worker) {
     if (worker->exclusive && !visited_reserve(core, batch->count)) core->out_of_memory = true;
     if (core->out_of_memory) return;
     bool is_new[BATCH_SIZE];
-    visited_insert_batch(core, worker->keys, batch->count, is_new);
+    visited_insert_batch(worker, batch->count, is_new);
     u32 new_count = 0, batch_index[BATCH_SIZE], *new_states[BATCH_SIZE];
     for (u32 i = 0; i < batch->count; new_count += is_new[i++])
         batch_index[new_count] = i, new_states[new_count] = batch->rows[i];

@@ -5,37 +5,41 @@
  */
 #include "search/worker.h"
 
+/* The sizes of an unpacked state, in vectors. Passing them by value spares the loops from reloading them after each
+ * store, and constant sizes let the compiler unroll the loops. */
+typedef struct {
+    size_t mask, total;
+} StateSize;
+
+static inline StateSize get_state_size(const Core *core) { return (StateSize){core->mask_words / 2, core->state_vectors}; }
+
 /* Copies the mask and row ids of an unpacked state. */
-static inline void copy_state(const Core *core, u32 *to, u32 *from) {
-    Vec128 *target = (Vec128 *)mask_of(core, to), *source = (Vec128 *)mask_of(core, from);
-    size_t vectors = core->state_vectors;
+static inline void copy_state(StateSize size, u32 *to, const u32 *from) {
+    Vec128 *target = (Vec128 *)to - size.mask;
+    const Vec128 *source = (const Vec128 *)from - size.mask;
     target[0] = source[0], target[1] = source[1], target[2] = source[2];
-    for (size_t k = 3; k < vectors; k++) target[k] = source[k];
+    for (size_t k = 3; k < size.total; k++) target[k] = source[k];
 }
 
-/* Applies an op to a state and adds the affected instances to its mask, which has `vectors` vectors. Returns false
- * on a miss. */
-static inline bool apply_op(Core *core, PendingOp pending, size_t vectors, bool exclusive) {
-    u32 *row = &pending.rows[pending.op.block];
-    u64 key = write_cache_key(*row, pending.op.op);
-    const WriteCacheEntry *entry = &core->write_cache[write_cache_home(core->write_cache_bits, key)];
-    entry += write_cache_load_key(entry) != key; /* branchless second probe */
-    if (UNLIKELY(write_cache_load_key(entry) != key) && !(entry = write_cache_get(core, key, exclusive))) return false;
-    const Vec128 *affected = (const Vec128 *)core->masks + entry->mask_offset;
-    Vec128 *mask = (Vec128 *)pending.rows - vectors;
-    *row = entry->row;
+/* Stores the row of a write-cache entry in a state, and adds the affected instances to the state's mask. */
+static inline void apply_entry(StateSize size, const u64 *masks, const WriteCacheEntry *entry, u32 *rows, u32 block) {
+    const Vec128 *affected = (const Vec128 *)masks + entry->mask_offset;
+    Vec128 *mask = (Vec128 *)rows - size.mask;
+    rows[block] = entry->row;
     mask[0] |= affected[0], mask[1] |= affected[1];
-    for (size_t k = 2; k < vectors; k++) mask[k] |= affected[k];
-    return true;
+    for (size_t k = 2; k < size.mask; k++) mask[k] |= affected[k];
 }
 
 /* Applies a leaf to the current state and leaves the result in successor_rows. Returns false on a miss. */
 bool build_successor(Worker *worker, const Leaf *leaf) {
     Core *core = worker->core;
     u32 *rows = successor_rows(worker);
-    copy_state(core, rows, worker->current);
-    for (u32 k = 0; k < leaf->count; k++)
-        if (!apply_op(core, (PendingOp){rows, leaf->ops[k]}, core->mask_words / 2, worker->exclusive)) return false;
+    copy_state(get_state_size(core), rows, worker->current);
+    for (const LeafOp *op = leaf->ops; op < leaf->ops + leaf->count; op++) {
+        const WriteCacheEntry *entry = write_cache_get(core, write_cache_key(rows[op->block], op->op), worker->exclusive);
+        if (!entry) return false;
+        apply_entry(get_state_size(core), core->masks, entry, rows, op->block);
+    }
     return true;
 }
 
@@ -163,26 +167,57 @@ static void link_parents(Worker *worker, TreeCursor *const *cursors, u32 count) 
     }
 }
 
-/* The fast path: emits the successors of `count` cursors that are at leaves, prefetching all write-cache entries
- * first. The filling batch must have room for them. On a miss, emits none and returns false. */
-static bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
-    Core *core = worker->core;
+/* Copies the states of `count` cursors to the filling batch and lists their leaves' ops. Returns the end of the list. */
+static inline PendingOp *copy_parents(const Worker *worker, StateSize size, TreeCursor *const *cursors, u32 count) {
     u32 *const *successors = worker->filling->rows + worker->filling->count;
-    PendingOp *pending_ops = worker->pending_ops, *end = pending_ops;
+    const Leaf *leaves = worker->core->leaves;
+    PendingOp *end = worker->pending_ops;
     for (size_t i = 0; i < count; i++) {
-        Leaf leaf = core->leaves[cursors[i]->ref & REF_INDEX];
+        Leaf leaf = leaves[cursors[i]->ref & REF_INDEX];
         u32 *rows = successors[i];
-        copy_state(core, rows, cursors[i]->rows);
+        copy_state(size, rows, cursors[i]->rows);
         for (size_t k = 0; k < OP_UNROLL; k++) end[k] = (PendingOp){rows, leaf.ops[k]};
         for (size_t k = OP_UNROLL; UNLIKELY(k < leaf.count); k++) end[k] = (PendingOp){rows, leaf.ops[k]};
         end += leaf.count;
     }
-    for (const PendingOp *pending = pending_ops; pending < end; pending++)
-        __builtin_prefetch(&core->write_cache[write_cache_home(
-            core->write_cache_bits, write_cache_key(pending->rows[pending->op.block], pending->op.op))]);
-    size_t vectors = core->mask_words / 2;
-    for (const PendingOp *pending = pending_ops; pending < end; pending++)
-        if (!apply_op(core, *pending, vectors, worker->exclusive)) return false;
+    return end;
+}
+
+/* Applies the worker's pending ops, prefetching all write-cache entries first. Returns false on a miss. */
+static inline bool apply_ops(const Worker *worker, StateSize size, const PendingOp *end) {
+    Core *core = worker->core;
+    const WriteCacheEntry *cache = core->write_cache;
+    const u64 *masks = core->masks;
+    u32 bits = core->write_cache_bits;
+    for (const PendingOp *pending = worker->pending_ops; pending < end; pending++)
+        __builtin_prefetch(&cache[write_cache_home(bits, write_cache_key(pending->rows[pending->op.block], pending->op.op))]);
+    for (const PendingOp *next = worker->pending_ops; next < end; next++) {
+        PendingOp pending = *next;
+        u64 key = write_cache_key(pending.rows[pending.op.block], pending.op.op);
+        const WriteCacheEntry *entry = &cache[write_cache_home(bits, key)];
+        entry += write_cache_load_key(entry) != key; /* branchless second probe */
+        if (UNLIKELY(write_cache_load_key(entry) != key)) {
+            if (!(entry = write_cache_get(core, key, worker->exclusive))) return false;
+            cache = core->write_cache, bits = core->write_cache_bits, masks = core->masks; /* they may have grown */
+        }
+        apply_entry(size, masks, entry, pending.rows, pending.op.block);
+    }
+    return true;
+}
+
+/* The fast path: emits the successors of `count` cursors that are at leaves. The filling batch must have room for
+ * them. On a miss, emits none and returns false. */
+static __attribute__((noinline)) bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
+    StateSize size = get_state_size(worker->core);
+    const PendingOp *end;
+    switch (size.total) {
+        case 4: end = copy_parents(worker, (StateSize){size.mask, 4}, cursors, count); break;
+        case 5: end = copy_parents(worker, (StateSize){size.mask, 5}, cursors, count); break;
+        case 6: end = copy_parents(worker, (StateSize){size.mask, 6}, cursors, count); break;
+        case 7: end = copy_parents(worker, (StateSize){size.mask, 7}, cursors, count); break;
+        default: end = copy_parents(worker, size, cursors, count);
+    }
+    if (!(size.mask == 2 ? apply_ops(worker, (StateSize){2, size.total}, end) : size.mask == 3 ? apply_ops(worker, (StateSize){3, size.total}, end) : apply_ops(worker, size, end))) return false;
     for (size_t i = 0; i < count; i++) worker->fired[cursors[i]->instance]++;
     worker->generated += count;
     if (worker->consume_successors) link_parents(worker, cursors, count);

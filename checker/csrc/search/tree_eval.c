@@ -39,7 +39,7 @@ static inline EvalCacheEntry eval_cache_key(const Tree *tree, const u32 *rows, u
     u64 classes = 0;
 #pragma GCC unroll 4
     for (u32 k = 0; k < MAX_CLASSIFIERS; k++)
-        classes = classes << 16 | row_class(tree->classifiers[k], rows[tree->classifiers[k]->block]);
+        classes |= (u64)__atomic_load_n(&tree->row_classes[k][rows[tree->blocks[k]]], __ATOMIC_RELAXED) << 16 * k;
     u32 index = (u32)((classes + (u64)tree->version * VERSION_SALT) * GOLDEN_RATIO >> (64 - bits));
     return (EvalCacheEntry){classes, tree->version, .index = index};
 }

@@ -22,6 +22,7 @@
 #define MAX_DISPLACEMENT ((size_t)8192)            /* at EMERGENCY_LOAD, a key exceeds it with probability < 1e-15 */
 #define NORMAL_DISPLACEMENT (MAX_DISPLACEMENT / 2) /* the same bound at MAX_LOAD */
 #define QUOTIENT_BITS 12
+#define LINE_BUCKETS ((size_t)8) /* compact buckets per CPU cache line */
 #define SEGMENT_BUCKETS ((size_t)1 << 18) /* unit of migration; a whole number of huge pages */
 #define GROWTH_DECAY 0.96                 /* typical change of the level growth ratio from one level to the next */
 
@@ -94,26 +95,21 @@ static inline u64 home_bucket(const VisitedSet *set, u64 word) {
     return (u64)(((unsigned __int128)word * set->capacity) >> 64);
 }
 
-/* The first two values double as the boolean "was new". */
-enum { KEY_PRESENT, KEY_INSERTED, KEY_DEFERRED };
-
-/* Inserts a key into a table that stores whole keys. With `prefetched_only`, returns KEY_DEFERRED rather than probe
- * beyond the prefetched cache lines.
+/* Inserts a key into a table that stores whole keys, and returns whether it was new.
  *
  * The first and last words of a key are never 0. A compare-and-swap of the first word claims a bucket, and a release
  * store of the last word publishes the key; a reader whose first word matches spins until then.
  */
-static inline int insert_full_key(const VisitedSet *set, const u64 *key, bool prefetched_only) {
+static inline bool insert_full_key(const VisitedSet *set, const u64 *key) {
     size_t words = set->bucket_words, home = home_bucket(set, key[0]) * words;
-    for (u64 *bucket = set->buckets + home, *end = set->buckets + (home | 7) + 8; !prefetched_only || bucket <= end;
-         bucket += words) {
+    for (u64 *bucket = set->buckets + home;; bucket += words) {
         u64 first = __atomic_load_n(&bucket[0], __ATOMIC_RELAXED);
         if (!first) {
             u64 empty = 0;
             if (__atomic_compare_exchange_n(&bucket[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
                 for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&bucket[i], key[i], __ATOMIC_RELAXED);
                 __atomic_store_n(&bucket[words - 1], key[words - 1], __ATOMIC_RELEASE);
-                return KEY_INSERTED;
+                return true;
             }
             first = empty;
         }
@@ -123,65 +119,112 @@ static inline int insert_full_key(const VisitedSet *set, const u64 *key, bool pr
             }
             bool same = last == key[words - 1];
             for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&bucket[i], __ATOMIC_RELAXED) == key[i];
-            if (same) return KEY_PRESENT;
+            if (same) return false;
         }
     }
-    return KEY_DEFERRED;
 }
 
-/* Like insert_full_key, for a compact table. The stored word drops the leading quotient bits of the first key word
- * and takes as many bits from the second. */
-static inline int insert_compact(const VisitedSet *set, const u64 *key, bool prefetched_only) {
-    u64 word = key[0] << set->quotient_bits | (key[1] & ((1u << set->quotient_bits) - 1)),
-        home = home_bucket(set, key[0]);
-    word += !word;
-    for (u64 *bucket = set->buckets + home, *end = set->buckets + (home | 7); !prefetched_only || bucket <= end;
-         bucket++) {
-        u64 found = __atomic_load_n(bucket, __ATOMIC_RELAXED);
-        if (!found && __atomic_compare_exchange_n(bucket, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-            return KEY_INSERTED;
-        if (found == word) return KEY_PRESENT;
-    }
-    return KEY_DEFERRED;
+/* Returns the word that a compact table stores for a key. The word drops the leading quotient bits of the first key
+ * word and takes as many bits from the second. */
+static inline u64 compact_key(const VisitedSet *set, const u64 *key) {
+    u64 word = key[0] << set->quotient_bits | (key[1] & ((1u << set->quotient_bits) - 1));
+    return word + !word;
 }
 
-static inline int insert_key(const VisitedSet *set, const u64 *key, bool prefetched_only) {
-    return set->quotient_bits ? insert_compact(set, key, prefetched_only) : insert_full_key(set, key, prefetched_only);
+/* Stores a word in a bucket if the bucket is empty, and returns the previous content. */
+static inline u64 claim_bucket(u64 *bucket, u64 word, bool exclusive) {
+    u64 found = __atomic_load_n(bucket, __ATOMIC_RELAXED);
+    if (found) return found;
+    if (exclusive)
+        *bucket = word;
+    else
+        __atomic_compare_exchange_n(bucket, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+    return found;
+}
+
+/* Inserts a word into a compact table, probing from `bucket` on, and returns whether it was new. */
+static inline bool insert_word(u64 *bucket, u64 word, bool exclusive) {
+    for (u64 found; (found = claim_bucket(bucket, word, exclusive)); bucket++)
+        if (found == word) return false;
+    return true;
+}
+
+static inline bool insert_key(const VisitedSet *set, const u64 *key, bool exclusive) {
+    if (!set->quotient_bits) return insert_full_key(set, key);
+    return insert_word(set->buckets + home_bucket(set, key[0]), compact_key(set, key), exclusive);
 }
 
 /* Inserts a key and returns whether it was new. The caller updates the count. */
 bool visited_insert(const VisitedSet *set, const u64 *key) { return insert_key(set, key, false); }
 
-/* Prefetches `lines` cache lines from a key's home bucket on, or twice as many if the table stores whole keys. */
-static inline __attribute__((always_inline)) void prefetch_buckets(const VisitedSet *set, u64 word, size_t lines) {
-    const u64 *bucket = &set->buckets[home_bucket(set, word) * set->bucket_words];
-    for (size_t line = 0; line < lines; line++) __builtin_prefetch(bucket + 8 * line, 1, 1);
-    for (size_t line = lines; !set->quotient_bits && line < 2 * lines; line++)
-        __builtin_prefetch(bucket + 8 * line, 1, 1);
-}
-
 /* Prefetches the home buckets of a batch of keys, so that their cache misses overlap. */
 void visited_prefetch(const Core *core, const u64 *keys, size_t count) {
-    for (size_t i = 0; i < count; i++) prefetch_buckets(&core->visited, keys[i * core->key_words], 1);
+    const VisitedSet set = core->visited;
+    for (size_t i = 0; i < count; i++) {
+        const u64 *bucket = &set.buckets[home_bucket(&set, keys[i * core->key_words]) * set.bucket_words];
+        __builtin_prefetch(bucket, 1, 1);
+        if (!set.quotient_bits) __builtin_prefetch(bucket + LINE_BUCKETS, 1, 1);
+    }
 }
 
-/* Inserts prefetched keys and stores whether each was new. Keys that probe beyond the prefetched lines are
- * prefetched further and finished in a second pass. Of two equal keys, the first is the new one. */
-void visited_insert_batch(const Core *core, const u64 *keys, size_t count, bool *is_new) {
-    const VisitedSet set = core->visited;
-    size_t words = core->key_words, deferred[BATCH_SIZE], deferred_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        int outcome = insert_key(&set, keys + words * i, true);
-        is_new[i] = outcome;
-        if (outcome == KEY_DEFERRED) prefetch_buckets(&set, keys[words * (deferred[deferred_count++] = i)], 4);
+/* Returns the position of the first bucket from `position` on, within its CPU cache line, that may be empty or hold
+ * the word; otherwise that of the next line. Comparing the low halves of all buckets at once avoids mispredicted
+ * branches. The loads need no ordering: the skipped buckets hold other words, and a word never changes. */
+static inline __attribute__((no_sanitize("thread"))) size_t skip_other_words(const u64 *buckets, size_t position, u64 word) {
+    const volatile Words32 *line = (const volatile Words32 *)(buckets + (position & -LINE_BUCKETS));
+    Words32 pairs[4] = {line[0], line[1], line[2], line[3]};
+    u32 selected = 1 << LINE_BUCKETS;
+    for (u32 k = 0; k < 4; k += 2) {
+        Words32 halves = {pairs[k][0], pairs[k][2], pairs[k + 1][0], pairs[k + 1][2]};
+        selected |= collect_signs((Words32)((halves == 0) | (halves == (u32)word))) << 2 * k;
     }
-    for (size_t i = 0; i < deferred_count; i++)
-        is_new[deferred[i]] = insert_key(&set, keys + words * deferred[i], false);
+    return position + (u32)__builtin_ctz(selected >> position % LINE_BUCKETS);
+}
+
+/* Inserts a batch into a compact table, in rounds that examine one CPU cache line for each remaining key. A round
+ * first only reads, so equal keys stay together and in order. */
+static void insert_compact_batch(const VisitedSet set, const u64 *keys, size_t count, bool *is_new, bool exclusive) {
+    u64 words[BATCH_SIZE];
+    size_t positions[BATCH_SIZE];
+    u32 remaining[BATCH_SIZE], unequal[BATCH_SIZE];
+    for (u32 i = 0; i < count; i++) {
+        words[i] = compact_key(&set, keys + 2 * i), positions[i] = home_bucket(&set, keys[2 * i]);
+        remaining[i] = i, is_new[i] = false;
+    }
+    while (count) {
+        size_t left = 0, unequal_count = 0;
+        for (size_t k = 0; k < count; k++) {
+            u32 i = remaining[k];
+            size_t last = positions[i] | (LINE_BUCKETS - 1), position = skip_other_words(set.buckets, positions[i], words[i]);
+            bool is_beyond = position > last;
+            u64 found = __atomic_load_n(&set.buckets[position - is_beyond], __ATOMIC_RELAXED);
+            positions[i] = position;
+            remaining[left] = unequal[unequal_count] = i;
+            left += is_beyond, unequal_count += !is_beyond & (found != words[i]);
+        }
+        for (size_t k = 0; k < left; k++) {
+            __builtin_prefetch(set.buckets + positions[remaining[k]], 1);
+            __builtin_prefetch(set.buckets + positions[remaining[k]] + LINE_BUCKETS, 1);
+        }
+        for (size_t k = 0; k < unequal_count; k++)
+            is_new[unequal[k]] = insert_word(set.buckets + positions[unequal[k]], words[unequal[k]], exclusive);
+        count = left;
+    }
+}
+
+/* Inserts the worker's prefetched keys and stores whether each was new. Of two equal keys, the first is the new one. */
+void visited_insert_batch(const Worker *worker, size_t count, bool *is_new) {
+    const VisitedSet set = worker->core->visited;
+    if (set.quotient_bits)
+        insert_compact_batch(set, worker->keys, count, is_new, worker->exclusive);
+    else
+        for (size_t i = 0; i < count; i++) is_new[i] = insert_full_key(&set, worker->keys + i * set.bucket_words);
 }
 
 /* Shared state of the threads that copy a table into a larger one. */
 typedef struct {
     VisitedSet source, target;
+    bool exclusive; /* one thread does all the work */
     atomic_size_t next_bucket;
 } Migration;
 
@@ -203,7 +246,7 @@ static void migrate_segments(void *argument, u32 thread) {
             u64 key[2] = {upper_bound -
                               ((upper_bound - (bucket[0] >> from.quotient_bits)) & UINT64_MAX >> from.quotient_bits),
                           bucket[0]};
-            visited_insert(&to, from.quotient_bits ? key : bucket);
+            insert_key(&to, from.quotient_bits ? key : bucket, migration->exclusive);
         }
         madvise(from.buckets + first * from.bucket_words, (end - first) * from.bucket_words * sizeof(u64),
                 MADV_DONTNEED);
@@ -228,13 +271,13 @@ static size_t estimate_capacity(const Core *core) {
 bool visited_grow(Core *core) {
     VisitedSet *set = &core->visited;
     u64 other_bytes = core->allocated - visited_bytes(set);
+    u32 threads = set->capacity < SEGMENT_BUCKETS * core->worker_count ? 1 : core->worker_count;
     for (size_t extra = estimate_capacity(core) - set->capacity; extra >= set->capacity / 16; extra -= extra / 8) {
-        Migration migration = {*set, plan_table(core, set->capacity + extra), 0};
+        Migration migration = {*set, plan_table(core, set->capacity + extra), threads == 1, 0};
         double growth =
             core->current_level_size > core->previous_level_size ? (double)extra / (double)set->capacity : 0;
         if (!map_table(core, &migration.target, (u64)((double)other_bytes * (1.1 + growth)))) continue;
-        run_in_threads(set->capacity < SEGMENT_BUCKETS * core->worker_count ? 1 : core->worker_count, migrate_segments,
-                       &migration);
+        run_in_threads(threads, migrate_segments, &migration);
         migration.target.count = set->count;
         visited_close(core, set);
         *set = migration.target;

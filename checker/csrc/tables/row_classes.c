@@ -72,6 +72,20 @@ void classifier_release(Core *core, RowClassifier *classifier) {
     core_free(core, classifier, classifier_bytes(classifier->slot_count));
 }
 
+static void copy_classifiers(Tree *tree) {
+    for (u32 k = 0; k < MAX_CLASSIFIERS && tree->classifiers[k]; k++)
+        tree->row_classes[k] = tree->classifiers[k]->row_classes, tree->blocks[k] = (u16)tree->classifiers[k]->block;
+}
+
+/* Extends the classifiers of a full block to its new row capacity. */
+void classifiers_grow(Core *core, Block *block) {
+    for (RowClassifier *classifier = block->classifiers; classifier; classifier = classifier->next)
+        classifier->row_classes = core_realloc_zeroed(core, classifier->row_classes, block->row_count * sizeof(u16),
+                                                      block->row_capacity * sizeof(u16));
+    for (u32 t = 0; block->classifiers && t < core->transition_count + core->predicate_count; t++)
+        copy_classifiers(&core->trees[t]);
+}
+
 /* Gives a tree the classifiers for its current slots and a new version, which invalidates its cache entries. Unused
  * positions repeat the first classifier, so that computing a cache key needs no branch. */
 void tree_rebuild_classifiers(Core *core, Tree *tree) {
@@ -82,6 +96,7 @@ void tree_rebuild_classifiers(Core *core, Tree *tree) {
         tree->classifiers[k] = classifier_acquire(core, blocks[k < count ? k : 0], tree->slots, tree->slot_count);
         classifier_release(core, old);
     }
+    copy_classifiers(tree);
     tree->version = ++core->last_tree_version;
 }
 

@@ -37,9 +37,7 @@ static void grow_rows(Core *core, Block *block) {
         block->hash_prefixes = grow_row_array(core, block->hash_prefixes, block, prefix_count(core) * sizeof(u16));
     block->candidates = grow_row_array(core, block->candidates, block, core->mask_words * sizeof(u64));
     block->ids = grow_row_array(core, block->ids, block, block->field_count * sizeof(u32));
-    for (RowClassifier *classifier = block->classifiers; classifier; classifier = classifier->next)
-        classifier->row_classes = core_realloc_zeroed(core, classifier->row_classes, block->row_count * sizeof(u16),
-                                                      block->row_capacity * sizeof(u16));
+    classifiers_grow(core, block);
     for (u32 i = 0; i < block->field_count; i++)
         for (u32 slot = block->fields[i]; slot != NO_ID; slot = core->slots[slot].next_of_field)
             core->slots[slot].ids = block->ids + i;
@@ -89,22 +87,38 @@ void regroup_state(Core *core, const Core *source, const u32 *source_rows, u32 *
     }
 }
 
+/* The candidate masks of one block, offset to one of their vectors. */
+typedef struct {
+    const Vec128 *candidates;
+    size_t block;
+} CandidateColumn;
+
+/* Filters one vector of the masks of `count` states, which is at most four, so that the vectors stay in registers. */
+static inline void filter_vector(const CandidateColumn *column, const CandidateColumn *end, size_t vectors, size_t k,
+                                 u32 *const *states, size_t count) {
+    Vec128 masks[4];
+    for (size_t i = 0; i < count; i++) masks[i] = *((Vec128 *)states[i] - (vectors - k));
+    for (; column < end; column++)
+        for (size_t i = 0; i < count; i++) masks[i] &= column->candidates[states[i][column->block] * vectors];
+    for (size_t i = 0; i < count; i++) *((Vec128 *)states[i] - (vectors - k)) = masks[i];
+}
+
 /* Removes the instances that a single row proves idle from the masks of `states`. Only the given range of mask words
  * is filtered; both of its ends must be even. */
 void filter_candidates(const Core *core, u32 *const *states, u32 count, u32 first_word, u32 word_count) {
     size_t vectors = core->mask_words / 2;
-    for (size_t b = 0; b < core->block_count; b++) {
-        const Block *block = &core->blocks[b];
-        if (!block->rooted_count) continue;
-        size_t first = core->trees[block->rooted_trees[0]].bit / 128,
-               last = core->trees[block->rooted_trees[block->rooted_count - 1]].bit / 128;
-        for (size_t k = first > first_word / 2 ? first : first_word / 2; k <= last && k < (first_word + word_count) / 2;
-             k++) {
-            const Vec128 *candidates = block->candidates + k;
-#pragma GCC unroll 4
-            for (size_t i = 0; i < count; i++)
-                *((Vec128 *)states[i] - (vectors - k)) &= candidates[states[i][b] * vectors];
+    CandidateColumn columns[core->block_count];
+    for (size_t k = first_word / 2; k < (first_word + word_count) / 2; k++) {
+        CandidateColumn *end = columns;
+        for (size_t b = 0; b < core->block_count; b++) {
+            const Block *block = &core->blocks[b];
+            if (block->rooted_count && core->trees[block->rooted_trees[0]].bit / 128 <= k &&
+                k <= core->trees[block->rooted_trees[block->rooted_count - 1]].bit / 128)
+                *end++ = (CandidateColumn){block->candidates + k, b};
         }
+        size_t i = 0;
+        for (; i + 4 <= count; i += 4) filter_vector(columns, end, vectors, k, states + i, 4);
+        for (; i < count; i++) filter_vector(columns, end, vectors, k, states + i, 1);
     }
 }
 
