@@ -16,7 +16,7 @@
 #include "search/worker.h"
 
 #define MIN_SLAB_BYTES ((size_t)4 << 10)
-#define MAX_SLAB_BYTES ((size_t)1 << 20)
+#define MAX_SLAB_BYTES ((size_t)8 << 20)
 #define MAX_STATE_BYTES (1 + 2 * sizeof(u64)) /* of a header and the distance to a list */
 #define MAX_LIST_DISTANCE ((size_t)1 << 30) /* fits in a four-byte varint */
 
@@ -33,7 +33,7 @@ static void reserve_slab(GraphWorker *worker, size_t bytes) {
     if (needed >= MAX_LIST_DISTANCE - MAX_SLAB_BYTES) exit_out_of_memory(needed);
     size = (size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size) + needed;
     core_lock();
-    u8 *slab = graph_alloc(worker->graph, size + sizeof(u32)); /* read_edge loads 32 bits */
+    u8 *slab = graph_alloc(worker->graph, size + sizeof(u64)); /* a word can be read from any list */
     if (!graph_fits(worker->graph, 0)) request_stop(worker->graph->core, STOP_MEMORY);
     core_unlock();
     memcpy(slab, &worker->slab, sizeof slab);
@@ -46,6 +46,14 @@ static inline u8 *write_varint(const u8 *sizes, u8 *out, u32 value) {
     u64 word = (u64)value << 2 | code;
     memcpy(out, &word, sizeof word);
     return out + sizes[code];
+}
+
+/* Compares bytes that are followed by a readable word. Most lists are shorter than a word, which spares the call. */
+static inline bool are_equal(const u8 *a, const u8 *b, size_t bytes) {
+    if (bytes >= sizeof(u64)) return !memcmp(a, b, bytes);
+    u64 first, second;
+    memcpy(&first, a, sizeof first), memcpy(&second, b, sizeof second);
+    return !((first ^ second) & (((u64)1 << 8 * bytes) - 1));
 }
 
 /* The edges of one state while its group is encoded. */
@@ -74,7 +82,7 @@ static inline StateEdges store_list(GraphWorker *worker, u32 state, const GraphE
     *base = largest;
     /* An entry may date from an earlier slab, or belong to another list; the comparison decides. */
     u32 *recent = &worker->recent_lists[hash >> (64 - RECENT_LIST_BITS)];
-    if (*recent < bytes || *recent > worker->list_bytes || memcmp(slab_end - *recent, scratch, bytes))
+    if (*recent < bytes || *recent > worker->list_bytes || !are_equal(slab_end - *recent, scratch, bytes))
         memmove(slab_end - (*recent = worker->list_bytes += (u32)bytes), scratch, bytes);
     edges.list = *recent;
     return edges;

@@ -35,7 +35,7 @@ enum {
 
 #define GROUP_SIZE 16 /* consecutive states whose edges are stored together; divides BATCH_SIZE */
 
-#define RECENT_LIST_BITS 14
+#define RECENT_LIST_BITS 16
 
 /* A set of states, one bit each. */
 typedef u64 *Label;
@@ -193,7 +193,7 @@ const Miss *graph_next_miss(Graph *graph);
 static inline u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 void states_choose_layout(Graph *graph);
 void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows);
-void states_pack_four(GraphWorker *worker, u32 *const *rows, size_t first);
+void states_pack(GraphWorker *worker, const StateBatch *batch);
 void states_store(const GraphWorker *worker, size_t i, u32 state);
 bool states_match(const GraphWorker *worker, size_t i, u32 state);
 /* Unpacks one state into Graph.scratch_rows and returns that array. */

@@ -43,16 +43,13 @@ static inline u32 make_extra_tag(const Graph *graph, u64 hash) {
     return core_narrowed_bits ? 0 : (u32)(hash >> 32) * (graph->number_mask + 1);
 }
 
-/* Packs and hashes a batch of states, and prefetches their buckets. Packing hides the latency of the prefetches. */
+/* Packs and hashes a batch of states, and prefetches their buckets. */
 void index_prefetch(GraphWorker *worker, const StateBatch *batch) {
     const Graph *graph = worker->graph;
-    for (size_t first = 0; first < batch->count; first += 4) {
-        states_pack_four(worker, batch->rows, first);
-        for (size_t i = first; i < first + 4 && i < batch->count; i++) {
-            if (graph->core->symmetric) worker->hashes[i] = fingerprint_of(graph->core, batch->rows[i], NULL);
-            __builtin_prefetch(find_home_bucket(graph, worker->hashes[i].lo), 1, 2);
-        }
-    }
+    states_pack(worker, batch);
+    for (size_t i = 0; graph->core->symmetric && i < batch->count; i++)
+        worker->hashes[i] = fingerprint_of(graph->core, batch->rows[i], NULL);
+    for (size_t i = 0; i < batch->count; i++) __builtin_prefetch(find_home_bucket(graph, worker->hashes[i].lo), 1, 1);
 }
 
 /* Returns the bit set of a bucket's entries that are empty or have the tag. Comparing all at once avoids mispredicted

@@ -64,20 +64,24 @@ static void label_bounds(Graph *graph, u32 *const *states, u32 first, u32 count)
     }
 }
 
-/* Stores the values of the predicates that the cursors hold for `count` states, from state `first` on. */
-static void store_values(Graph *graph, Worker *worker, u32 first, u32 count) {
-    const CursorBatch *cursors = &worker->predicate_cursors;
-    size_t per_state = (size_t)(cursors->end - cursors->first) / count;
-    for (size_t p = 0; p < per_state; p++) {
-        Label label = graph->labels[graph->label_of[cursors->first[p].instance]];
-        const TreeCursor *cursor = cursors->first + p;
-        u64 bits = 0;
-        for (u32 state = first; cursor < cursors->end; state++, cursor += per_state) {
-            bits |= (u64)(cursor->ref == REF_TRUE) << state % 64;
-            if (state % 64 == 63 || state == first + count - 1) label[state / 64] |= bits, bits = 0;
-            if (!UNLIKELY(cursor->ref == REF_UNKNOWN)) continue;
-            worker->parent = state;
-            record_miss(worker, MISS_PREDICATE, cursor->instance, cursor->rows);
+/* Labels the states of a batch in which a predicate is true, and records its misses. */
+static void label_predicate(Graph *graph, Worker *worker, u32 predicate, u32 first, u32 count) {
+    u32 *const *states = worker->expanding->rows;
+    TreeRef results[BATCH_SIZE] = {0};
+    evaluate_predicate_batch(worker, predicate, states, count, results);
+    u64 *word = graph->labels[graph->label_of[predicate]] + first / 64;
+    for (u32 start = 0; start < count; start += 64, word++) {
+        u64 unknown = 0;
+        *word = 0;
+        for (u32 i = 0; i < 64; i += 4) {
+            Words32 four;
+            memcpy(&four, results + start + i, sizeof four);
+            *word |= (u64)collect_signs((Words32)(four == REF_TRUE)) << i;
+            unknown |= (u64)collect_signs((Words32)(four == REF_UNKNOWN)) << i;
+        }
+        for (u32 i; unknown && (i = start + (u32)__builtin_ctzll(unknown)) < count; unknown &= unknown - 1) {
+            worker->parent = first + i;
+            record_miss(worker, MISS_PREDICATE, predicate, states[i]);
         }
     }
 }
@@ -85,19 +89,11 @@ static void store_values(Graph *graph, Worker *worker, u32 first, u32 count) {
 /* Labels a batch of states. A batch covers whole words of a label, so no two workers write to the same word. */
 static void label_states(Graph *graph, u32 thread, u32 first, u32 end) {
     Worker *worker = &graph->core->workers[thread];
-    u32 *const *states = worker->expanding->rows, count = end - first;
-    size_t bytes = graph->core->predicate_words * sizeof(u64);
-    states_unpack(graph, first, count, states);
-    for (size_t k = 0; k < bytes; k += sizeof(Vec128))
-        for (u32 i = 0; i < count; i++)
-            memcpy((u8 *)states[i] - bytes + k, (u8 *)graph->predicate_mask + k, sizeof(Vec128));
-    for (u32 done = 0, evaluated; done < count; done += evaluated) {
-        evaluated = evaluate_trees(worker, states + done, count - done, true);
-        store_values(graph, worker, first + done, evaluated);
-    }
-    for (size_t k = 0; k < bytes; k += sizeof(Vec128)) /* as load_masks requires */
-        for (u32 i = 0; i < count; i++) memset((u8 *)states[i] - bytes + k, 0, sizeof(Vec128));
-    label_bounds(graph, states, first, count);
+    states_unpack(graph, first, end - first, worker->expanding->rows);
+    for (u32 w = 0; w < graph->core->predicate_words; w++)
+        for (u64 bits = graph->predicate_mask[w]; bits; bits &= bits - 1)
+            label_predicate(graph, worker, w * 64 + (u32)__builtin_ctzll(bits), first, end - first);
+    label_bounds(graph, worker->expanding->rows, first, end - first);
 }
 
 /* Continues labelling until all states are labelled (STOP_NONE), there are misses or the time slice ends. */

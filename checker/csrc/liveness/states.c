@@ -46,7 +46,7 @@ void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows) {
 }
 
 /* Packs and hashes four states of a batch, starting at `first`; their independent work overlaps. */
-void states_pack_four(GraphWorker *worker, u32 *const *rows, size_t first) {
+static inline void pack_four_states(GraphWorker *worker, u32 *const *rows, size_t first) {
     const Graph *graph = worker->graph;
     u64 hashes[4] = {GOLDEN_RATIO, GOLDEN_RATIO, GOLDEN_RATIO, GOLDEN_RATIO};
     const u32 *a = rows[first], *b = rows[first + 1], *c = rows[first + 2], *d = rows[first + 3];
@@ -64,6 +64,11 @@ void states_pack_four(GraphWorker *worker, u32 *const *rows, size_t first) {
         }
     }
     for (size_t i = 0; i < 4; i++) worker->hashes[first + i].lo = hashes[i] ^ hashes[i] >> 32;
+}
+
+/* Packs and hashes a batch of states. */
+void states_pack(GraphWorker *worker, const StateBatch *batch) {
+    for (size_t first = 0; first < batch->count; first += 4) pack_four_states(worker, batch->rows, first);
 }
 
 /* Stores state `i` of the prefetched batch under a number. */

@@ -2,7 +2,7 @@
  *
  * A sweep reads memory almost sequentially and costs a fraction of a depth-first search. Edges lead to later and to
  * earlier states, so the sweeps alternate in direction. They end when one completes less than an eighth of the
- * remaining states, which bounds the total work; scc.c then completes the rest.
+ * states that it visits, which bounds the total work; scc.c then completes the rest.
  *
  * Marks only gain bits, and each bit is a fact about the graph, so a worker may read a mark that another is writing.
  */
@@ -34,9 +34,14 @@ static inline u16 update_marks(const Graph *graph, EdgeCursor cursor, u16 marks)
     return marks | (marks == all_targets ? MARK_DONE : is_done);
 }
 
+static inline bool is_productive(u64 progress) { return (u64)(u32)progress * 8 >= progress >> 32; }
+
 /* Sweeps one batch. In a backward sweep, the loop's range is mirrored. */
 static void sweep_states(Graph *graph, u32 thread, u32 first, u32 end) {
     (void)thread;
+    /* Skip the rest of a sweep that has visited an eighth of the graph to little effect. */
+    u64 progress = atomic_load_explicit(&graph->sweep_progress, memory_order_relaxed);
+    if (progress >> 32 > graph->state_count / 8 && !is_productive(progress)) return;
     bool is_backward = graph->sweep_count % 2;
     u64 visited = 0, completed = 0;
     const u8 *group = NULL, *headers[GROUP_SIZE];
@@ -64,7 +69,7 @@ int continue_sweeps(Graph *graph, double deadline) {
         int reason = graph_continue_loop(graph, sweep_states, deadline);
         if (reason) return reason;
         u64 progress = atomic_exchange(&graph->sweep_progress, 0), visited = progress >> 32, completed = (u32)progress;
-        graph->sweep_count = completed < visited && completed * 8 >= visited ? graph->sweep_count + 1 : 0;
+        graph->sweep_count = completed < visited && is_productive(progress) ? graph->sweep_count + 1 : 0;
         graph_start_loop(graph, 0, graph->state_count);
     }
     return STOP_NONE;

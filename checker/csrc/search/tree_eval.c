@@ -128,3 +128,21 @@ u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predi
     resolve_cursors(worker, cursors, core->trees + (for_predicates ? core->transition_count : 0));
     return done;
 }
+
+/* Evaluates one predicate in up to BATCH_SIZE states. With a single tree, the cached results need no cursors. */
+void evaluate_predicate_batch(Worker *worker, u32 predicate, u32 *const *states, u32 count, TreeRef *results) {
+    const Tree *trees = worker->core->trees + worker->core->transition_count, tree = trees[predicate];
+    const EvalCacheEntry *cache = worker->eval_cache;
+    u32 bits = worker->eval_cache_bits, unresolved[BATCH_SIZE], unresolved_count = 0;
+    for (u32 i = 0; i < count; i++) {
+        EvalCacheEntry key = eval_cache_key(&tree, states[i], bits), entry = cache[key.index];
+        results[i] = entry.result;
+        if (UNLIKELY(entry.row_classes != key.row_classes || entry.tree_version != key.tree_version || entry.result > REF_TRUE))
+            unresolved[unresolved_count++] = i;
+    }
+    CursorBatch *cursors = &worker->predicate_cursors;
+    cursors->end = cursors->first;
+    for (u32 k = 0; k < unresolved_count; k++) *cursors->end++ = (TreeCursor){states[unresolved[k]], predicate, 0};
+    resolve_cursors(worker, cursors, trees);
+    for (u32 k = 0; k < unresolved_count; k++) results[unresolved[k]] = cursors->first[k].ref;
+}

@@ -41,6 +41,7 @@ void drop_finished_units(Core *core);
 /* tree_eval.c and worker.c */
 void eval_cache_resize(Worker *worker);
 u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predicates);
+void evaluate_predicate_batch(Worker *worker, u32 predicate, u32 *const *states, u32 count, TreeRef *results);
 void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
 
 /* successors.c */
