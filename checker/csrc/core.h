@@ -261,6 +261,7 @@ typedef struct {
 typedef struct {
     u32 *rows;
     LeafOp op;
+    u64 key, home; /* in the write cache */
 } PendingOp;
 
 /* The cursors of a batch of states, grouped by state. */

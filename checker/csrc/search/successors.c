@@ -176,8 +176,8 @@ static inline PendingOp *copy_parents(const Worker *worker, StateSize size, Tree
         Leaf leaf = leaves[cursors[i]->ref & REF_INDEX];
         u32 *rows = successors[i];
         copy_state(size, rows, cursors[i]->rows);
-        for (size_t k = 0; k < OP_UNROLL; k++) end[k] = (PendingOp){rows, leaf.ops[k]};
-        for (size_t k = OP_UNROLL; UNLIKELY(k < leaf.count); k++) end[k] = (PendingOp){rows, leaf.ops[k]};
+        for (size_t k = 0; k < OP_UNROLL; k++) end[k].rows = rows, end[k].op = leaf.ops[k];
+        for (size_t k = OP_UNROLL; UNLIKELY(k < leaf.count); k++) end[k].rows = rows, end[k].op = leaf.ops[k];
         end += leaf.count;
     }
     return end;
@@ -189,16 +189,18 @@ static inline bool apply_ops(const Worker *worker, StateSize size, const Pending
     const WriteCacheEntry *cache = core->write_cache;
     const u64 *masks = core->masks;
     u32 bits = core->write_cache_bits;
-    for (const PendingOp *pending = worker->pending_ops; pending < end; pending++)
-        __builtin_prefetch(&cache[write_cache_home(bits, write_cache_key(pending->rows[pending->op.block], pending->op.op))]);
+    for (PendingOp *pending = worker->pending_ops; pending < end; pending++) {
+        pending->key = write_cache_key(pending->rows[pending->op.block], pending->op.op);
+        __builtin_prefetch(&cache[pending->home = write_cache_home(bits, pending->key)]);
+    }
     for (const PendingOp *next = worker->pending_ops; next < end; next++) {
         PendingOp pending = *next;
-        u64 key = write_cache_key(pending.rows[pending.op.block], pending.op.op);
-        const WriteCacheEntry *entry = &cache[write_cache_home(bits, key)];
+        u64 key = pending.key;
+        const WriteCacheEntry *entry = &cache[pending.home]; /* in bounds even if the cache has grown since */
         entry += write_cache_load_key(entry) != key; /* branchless second probe */
         if (UNLIKELY(write_cache_load_key(entry) != key)) {
             if (!(entry = write_cache_get(core, key, worker->exclusive))) return false;
-            cache = core->write_cache, bits = core->write_cache_bits, masks = core->masks; /* they may have grown */
+            cache = core->write_cache, masks = core->masks; /* they may have grown */
         }
         apply_entry(size, masks, entry, pending.rows, pending.op.block);
     }

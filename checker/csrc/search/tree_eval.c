@@ -9,11 +9,11 @@
 #define BIT_UNROLL 3            /* mask bits handled per loop iteration, without testing whether they exist */
 #define VERSION_SALT 0x61c88647 /* maps equal classes of different trees to different cache positions */
 
-/* Sizes a worker's cache to at least three entries per tree node, within 64 KiB and 16 MiB. Call only between
+/* Sizes a worker's cache to at least twelve entries per tree node, within 64 KiB and 16 MiB. Call only between
  * phases. */
 void eval_cache_resize(Worker *worker) {
     u32 bits = 12;
-    while (bits < 20 && 1u << bits < 3 * worker->core->node_count) bits++;
+    while (bits < 20 && 1u << bits < (u64)12 * worker->core->node_count) bits++;
     if (bits == worker->eval_cache_bits) return;
     size_t old_bytes = worker->eval_cache ? sizeof(EvalCacheEntry) << worker->eval_cache_bits : 0,
            new_bytes = sizeof(EvalCacheEntry) << bits;

@@ -107,8 +107,6 @@ def _report_result(
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.check_summary import summarize_check
     from zabcheck.reports.commands.check_verbose import show_result
-    from zabcheck.reports.diagram.charts import render_statistics_svg
-    from zabcheck.reports.html import build_check_page
     from zabcheck.reports.json import serialize_check_result
     from zabcheck.reports.json_keys import SIMULATION, serialize
     from zabcheck.reports.text.humanize import format_count
@@ -124,12 +122,16 @@ def _report_result(
     suite = build_check_suite(result, query.title, args.model, format_command(args))
     page = None
     if writer.needs_diagram:
+        from zabcheck.reports.html import build_check_page
+
         page = build_optional("the diagram", lambda: build_check_page(result), lambda: None)
     try:
         writer.write(
             document, [suite], page, lambda: _record_trace_events(result, find_trace_query(query, result))
         )
         if charts is not None:
+            from zabcheck.reports.diagram.charts import render_statistics_svg
+
             writer.save(charts, render_statistics_svg(result).encode("utf-8", "replace"))
     finally:
         # A search can take hours, so its result is printed even if a report could not be written.
