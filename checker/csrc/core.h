@@ -194,8 +194,8 @@ typedef struct {
     /* Copies from the classifiers, so that computing a cache key reads one CPU cache line and follows no pointer. */
     const u16 *row_classes[MAX_CLASSIFIERS];
     u16 blocks[MAX_CLASSIFIERS];
-    u32 version; /* unique per tree and set of classifiers; 0 while the classifiers are out of date */
-    TreeRef idle_outcome;  /* the outcome that needs no action: disabled, invariant true or goal false */
+    u32 version;          /* unique per tree and set of classifiers; 0 while the classifiers are out of date */
+    TreeRef idle_outcome; /* the outcome that needs no action: disabled, invariant true or goal false */
     RowClassifier *classifiers[MAX_CLASSIFIERS];
     u32 *slots, slot_count; /* the slots that the classifiers must cover, sorted */
     TreeRef root;
@@ -333,7 +333,8 @@ typedef struct {
     u32 begin, end;
 } WorkUnit;
 
-/* Why a phase ended. STOP_NONE means that the work is complete. STOP_FULL is never returned to Python. */
+/* Why a phase ended. STOP_NONE means that the work is complete. STOP_FULL is never returned to Python. Only
+ * graph_build returns STOP_MISMATCH. */
 enum { STOP_NONE, STOP_MISSES, STOP_TIME, STOP_FULL, STOP_STATES, STOP_MEMORY, STOP_MISMATCH };
 enum { STORE_FINGERPRINT, STORE_EXACT };
 

@@ -50,7 +50,8 @@ void exit_out_of_memory(size_t bytes) {
     exit(3);
 }
 
-/* Test hook: shrinks the id limits and the quotient by this many bits, so that small models reach them. */
+/* Test hook: shrinks the id limits, the quotient and the liveness index's tags by this many bits, so that small models
+ * reach their limits. */
 u32 core_narrowed_bits = 0;
 
 /* Exits the process unless `id` is below `limit`. In practice the tables take tens of gigabytes before a limit is

@@ -70,14 +70,11 @@ class NativeGraph:
         session, roles, sizes = self._session, self._list_transition_roles(), self._search.level_sizes
         compare_states = False
         while True:
-            storage = self._storage = StateStorage(session.memory_limit)
+            storage = self._storage = StateStorage(session.memory_limit, is_read_at_random=compare_states)
             self._graph = _core.Graph(
                 session.local_core, roles, sizes, session.memory_limit, storage.allocate, compare_states
             )
-            # Comparing reads the states at random, so releasing their pages would only cause page faults.
-            self._releases_pages = not compare_states
             reason = self._run_phase(self._graph.build, "building the liveness graph")
-            self._releases_pages = True
             if reason == _core.STOP_NONE:
                 return
             if reason == _core.STOP_MISMATCH and compare_states:
@@ -113,8 +110,7 @@ class NativeGraph:
         problem.poll_now()
         while True:
             reason = advance(POLL_INTERVAL, max(0, self._session.memory_limit - self._storage.resident_bytes))
-            if self._releases_pages:
-                self._storage.release_pages()
+            self._storage.release_pages()
             if reason not in (_core.STOP_TIME, _core.STOP_MISSES):
                 break
             problem.poll()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import mmap
 import os
 import tempfile
@@ -12,10 +13,11 @@ MAX_RESIDENT_BYTES, MAX_RESIDENT_SHARE = 256 << 20, 1 / 8
 
 
 class StateStorage:
-    """A buffer that the core writes once and then reads in order. Without a usable file, the buffer is in memory."""
+    """A buffer for the core. The buffer is in memory if it is small or read at random, or if no file can be made."""
 
-    def __init__(self, memory_limit: int) -> None:
-        self._max_resident_bytes = min(MAX_RESIDENT_BYTES, memory_limit * MAX_RESIDENT_SHARE)
+    def __init__(self, memory_limit: int, *, is_read_at_random: bool) -> None:
+        limit = min(MAX_RESIDENT_BYTES, memory_limit * MAX_RESIDENT_SHARE)
+        self._max_resident_bytes = math.inf if is_read_at_random else limit
         self._file_mapping: mmap.mmap | None = None
         # The bytes that count towards the memory limit.
         self.resident_bytes = 0

@@ -762,11 +762,14 @@ PyMODINIT_FUNC PyInit__core(void) {
         const char *name;
         long value;
     } constants[] = {
-        {"STOP_NONE", STOP_NONE},         {"STOP_MISSES", STOP_MISSES}, {"STOP_TIME", STOP_TIME},
-        {"STOP_STATES", STOP_STATES},     {"STOP_MEMORY", STOP_MEMORY}, {"STOP_MISMATCH", STOP_MISMATCH}, {"WRITE_SET", WRITE_SET},
-        {"WRITE_APPLY", WRITE_APPLY},     {"WALK_TIME", WALK_TIME},     {"WALK_MISS", WALK_MISS},
-        {"WALK_HIT", WALK_HIT},           {"WALK_DONE", WALK_DONE},     {"ROLE_FAULT", ROLE_FAULT},
-        {"ROLE_UNFAIR", ROLE_UNFAIR},     {"ROLE_FAIR", ROLE_FAIR},     {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
+        {"STOP_NONE", STOP_NONE},         {"STOP_MISSES", STOP_MISSES},
+        {"STOP_TIME", STOP_TIME},         {"STOP_STATES", STOP_STATES},
+        {"STOP_MEMORY", STOP_MEMORY},     {"STOP_MISMATCH", STOP_MISMATCH},
+        {"WRITE_SET", WRITE_SET},         {"WRITE_APPLY", WRITE_APPLY},
+        {"WALK_TIME", WALK_TIME},         {"WALK_MISS", WALK_MISS},
+        {"WALK_HIT", WALK_HIT},           {"WALK_DONE", WALK_DONE},
+        {"ROLE_FAULT", ROLE_FAULT},       {"ROLE_UNFAIR", ROLE_UNFAIR},
+        {"ROLE_FAIR", ROLE_FAIR},         {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
         {"PATH_COMPLETE", PATH_COMPLETE},
     };
     for (size_t i = 0; i < sizeof constants / sizeof *constants; i++)

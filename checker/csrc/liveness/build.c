@@ -113,8 +113,9 @@ static int check_level(const Graph *graph, u32 level) {
 }
 
 /* Continues building until the graph is complete (STOP_NONE), there are misses, the time slice ends or memory is
- * exhausted. After STOP_STATES, a row id has outgrown its packed width and the caller must start a new graph. STOP_MISMATCH
- * means that the states differ from those of the safety search, as they do after a collision in the index. */
+ * exhausted. After STOP_STATES, a row id has outgrown its packed width and the caller must start a new graph.
+ * STOP_MISMATCH means that the states differ from those of the safety search, as they do after a collision in the
+ * index. */
 int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds) {
     double deadline = monotonic_seconds() + seconds;
     if (!graph->found_count) {

@@ -18,12 +18,12 @@
 #define MIN_SLAB_BYTES ((size_t)4 << 10)
 #define MAX_SLAB_BYTES ((size_t)8 << 20)
 #define MAX_STATE_BYTES (1 + 2 * sizeof(u64)) /* of a header and the distance to a list */
-#define MAX_LIST_DISTANCE ((size_t)1 << 30) /* fits in a four-byte varint */
+#define MAX_LIST_DISTANCE ((size_t)1 << 30)   /* fits in a four-byte varint */
 
 void edges_choose_layout(Graph *graph) {
     graph->instance_bytes = row_width(graph->core->transition_count | 2);
     for (u32 code = 0; code < 4; code++) graph->varint_sizes[code] = (u8)(code + 1);
-    if ((u64)graph->state_count << core_narrowed_bits > 1 << 30) graph->varint_sizes[3]++;
+    if (graph->state_count > 1 << 30) graph->varint_sizes[3]++;
 }
 
 /* Ensures that the worker's slab, which lives as long as the graph, has room for `bytes` and then one word. */

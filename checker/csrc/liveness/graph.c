@@ -87,12 +87,11 @@ void graph_close(Graph *graph) {
     for (u32 l = 0; graph->labels && l < graph->predicate_count; l++) free(graph->labels[l]);
     for (u32 b = 0; graph->bound_matches && b < core->block_count; b++) free(graph->bound_matches[b]);
     free_buffer(core, &graph->frames), free_buffer(core, &graph->stack);
-    void *arrays[] = {graph->workers,       graph->roles,  graph->fair,        graph->level_starts,
-                      graph->words,  graph->row_factors, graph->row_widths,
-                      graph->scratch_rows,  graph->index_memory, graph->groups,      graph->masks[0],
-                      graph->masks[1],      graph->labels, graph->label_of,    graph->predicate_mask,
-                      graph->bound_matches, graph->marks,  graph->rindex,      graph->at_bound,
-                      graph->dead_ends};
+    void *arrays[] = {graph->workers,      graph->roles,       graph->fair,           graph->level_starts,
+                      graph->words,        graph->row_factors, graph->row_widths,     graph->scratch_rows,
+                      graph->index_memory, graph->groups,      graph->masks[0],       graph->masks[1],
+                      graph->labels,       graph->label_of,    graph->predicate_mask, graph->bound_matches,
+                      graph->marks,        graph->rindex,      graph->at_bound,       graph->dead_ends};
     for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++) free(arrays[i]);
     core->allocated -= graph->allocated;
     *graph = (Graph){0};

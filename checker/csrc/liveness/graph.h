@@ -72,7 +72,7 @@ typedef struct {
     Buffer deferred; /* u32: the first states of batches that had a miss */
     u8 *slab;        /* the newest block of compressed edges; starts with a pointer to the previous one */
     size_t slab_used, slab_size;
-    u32 list_bytes; /* at the end of the slab */
+    u32 list_bytes;                          /* at the end of the slab */
     u32 recent_lists[1 << RECENT_LIST_BITS]; /* by hash of a list of instances: its distance to the end of the slab */
 } GraphWorker;
 
@@ -109,7 +109,7 @@ typedef struct Graph {
     /* The states. */
     u32 state_count, level_count;
     u32 *level_starts; /* level_count + 1 entries, and state_count once more */
-    u8 *states; /* state_bytes bytes, owned by the caller */
+    u8 *states;        /* state_bytes bytes, owned by the caller */
     size_t state_bytes;
     u32 stride; /* bytes per packed state */
     PackedWord *words;

@@ -57,7 +57,8 @@ void index_prefetch(GraphWorker *worker, const StateBatch *batch) {
 static inline __attribute__((no_sanitize("thread"))) u32 select_entries(const IndexBucket *bucket, u32 tag) {
     const volatile Words32 *shared = (const volatile Words32 *)bucket->tags;
     Words32 low = shared[0], high = shared[1]; /* both comparisons must see the same values */
-    return collect_signs((Words32)((low == 0) | (low == tag))) | collect_signs((Words32)((high == 0) | (high == tag))) << 4;
+    return collect_signs((Words32)((low == 0) | (low == tag))) | collect_signs((Words32)((high == 0) | (high == tag)))
+                                                                     << 4;
 }
 
 /* Returns whether the entry was empty and is now claimed; otherwise stores its tag in `found`. */
@@ -96,7 +97,8 @@ static u32 intern_state(GraphWorker *worker, const StateBatch *batch, size_t i) 
             if (found != tag) continue;
             while (!(word = __atomic_load_n(&bucket->words[entry], __ATOMIC_ACQUIRE))) sched_yield();
             u32 number = (word ^ make_extra_tag(graph, hash)) - 1;
-            if (number < graph->number_mask && (!graph->compares_states || states_match(worker, i, number))) return number;
+            if (number < graph->number_mask && (!graph->compares_states || states_match(worker, i, number)))
+                return number;
         }
 }
 
@@ -105,7 +107,8 @@ static u32 intern_state(GraphWorker *worker, const StateBatch *batch, size_t i) 
 void index_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers) {
     Graph *graph = worker->graph;
     IndexBucket *homes[BATCH_SIZE];
-    u32 entries[BATCH_SIZE], unknown[BATCH_SIZE], unknown_count = 0, claimed[BATCH_SIZE], claim_count = 0, left_count = 0;
+    u32 entries[BATCH_SIZE], unknown[BATCH_SIZE], unknown_count = 0, claimed[BATCH_SIZE], claim_count = 0,
+                                                  left_count = 0;
     if (atomic_load_explicit(&graph->is_inconsistent, memory_order_relaxed)) { /* the index could overflow */
         memset(numbers, 0, batch->count * sizeof *numbers);
         return;
@@ -118,7 +121,8 @@ void index_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers) {
         entries[i] = entry;
         numbers[i] = (word ^ make_extra_tag(graph, hash)) - 1;
         unknown[unknown_count] = i;
-        unknown_count += !word | (numbers[i] >= limit) | (__atomic_load_n(&bucket->tags[entry], __ATOMIC_RELAXED) != tag);
+        unknown_count +=
+            !word | (numbers[i] >= limit) | (__atomic_load_n(&bucket->tags[entry], __ATOMIC_RELAXED) != tag);
     }
     for (u32 k = 0, found; k < unknown_count; k++) {
         u32 i = unknown[k];

@@ -11,7 +11,9 @@ typedef struct {
     size_t mask, total;
 } StateSize;
 
-static inline StateSize get_state_size(const Core *core) { return (StateSize){core->mask_words / 2, core->state_vectors}; }
+static inline StateSize get_state_size(const Core *core) {
+    return (StateSize){core->mask_words / 2, core->state_vectors};
+}
 
 /* Copies the mask and row ids of an unpacked state. */
 static inline void copy_state(StateSize size, u32 *to, const u32 *from) {
@@ -36,7 +38,8 @@ bool build_successor(Worker *worker, const Leaf *leaf) {
     u32 *rows = successor_rows(worker);
     copy_state(get_state_size(core), rows, worker->current);
     for (const LeafOp *op = leaf->ops; op < leaf->ops + leaf->count; op++) {
-        const WriteCacheEntry *entry = write_cache_get(core, write_cache_key(rows[op->block], op->op), worker->exclusive);
+        const WriteCacheEntry *entry =
+            write_cache_get(core, write_cache_key(rows[op->block], op->op), worker->exclusive);
         if (!entry) return false;
         apply_entry(get_state_size(core), core->masks, entry, rows, op->block);
     }
@@ -167,7 +170,8 @@ static void link_parents(Worker *worker, TreeCursor *const *cursors, u32 count) 
     }
 }
 
-/* Copies the states of `count` cursors to the filling batch and lists their leaves' ops. Returns the end of the list. */
+/* Copies the states of `count` cursors to the filling batch and lists their leaves' ops. Returns the end of the list.
+ */
 static inline PendingOp *copy_parents(const Worker *worker, StateSize size, TreeCursor *const *cursors, u32 count) {
     u32 *const *successors = worker->filling->rows + worker->filling->count;
     const Leaf *leaves = worker->core->leaves;
@@ -197,7 +201,7 @@ static inline bool apply_ops(const Worker *worker, StateSize size, const Pending
         PendingOp pending = *next;
         u64 key = pending.key;
         const WriteCacheEntry *entry = &cache[pending.home]; /* in bounds even if the cache has grown since */
-        entry += write_cache_load_key(entry) != key; /* branchless second probe */
+        entry += write_cache_load_key(entry) != key;         /* branchless second probe */
         if (UNLIKELY(write_cache_load_key(entry) != key)) {
             if (!(entry = write_cache_get(core, key, worker->exclusive))) return false;
             cache = core->write_cache, masks = core->masks; /* they may have grown */
@@ -207,19 +211,23 @@ static inline bool apply_ops(const Worker *worker, StateSize size, const Pending
     return true;
 }
 
+/* Builds the successors of `count` cursors that are at leaves. Returns false on a miss. The most common sizes of a
+ * state get their own copies of the loops. */
+static __attribute__((noinline)) bool build_successors(const Worker *worker, TreeCursor *const *cursors, u32 count) {
+    StateSize size = get_state_size(worker->core);
+    const PendingOp *end = size.total == 5   ? copy_parents(worker, (StateSize){size.mask, 5}, cursors, count)
+                           : size.total == 6 ? copy_parents(worker, (StateSize){size.mask, 6}, cursors, count)
+                           : size.total == 7 ? copy_parents(worker, (StateSize){size.mask, 7}, cursors, count)
+                                             : copy_parents(worker, size, cursors, count);
+    if (size.mask == 2) return apply_ops(worker, (StateSize){2, size.total}, end);
+    if (size.mask == 3) return apply_ops(worker, (StateSize){3, size.total}, end);
+    return apply_ops(worker, size, end);
+}
+
 /* The fast path: emits the successors of `count` cursors that are at leaves. The filling batch must have room for
  * them. On a miss, emits none and returns false. */
-static __attribute__((noinline)) bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
-    StateSize size = get_state_size(worker->core);
-    const PendingOp *end;
-    switch (size.total) {
-        case 4: end = copy_parents(worker, (StateSize){size.mask, 4}, cursors, count); break;
-        case 5: end = copy_parents(worker, (StateSize){size.mask, 5}, cursors, count); break;
-        case 6: end = copy_parents(worker, (StateSize){size.mask, 6}, cursors, count); break;
-        case 7: end = copy_parents(worker, (StateSize){size.mask, 7}, cursors, count); break;
-        default: end = copy_parents(worker, size, cursors, count);
-    }
-    if (!(size.mask == 2 ? apply_ops(worker, (StateSize){2, size.total}, end) : size.mask == 3 ? apply_ops(worker, (StateSize){3, size.total}, end) : apply_ops(worker, size, end))) return false;
+static bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
+    if (!build_successors(worker, cursors, count)) return false;
     for (size_t i = 0; i < count; i++) worker->fired[cursors[i]->instance]++;
     worker->generated += count;
     if (worker->consume_successors) link_parents(worker, cursors, count);

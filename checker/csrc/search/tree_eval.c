@@ -137,7 +137,8 @@ void evaluate_predicate_batch(Worker *worker, u32 predicate, u32 *const *states,
     for (u32 i = 0; i < count; i++) {
         EvalCacheEntry key = eval_cache_key(&tree, states[i], bits), entry = cache[key.index];
         results[i] = entry.result;
-        if (UNLIKELY(entry.row_classes != key.row_classes || entry.tree_version != key.tree_version || entry.result > REF_TRUE))
+        if (UNLIKELY(entry.row_classes != key.row_classes || entry.tree_version != key.tree_version ||
+                     entry.result > REF_TRUE))
             unresolved[unresolved_count++] = i;
     }
     CursorBatch *cursors = &worker->predicate_cursors;

@@ -22,7 +22,7 @@
 #define MAX_DISPLACEMENT ((size_t)8192)            /* at EMERGENCY_LOAD, a key exceeds it with probability < 1e-15 */
 #define NORMAL_DISPLACEMENT (MAX_DISPLACEMENT / 2) /* the same bound at MAX_LOAD */
 #define QUOTIENT_BITS 12
-#define LINE_BUCKETS ((size_t)8) /* compact buckets per CPU cache line */
+#define LINE_BUCKETS ((size_t)8)          /* compact buckets per CPU cache line */
 #define SEGMENT_BUCKETS ((size_t)1 << 18) /* unit of migration; a whole number of huge pages */
 #define GROWTH_DECAY 0.96                 /* typical change of the level growth ratio from one level to the next */
 
@@ -131,7 +131,8 @@ static inline u64 compact_key(const VisitedSet *set, const u64 *key) {
     return word + !word;
 }
 
-/* Stores a word in a bucket if the bucket is empty, and returns the previous content. */
+/* Stores a word in a bucket if the bucket is empty, and returns the previous content. A thread with exclusive access
+ * needs no atomic instruction. */
 static inline u64 claim_bucket(u64 *bucket, u64 word, bool exclusive) {
     u64 found = __atomic_load_n(bucket, __ATOMIC_RELAXED);
     if (found) return found;
@@ -170,7 +171,8 @@ void visited_prefetch(const Core *core, const u64 *keys, size_t count) {
 /* Returns the position of the first bucket from `position` on, within its CPU cache line, that may be empty or hold
  * the word; otherwise that of the next line. Comparing the low halves of all buckets at once avoids mispredicted
  * branches. The loads need no ordering: the skipped buckets hold other words, and a word never changes. */
-static inline __attribute__((no_sanitize("thread"))) size_t skip_other_words(const u64 *buckets, size_t position, u64 word) {
+static inline __attribute__((no_sanitize("thread"))) size_t skip_other_words(const u64 *buckets, size_t position,
+                                                                             u64 word) {
     const volatile Words32 *line = (const volatile Words32 *)(buckets + (position & -LINE_BUCKETS));
     Words32 pairs[4] = {line[0], line[1], line[2], line[3]};
     u32 selected = 1 << LINE_BUCKETS;
@@ -182,7 +184,7 @@ static inline __attribute__((no_sanitize("thread"))) size_t skip_other_words(con
 }
 
 /* Inserts a batch into a compact table, in rounds that examine one CPU cache line for each remaining key. A round
- * first only reads, so equal keys stay together and in order. */
+ * reads all of its lines before it writes, so equal keys reach the same round, in their order. */
 static void insert_compact_batch(const VisitedSet set, const u64 *keys, size_t count, bool *is_new, bool exclusive) {
     u64 words[BATCH_SIZE];
     size_t positions[BATCH_SIZE];
@@ -195,7 +197,8 @@ static void insert_compact_batch(const VisitedSet set, const u64 *keys, size_t c
         size_t left = 0, unequal_count = 0;
         for (size_t k = 0; k < count; k++) {
             u32 i = remaining[k];
-            size_t last = positions[i] | (LINE_BUCKETS - 1), position = skip_other_words(set.buckets, positions[i], words[i]);
+            size_t last = positions[i] | (LINE_BUCKETS - 1),
+                   position = skip_other_words(set.buckets, positions[i], words[i]);
             bool is_beyond = position > last;
             u64 found = __atomic_load_n(&set.buckets[position - is_beyond], __ATOMIC_RELAXED);
             positions[i] = position;
@@ -243,9 +246,9 @@ static void migrate_segments(void *argument, u32 thread) {
             const u64 *bucket = from.buckets + index * from.bucket_words;
             if (!bucket[0]) continue;
             u64 upper_bound = (index + 1) * bucket_span;
-            u64 key[2] = {upper_bound -
-                              ((upper_bound - (bucket[0] >> from.quotient_bits)) & UINT64_MAX >> from.quotient_bits),
-                          bucket[0]};
+            u64 key[2] = {
+                upper_bound - ((upper_bound - (bucket[0] >> from.quotient_bits)) & UINT64_MAX >> from.quotient_bits),
+                bucket[0]};
             insert_key(&to, from.quotient_bits ? key : bucket, migration->exclusive);
         }
         madvise(from.buckets + first * from.bucket_words, (end - first) * from.bucket_words * sizeof(u64),

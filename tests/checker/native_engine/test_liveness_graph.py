@@ -1,12 +1,14 @@
 """The native liveness graph at sizes that use several workers, long edge lists and several closure passes."""
 
+import errno
+import os
 from dataclasses import dataclass
 
 import pytest
 
 from tests.checker.agreement import agree, native, needs_core
-from zabcheck.checker import Limits, Model, choose, option, require, require_bound
-from zabcheck.checker.native_engine import bfs, block_selection
+from zabcheck.checker import Limits, Model, _core, choose, option, require, require_bound
+from zabcheck.checker.native_engine import bfs, block_selection, state_storage
 
 pytestmark = needs_core
 
@@ -113,6 +115,57 @@ def test_engines_agree_on_states_with_hundreds_of_edges():
             dial.position = choose(range(5))
 
     assert list_violations(agree(model, Scope(4))) == {"can_slip": 5, "finishes": 1}
+
+
+def test_engines_agree_on_instances_whose_numbers_take_two_bytes():
+    model = make_dials(finish_fairness=False)
+
+    @model.transition(over=lambda _: range(300), fair="strongly")
+    def push(s, force):
+        require(force == 299 and s.dials[1].position == 3)
+        s.dials[1].position = 4
+
+    assert list_violations(agree(model, Scope(3))) == {"can_slip": 5}
+
+
+@pytest.fixture
+def graph_attempts(monkeypatch):
+    """Record `compare_states` for each graph that is started."""
+    attempts, create_graph = [], _core.Graph
+
+    def record_attempt(*arguments):
+        attempts.append(arguments[-1])
+        return create_graph(*arguments)
+
+    monkeypatch.setattr(_core, "Graph", record_attempt)
+    return attempts
+
+
+@pytest.mark.parametrize("workers", [1, 3])
+@pytest.mark.parametrize(("narrowed", "compares"), [(0, False), (18, True)], indirect=["narrowed"])
+@pytest.mark.usefixtures("narrowed")
+def test_hash_collision_is_detected_and_changes_no_verdict(graph_attempts, compares, workers):
+    """With tags of 14 bits, about 20 pairs of the 78,125 states collide."""
+    result = native(make_dials(), Scope(), workers=workers)
+    assert list_violations(result) == {"can_slip": 5, "finishes": 1}
+    assert (graph_attempts[0], graph_attempts[-1]) == (False, compares)
+
+
+@pytest.mark.skipif(not hasattr(os, "posix_fallocate"), reason="states stay in memory on this platform")
+@pytest.mark.parametrize("is_disk_full", [False, True])
+def test_states_in_a_file_give_the_same_counterexamples(monkeypatch, is_disk_full):
+    sizes, reserve = [], os.posix_fallocate
+
+    def reserve_or_fail(descriptor, offset, size):
+        sizes.append(size)
+        if is_disk_full:
+            raise OSError(errno.ENOSPC, "No space left on device")
+        reserve(descriptor, offset, size)
+
+    monkeypatch.setattr(state_storage, "MAX_RESIDENT_BYTES", 0)
+    monkeypatch.setattr(os, "posix_fallocate", reserve_or_fail)
+    assert list_violations(agree(make_dials(), Scope(4))) == {"can_slip": 5, "finishes": 1}
+    assert min(sizes) > 5**4
 
 
 def make_triggered(position):
