@@ -7,15 +7,11 @@ python benchmarks/failover.py --mutants  # the smallest bounds that catch each m
 from __future__ import annotations
 
 import argparse
-import json
-import os
-import resource
-import subprocess
-import sys
 import tempfile
-import time
 from statistics import median
 from typing import Any
+
+from _timing import time_check
 
 RUNS = 3
 TIMED = (
@@ -49,18 +45,8 @@ BOUNDS = (
 
 def run_check(arguments: str) -> dict[str, Any]:
     """Run a check with an empty cache, and add the process's wall time and CPU time to its result."""
-    command = [sys.executable, "-m", "zabcheck", "check", *arguments.split(), "--quiet", "--json", "-"]
     with tempfile.TemporaryDirectory() as cache:
-        started, cpu_before = time.monotonic(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-        environment = {**os.environ, "XDG_CACHE_HOME": cache}
-        output = subprocess.run(command, stdout=subprocess.PIPE, env=environment, check=False).stdout
-        wall, cpu = (
-            time.monotonic() - started,
-            sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before,
-        )
-    result: dict[str, Any] = json.loads(output)
-    if result["verdict"] == "incomplete":
-        sys.exit(f"zabcheck check {arguments}: {result['reason']}")
+        result, cpu, wall = time_check(arguments, cache=cache)
     return result | {"wall": wall, "cpu": cpu}
 
 

@@ -1,22 +1,20 @@
-"""Compares the CPU time of pairs of checks, in alternating runs with a cold cache.
+"""Compares the CPU time of pairs of checks, in alternating runs. The cache is cold, except in `baseline-warm`.
 
 python benchmarks/ratios.py                          # all pairs; about an hour
 python benchmarks/ratios.py --runs 1 liveness-2 all  # the named pairs
-python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline
+python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline baseline-warm
 """
 
 from __future__ import annotations
 
 import argparse
-import json
-import resource
 import shlex
-import subprocess
 import sys
-import time
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
+
+from _timing import CURRENT_COMMAND, time_check
 
 MODELS = shlex.quote(str(Path(__file__).with_name("models")))
 NODES = f"{MODELS}/node_invariants.py --workers 1 --property"
@@ -33,6 +31,7 @@ PAIRS = {
     "fallback": (f"{MODELS}/ticks.py --workers 1", f"{MODELS}/ticks.py --workers 1 --engine native"),
     "no-fallback": (f"{NODES} total --nodes 7", f"{NODES} total --nodes 7 --engine native"),
     "baseline": (ZAB, ZAB),
+    "baseline-warm": (ZAB, ZAB),
 }
 
 
@@ -45,17 +44,11 @@ class Run(NamedTuple):
     states: int
 
 
-def read_child_cpu_seconds() -> float:
-    """Return the user and system time of all finished child processes."""
-    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-
-
 def measure(command: str, arguments: str) -> Run:
     """Run one check, which must hold."""
-    words = shlex.split(f"{command} check {arguments} --no-cache --quiet --json -")
-    started, cpu_before = time.monotonic(), read_child_cpu_seconds()
-    result = json.loads(subprocess.run(words, stdout=subprocess.PIPE, check=True).stdout)
-    cpu, wall = read_child_cpu_seconds() - cpu_before, time.monotonic() - started
+    result, cpu, wall = time_check(arguments, command)
+    if result["verdict"] != "holds":
+        sys.exit(f"{command} check {arguments}: {result['verdict']}")
     return Run(cpu, wall, result["peak_memory_bytes"], result["distinct_states"])
 
 
@@ -70,15 +63,17 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("pairs", nargs="*", metavar="PAIR", help=", ".join(PAIRS))
     parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--baseline", metavar="COMMAND", help="another zabcheck, for the pair 'baseline'")
+    parser.add_argument("--baseline", metavar="COMMAND", help="another zabcheck, for the pairs 'baseline*'")
     parsed = parser.parse_args()
-    available = [name for name in PAIRS if parsed.baseline or name != "baseline"]
+    available = [name for name in PAIRS if parsed.baseline or not name.startswith("baseline")]
     if unknown := set(parsed.pairs).difference(available):
         parser.error(f"cannot measure {min(unknown)}; choose from {', '.join(available)}, or pass --baseline")
-    current = f"{shlex.quote(sys.executable)} -m zabcheck"
     for name in parsed.pairs or available:
-        commands = current, parsed.baseline if name == "baseline" else current
-        runs = [list(map(measure, commands, PAIRS[name])) for _ in range(parsed.runs)]
+        commands = CURRENT_COMMAND, parsed.baseline if name.startswith("baseline") else CURRENT_COMMAND
+        is_warm = name.endswith("-warm")
+        checks = [arguments if is_warm else f"{arguments} --no-cache" for arguments in PAIRS[name]]
+        # An extra first run fills the cache.
+        runs = [list(map(measure, commands, checks)) for _ in range(is_warm + parsed.runs)][is_warm:]
         ratios = ", ".join(f"{first.cpu_seconds / second.cpu_seconds:.3f}" for first, second in runs)
         measured, reference = (summarize(list(side)) for side in zip(*runs, strict=True))
         print(f"{name}: {ratios}\n  measured:  {measured}\n  reference: {reference}", flush=True)

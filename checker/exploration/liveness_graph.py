@@ -43,6 +43,9 @@ class InterpretedGraph:
         self._possible_loops: dict[tuple[int, int], str] = {}
         self._edges = [self._expand(state, numbers) for state in self._states]
         self.is_triggered = False
+        # The latest query, as (property, exempt_bounds), and its result.
+        self._last_query: tuple[LivenessInstance, bool] | None = None
+        self._last_violation: int | None = None
         self.can_avoid_goal: Callable[[int], bool] = bool
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
@@ -69,7 +72,7 @@ class InterpretedGraph:
         for state, number in self._possible_loops:
             edges[state].append((number, state))
         graph = copy(self)
-        graph._edges = edges  # noqa: SLF001 - same class
+        graph._edges, graph._last_query = edges, None  # noqa: SLF001 - same class
         return graph, next(iter(self._possible_loops.values()))
 
     def has_violation(self, liveness: LivenessInstance) -> bool:
@@ -78,6 +81,12 @@ class InterpretedGraph:
 
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return the first state that violates ``liveness``, or ``None``; see `LivenessGraph.find_violation`."""
+        if self._last_query != (liveness, exempt_bounds):
+            self._last_violation = self._decide(liveness, exempt_bounds=exempt_bounds)
+            self._last_query = liveness, exempt_bounds
+        return self._last_violation
+
+    def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> int | None:
         goals = self._find_satisfying_states(liveness.goal).union(
             self._states_at_bound if exempt_bounds else ()
         )

@@ -1,0 +1,38 @@
+"""Runs ``zabcheck check`` in a child process and measures it."""
+
+from __future__ import annotations
+
+import json
+import os
+import resource
+import shlex
+import subprocess
+import sys
+import time
+from typing import Any, NamedTuple
+
+CURRENT_COMMAND = f"{shlex.quote(sys.executable)} -m zabcheck"
+
+
+class TimedCheck(NamedTuple):
+    """The JSON result of a check, and the time that its processes took."""
+
+    result: dict[str, Any]
+    cpu_seconds: float
+    wall_seconds: float
+
+
+def _read_child_cpu_seconds() -> float:
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+
+def time_check(arguments: str, command: str = CURRENT_COMMAND, cache: str | None = None) -> TimedCheck:
+    """Run a check, with ``cache`` as its cache directory if given. Exit unless the check reaches a verdict."""
+    line = f"{command} check {arguments} --quiet --json -"
+    environment = os.environ | ({"XDG_CACHE_HOME": cache} if cache else {})
+    started, cpu_before = time.monotonic(), _read_child_cpu_seconds()
+    process = subprocess.run(shlex.split(line), stdout=subprocess.PIPE, env=environment, check=False)
+    cpu, wall = _read_child_cpu_seconds() - cpu_before, time.monotonic() - started
+    if process.returncode not in (0, 1) or not process.stdout:
+        sys.exit(f"{line}: exit status {process.returncode}")
+    return TimedCheck(json.loads(process.stdout), cpu, wall)
