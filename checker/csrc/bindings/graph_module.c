@@ -199,10 +199,8 @@ static PyObject *Graph_edges(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
     if (state < 0) return NULL;
     PyObject *edges = PyList_New(0);
-    for (EdgeCursor cursor = open_edges(graph, (u32)state); edges && cursor.next < cursor.end;) {
-        u32 instance, target = read_edge(graph, &cursor, &instance);
-        list_append_steal(&edges, Py_BuildValue("II", instance, target));
-    }
+    for (EdgeRange range = read_edges(graph->workers, (u32)state); edges && range.next < range.end; range.next++)
+        list_append_steal(&edges, Py_BuildValue("II", range.next->instance, range.next->target));
     return edges;
 }
 

@@ -90,6 +90,9 @@ static bool expand_deferred_batches(Graph *graph) {
 static bool allocate_masks(Graph *graph, u32 level) {
     size_t bytes = (graph->level_starts[level + 1] - graph->level_starts[level]) * graph->mask_bytes + sizeof(Vec128);
     size_t *capacity = &graph->mask_capacities[level % 2];
+    /* Reuse spares the page faults. A much larger array is replaced, because memory peaks in the last levels. */
+    if (bytes <= *capacity && bytes >= *capacity / 2) return true;
+    if (bytes > *capacity) bytes += bytes / 4;
     graph_free(graph, graph->masks[level % 2], *capacity);
     bool fits = graph_fits(graph, bytes);
     graph->masks[level % 2] = graph_alloc(graph, *capacity = fits ? bytes : 0);

@@ -1,15 +1,14 @@
-/* Stores the edges of the graph in compressed form; graph.h has the functions that read them.
+/* Compresses and decompresses the edges of the graph.
  *
- * The edges of GROUP_SIZE consecutive states form a group. A group starts with a GroupHeader. Each state then has
- * these parts:
+ * The edges of GROUP_SIZE consecutive states form a group, which is decoded from its start. A group has these parts:
  *
- *   header    bytes of the next two parts << 1 | whether an edge is fair; one byte, or UINT8_MAX and then eight bytes
- *   list      a varint: the distance from the list of the edges' instances to the end of the slab
- *   targets   a varint for each edge: the group's base - target
+ *   base      32 bits: the largest target
+ *   counts    4 bits per state: its number of edges, or LONG_COUNT; then 32 bits for each such long count
+ *   edges     by state, then by instance: ((distance << 1 | reference) << instance_bits | instance) << 2 | size code
  *
- * A varint is its value << 2 | an index into Graph.varint_sizes. States that are discovered together have successors
- * that are discovered together, so many differences are small. Many states also have equal lists, which they share.
- * Groups fill a slab from its start, and lists from its end.
+ * With reference 0, the distance is base - target. With reference 1, it is the zigzag-encoded difference from the
+ * target of the group's previous edge with that instance. Distances are mostly small, because states that are
+ * discovered together are similar, and so are their successors under one instance.
  */
 #include "liveness/graph.h"
 
@@ -17,129 +16,148 @@
 
 #define MIN_SLAB_BYTES ((size_t)4 << 10)
 #define MAX_SLAB_BYTES ((size_t)8 << 20)
-#define MAX_STATE_BYTES (1 + 2 * sizeof(u64)) /* of a header and the distance to a list */
-#define MAX_LIST_DISTANCE ((size_t)1 << 30)   /* fits in a four-byte varint */
+#define LONG_COUNT 15
+#define MIN_INSTANCE_BITS 8 /* enough for most models, which get loops with constant shifts */
+#define MAX_HEADER_BYTES (sizeof(u32) + sizeof(u64) + GROUP_SIZE * sizeof(u32))
 
+/* Chooses the sizes of an edge. The largest size holds any distance from the base. */
 void edges_choose_layout(Graph *graph) {
-    graph->instance_bytes = row_width(graph->core->transition_count | 2);
-    for (u32 code = 0; code < 4; code++) graph->varint_sizes[code] = (u8)(code + 1);
-    if (graph->state_count > 1 << 30) graph->varint_sizes[3]++;
+    graph->instance_bits = MIN_INSTANCE_BITS;
+    while (1u << graph->instance_bits < graph->core->transition_count) graph->instance_bits++;
+    u32 fixed_bits = graph->instance_bits + 3, smallest = (fixed_bits + 3 + 7) / 8;
+    u32 largest = (fixed_bits + count_bits(graph->state_count) + 7) / 8;
+    for (u32 code = 0; code < 4; code++) {
+        graph->edge_sizes[code] = code == 3 && largest > smallest + 3 ? largest : smallest + code;
+        graph->edge_masks[code] = UINT64_MAX >> (64 - 8 * graph->edge_sizes[code]);
+    }
 }
 
 /* Ensures that the worker's slab, which lives as long as the graph, has room for `bytes` and then one word. */
 static void reserve_slab(GraphWorker *worker, size_t bytes) {
-    if (worker->slab_used + bytes + sizeof(u64) + worker->list_bytes <= worker->slab_size) return;
-    size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES, needed = sizeof(u8 *) + bytes + sizeof(u64);
-    if (needed >= MAX_LIST_DISTANCE - MAX_SLAB_BYTES) exit_out_of_memory(needed);
-    size = (size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size) + needed;
+    if (worker->slab_used + bytes + sizeof(u64) <= worker->slab_size) return;
+    size_t size = worker->slab ? 2 * worker->slab_size : MIN_SLAB_BYTES;
+    size = (size > MAX_SLAB_BYTES ? MAX_SLAB_BYTES : size) + sizeof(u8 *) + bytes + sizeof(u64);
     core_lock();
-    u8 *slab = graph_alloc(worker->graph, size + sizeof(u64)); /* a word can be read from any list */
+    u8 *slab = graph_alloc(worker->graph, size);
     if (!graph_fits(worker->graph, 0)) request_stop(worker->graph->core, STOP_MEMORY);
     core_unlock();
     memcpy(slab, &worker->slab, sizeof slab);
-    worker->slab = slab, worker->slab_size = size, worker->slab_used = sizeof slab, worker->list_bytes = 0;
+    worker->slab = slab, worker->slab_size = size, worker->slab_used = sizeof slab;
 }
 
-/* Writes a varint, and may overwrite the rest of a word. Returns the end of the varint. */
-static inline u8 *write_varint(const u8 *sizes, u8 *out, u32 value) {
-    u32 code = (u32)(value >= 1 << 6) + (value >= 1 << 14) + (value >= 1 << 22);
-    u64 word = (u64)value << 2 | code;
-    memcpy(out, &word, sizeof word);
-    return out + sizes[code];
-}
-
-/* Compares bytes that are followed by a readable word. Most lists are shorter than a word, which spares the call. */
-static inline bool are_equal(const u8 *a, const u8 *b, size_t bytes) {
-    if (bytes >= sizeof(u64)) return !memcmp(a, b, bytes);
-    u64 first, second;
-    memcpy(&first, a, sizeof first), memcpy(&second, b, sizeof second);
-    return !((first ^ second) & (((u64)1 << 8 * bytes) - 1));
-}
-
-/* The edges of one state while its group is encoded. */
-typedef struct {
-    const GraphEdge *first, *end;
-    u32 list; /* the distance from their instances to the end of the slab */
-    bool has_fair_edge;
-} StateEdges;
-
-/* Collects the edges of a state, which start at `first`, and finds or stores the list of their instances. Raises
- * `base` to their largest target. */
-static inline StateEdges store_list(GraphWorker *worker, u32 state, const GraphEdge *first, u32 *base) {
-    const u8 *roles = worker->graph->roles;
-    size_t width = worker->graph->instance_bytes, bytes = 0;
-    u8 *scratch = worker->slab + worker->slab_used, *slab_end = worker->slab + worker->slab_size;
-    StateEdges edges = {first, first, 0, false};
-    u32 largest = *base;
-    u64 hash = 0;
-    for (; edges.end->source == state; edges.end++, bytes += width) {
-        GraphEdge edge = *edges.end;
-        memcpy(scratch + bytes, &edge.instance, sizeof edge.instance);
-        hash = (hash + edge.instance + 1) * GOLDEN_RATIO;
-        edges.has_fair_edge |= roles[edge.instance] >= ROLE_FAIR;
-        largest = edge.target > largest ? edge.target : largest;
+/* Writes a group's base and counts. Returns the end of the output. */
+static u8 *encode_header(u8 *out, u32 base, const u32 *counts) {
+    u8 *long_counts = out + sizeof base + sizeof(u64);
+    u64 short_counts = 0;
+    for (u32 i = 0; i < GROUP_SIZE; i++) {
+        short_counts |= (u64)(counts[i] < LONG_COUNT ? counts[i] : LONG_COUNT) << 4 * i;
+        memcpy(long_counts, &counts[i], sizeof(u32));
+        long_counts += counts[i] < LONG_COUNT ? 0 : sizeof(u32);
     }
-    *base = largest;
-    /* An entry may date from an earlier slab, or belong to another list; the comparison decides. */
-    u32 *recent = &worker->recent_lists[hash >> (64 - RECENT_LIST_BITS)];
-    if (*recent < bytes || *recent > worker->list_bytes || !are_equal(slab_end - *recent, scratch, bytes))
-        memmove(slab_end - (*recent = worker->list_bytes += (u32)bytes), scratch, bytes);
-    edges.list = *recent;
-    return edges;
+    memcpy(out, &base, sizeof base);
+    memcpy(out + sizeof base, &short_counts, sizeof short_counts);
+    return long_counts;
 }
 
-/* Encodes one state. Returns the end of the output. */
-static inline u8 *encode_state(const u8 *sizes, u8 *out, StateEdges edges, u32 base) {
-    u8 *first = ++out;
-    out = write_varint(sizes, out, edges.list);
-    for (const GraphEdge *edge = edges.first; edge < edges.end; edge++)
-        out = write_varint(sizes, out, base - edge->target);
-    u64 header = (u64)(out - first) << 1 | edges.has_fair_edge;
-    first[-1] = header < UINT8_MAX ? (u8)header : UINT8_MAX;
-    if (header < UINT8_MAX) return out;
-    memmove(first + sizeof header, first, header >> 1);
-    memcpy(first, &header, sizeof header);
-    return out + sizeof header;
+/* Writes the edges of a group. Returns the end of the output. */
+static inline u8 *encode_edges(GraphWorker *worker, u32 bits, u8 *out, u32 base, const GraphEdge *edge,
+                               const GraphEdge *end) {
+    const u64 *sizes = worker->graph->edge_sizes, *masks = worker->graph->edge_masks;
+    const u64 limits[3] = {masks[0], masks[1], masks[2]};
+    u32 stamp = ++worker->stored_groups;
+    for (PreviousEdge *previous_edges = worker->previous_edges; edge < end; edge++) {
+        u32 target = edge->target, instance = edge->instance;
+        PreviousEdge previous = previous_edges[instance];
+        previous_edges[instance] = (PreviousEdge){target, stamp};
+        u32 difference = target - previous.target, zigzag = difference << 1 ^ -(difference >> 31);
+        u64 from_previous = ((u64)zigzag << 1 | 1) | -(u64)(previous.stamp != stamp), from_base = (u64)(base - target)
+                                                                                                  << 1;
+        u64 word = ((from_previous < from_base ? from_previous : from_base) << bits | instance) << 2;
+        u32 code = (u32)(word > limits[0]) + (word > limits[1]) + (word > limits[2]);
+        word |= code;
+        memcpy(out, &word, sizeof word);
+        out += sizes[code];
+    }
+    return out;
 }
 
-/* Stores the group of `count` states from `first` on, whose edges start at `edge`. Returns the end of their edges. */
-static const GraphEdge *store_group(GraphWorker *worker, u32 first, u32 count, const GraphEdge *edge) {
+/* Stores the worker's list of edges as those of the states in [first, end). */
+void edges_store(GraphWorker *worker, u32 first, u32 end) {
     Graph *graph = worker->graph;
-    StateEdges states[GROUP_SIZE];
-    u32 base = 0;
-    for (u32 i = 0; i < count; edge = states[i++].end) {
-        states[i] = store_list(worker, first + i, edge, &base);
-        if (states[i].end == edge) label_add(graph->dead_ends, first + i);
+    const GraphEdge *edges = (const GraphEdge *)(void *)worker->edges.items;
+    u32 counts[BATCH_SIZE] = {0};
+    for (size_t i = 0; i < worker->edges.count; i++) counts[edges[i].source % BATCH_SIZE]++;
+    for (u32 state = first; state < end; state++)
+        if (UNLIKELY(!counts[state % BATCH_SIZE])) label_add(graph->dead_ends, state);
+    reserve_slab(worker, BATCH_SIZE / GROUP_SIZE * MAX_HEADER_BYTES + worker->edges.count * sizeof(u64));
+    u8 *out = worker->slab + worker->slab_used;
+    for (u32 group = first / GROUP_SIZE; group <= (end - 1) / GROUP_SIZE; group++) {
+        const u32 *group_counts = counts + group * GROUP_SIZE % BATCH_SIZE;
+        size_t count = 0;
+        u32 base = 0;
+        for (u32 i = 0; i < GROUP_SIZE; i++) count += group_counts[i];
+        for (size_t i = 0; i < count; i++) base = edges[i].target > base ? edges[i].target : base;
+        graph->groups[group] = out;
+        out = encode_header(out, base, group_counts);
+        out = graph->instance_bits == MIN_INSTANCE_BITS
+                  ? encode_edges(worker, MIN_INSTANCE_BITS, out, base, edges, edges + count)
+                  : encode_edges(worker, graph->instance_bits, out, base, edges, edges + count);
+        edges += count;
     }
-    u8 *out = graph->groups[first / GROUP_SIZE] = worker->slab + worker->slab_used, sizes[4];
-    memcpy(sizes, graph->varint_sizes, sizeof sizes); /* a local copy cannot alias the output */
-    memcpy(out, &(GroupHeader){base, (u32)(worker->slab_size - worker->slab_used)}, sizeof(GroupHeader));
-    out += sizeof(GroupHeader);
-    for (u32 i = 0; i < count; i++) out = encode_state(sizes, out, states[i], base);
     worker->slab_used = (size_t)(out - worker->slab);
-    return edge;
+}
+
+/* The inverse of encode_edges. */
+static inline void decode_edges(const GraphWorker *worker, u32 bits, const u8 *bytes, u32 base, OutEdge *edge,
+                                const OutEdge *end) {
+    const u64 *sizes = worker->graph->edge_sizes, *masks = worker->graph->edge_masks;
+    for (PreviousEdge *previous_edges = worker->previous_edges; edge < end; edge++) {
+        u64 word;
+        memcpy(&word, bytes, sizeof word);
+        bytes += sizes[word & 3];
+        word = (word & masks[word & 3]) >> 2;
+        u32 instance = (u32)word & ((1u << bits) - 1), distance = (u32)(word >> bits >> 1);
+        u32 from_previous = previous_edges[instance].target + (distance >> 1 ^ -(distance & 1)),
+            from_base = base - distance;
+        /* Selects without a branch, which would often be mispredicted. */
+        u32 target = from_base ^ ((from_base ^ from_previous) & -(u32)(word >> bits & 1));
+        previous_edges[instance].target = edge->target = target, edge->instance = instance;
+    }
+}
+
+/* Decodes the edges of a state and of the states before it in its group. */
+void edges_decode(const GraphWorker *worker, u32 last, DecodedGroup *decoded) {
+    const Graph *graph = worker->graph;
+    const u8 *bytes = graph->groups[last / GROUP_SIZE];
+    __builtin_prefetch(bytes + 64), __builtin_prefetch(bytes + 128); /* a group of typical size */
+    u32 base;
+    u64 short_counts;
+    memcpy(&base, bytes, sizeof base);
+    memcpy(&short_counts, bytes + sizeof base, sizeof short_counts);
+    bytes += sizeof base + sizeof short_counts;
+    for (size_t i = 0, start = 0; i < GROUP_SIZE; i++, short_counts >>= 4) {
+        u32 count = short_counts & LONG_COUNT;
+        if (UNLIKELY(count == LONG_COUNT)) memcpy(&count, bytes, sizeof count), bytes += sizeof count;
+        decoded->starts[i + 1] = start += count;
+    }
+    size_t count = decoded->starts[last % GROUP_SIZE + 1];
+    if (count * sizeof(OutEdge) >= decoded->edges.capacity)
+        buffer_reserve(graph->core, &decoded->edges, sizeof(OutEdge), count + 1);
+    OutEdge *edges = (OutEdge *)(void *)decoded->edges.items;
+    if (graph->instance_bits == MIN_INSTANCE_BITS)
+        decode_edges(worker, MIN_INSTANCE_BITS, bytes, base, edges, edges + count);
+    else
+        decode_edges(worker, graph->instance_bits, bytes, base, edges, edges + count);
 }
 
 /* Starts the worker's list of edges for a batch that begins at state `first`. If the previous level ended inside that
  * state's group, the list gets the group's edges so far, and the whole group is stored again. */
 void edges_reopen_group(GraphWorker *worker, u32 first) {
-    const Graph *graph = worker->graph;
+    DecodedGroup *decoded = worker->decoded; /* not cached, because the group is about to change */
     worker->edges.count = 0;
+    if (first % GROUP_SIZE) edges_decode(worker, first - 1, decoded);
     for (u32 source = first - first % GROUP_SIZE; source < first; source++)
-        for (EdgeCursor cursor = open_edges(graph, source); cursor.next < cursor.end;) {
-            GraphEdge *edge = buffer_push(graph->core, &worker->edges, sizeof *edge);
-            edge->source = source;
-            edge->target = read_edge(graph, &cursor, &edge->instance);
-        }
-}
-
-/* Stores the worker's list of edges as those of the states in [first, end). */
-void edges_store(GraphWorker *worker, u32 first, u32 end) {
-    const Graph *graph = worker->graph;
-    ((GraphEdge *)buffer_push(graph->core, &worker->edges, sizeof(GraphEdge)))->source = NO_ID; /* a sentinel */
-    reserve_slab(worker, BATCH_SIZE * (MAX_STATE_BYTES + sizeof(GroupHeader)) +
-                             worker->edges.count * (graph->instance_bytes + graph->varint_sizes[3]));
-    const GraphEdge *edge = (const GraphEdge *)(void *)worker->edges.items;
-    for (u64 group = first - first % GROUP_SIZE; group < end; group += GROUP_SIZE)
-        edge = store_group(worker, (u32)group, end - group < GROUP_SIZE ? (u32)(end - group) : GROUP_SIZE, edge);
+        for (EdgeRange range = select_edges(decoded, source); range.next < range.end; range.next++)
+            *(GraphEdge *)buffer_push(worker->graph->core, &worker->edges, sizeof(GraphEdge)) =
+                (GraphEdge){source, range.next->target, range.next->instance};
 }

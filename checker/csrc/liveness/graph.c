@@ -48,7 +48,8 @@ static void set_roles(Graph *graph, const u32 *roles) {
 bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_sizes, u32 level_count) {
     visited_close(core, &core->visited);
     frontier_clear(core);
-    *graph = (Graph){.core = core, .level_count = level_count, .mask_bytes = core->transition_count / 8 + 1};
+    *graph = (Graph){
+        .core = core, .level_count = level_count, .mask_bytes = (core->transition_count / 64 + 1) * sizeof(u64)};
     graph->level_starts = graph_alloc(graph, ((size_t)level_count + 2) * sizeof(u32));
     for (u32 l = 0; l < level_count; l++) graph->level_starts[l + 1] = graph->state_count += level_sizes[l];
     graph->level_starts[level_count + 1] = graph->state_count;
@@ -68,6 +69,7 @@ bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_siz
     graph->workers = alloc_isolated(core->worker_count, sizeof(GraphWorker));
     for (u32 w = 0; w < core->worker_count; w++) {
         graph->workers[w].graph = graph;
+        graph->workers[w].previous_edges = alloc_isolated(core->transition_count, sizeof(PreviousEdge));
         graph->workers[w].keys = alloc_isolated((size_t)BATCH_SIZE * graph->word_count, sizeof(u64));
     }
     return true;
@@ -82,11 +84,12 @@ void graph_close(Graph *graph) {
         GraphWorker *worker = &graph->workers[w];
         free_buffer(core, &worker->edges), free_buffer(core, &worker->deferred);
         for (u8 *slab; (slab = worker->slab); free(slab)) memcpy(&worker->slab, slab, sizeof slab);
-        free(worker->keys);
+        for (u32 i = 0; i < CACHED_GROUPS; i++) free_buffer(core, &worker->decoded[i].edges);
+        free(worker->keys), free(worker->previous_edges);
     }
     for (u32 l = 0; graph->labels && l < graph->predicate_count; l++) free(graph->labels[l]);
     for (u32 b = 0; graph->bound_matches && b < core->block_count; b++) free(graph->bound_matches[b]);
-    free_buffer(core, &graph->frames), free_buffer(core, &graph->stack);
+    free_buffer(core, &graph->frames), free_buffer(core, &graph->successors), free_buffer(core, &graph->stack);
     void *arrays[] = {graph->workers,      graph->roles,       graph->fair,           graph->level_starts,
                       graph->words,        graph->row_factors, graph->row_widths,     graph->scratch_rows,
                       graph->index_memory, graph->groups,      graph->masks[0],       graph->masks[1],

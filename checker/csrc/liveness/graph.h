@@ -25,17 +25,18 @@ enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
 /* The marks of a state in the current pass. */
 enum {
-    MARK_TARGETS = 0xff, /* one bit for each kind of target that the state is known to reach */
-    MARK_OPEN = 1 << 8,  /* visited, in a component that is not yet complete */
-    MARK_DONE = 1 << 9,  /* the target bits are final */
-    MARK_ROOT = 1 << 10, /* Pearce's root flag: no edge to an earlier open state has been found */
-    MARK_FAIR = 1 << 11, /* a fair run can stay in this state's component forever */
+    MARK_TARGETS = 0xff,     /* one bit for each kind of target that the state is known to reach */
+    MARK_OPEN = 1 << 8,      /* visited, in a component that is not yet complete */
+    MARK_DONE = 1 << 9,      /* the target bits are final */
+    MARK_ROOT = 1 << 10,     /* Pearce's root flag: no edge to an earlier open state has been found */
+    MARK_FAIR = 1 << 11,     /* a fair run can stay in this state's component forever */
+    MARK_MAY_STOP = 1 << 12, /* set with MARK_OPEN: no edge is fair */
 };
 #define MAX_TARGETS 8
 
 #define GROUP_SIZE 16 /* consecutive states whose edges are stored together; divides BATCH_SIZE */
 
-#define RECENT_LIST_BITS 16
+#define CACHED_GROUPS 128 /* decoded groups per worker */
 
 /* A set of states, one bit each. */
 typedef u64 *Label;
@@ -58,12 +59,34 @@ typedef struct {
     u32 source, target, instance;
 } GraphEdge;
 
+typedef struct {
+    u32 target, instance;
+} OutEdge;
+
+/* The outgoing edges of a state. */
+typedef struct {
+    const OutEdge *next, *end;
+} EdgeRange;
+
+/* The edges of a group in decompressed form. */
+typedef struct {
+    u32 first, count;              /* the states that are cached */
+    size_t starts[GROUP_SIZE + 1]; /* by state: the index of its first edge */
+    Buffer edges;                  /* OutEdge */
+} DecodedGroup;
+
+/* The latest edge with some instance that a worker has encoded or decoded. */
+typedef struct {
+    u32 target;
+    u32 stamp; /* GraphWorker.stored_groups when the edge was encoded */
+} PreviousEdge;
+
 /* A read on a decision-tree path that ended in require_bound. */
 typedef struct {
     u32 path, slot, value;
 } BoundRead;
 
-/* The private state of one thread while the graph is built. */
+/* The private state of one thread. */
 typedef struct {
     _Alignas(128) struct Graph *graph;
     u64 *keys; /* the packed states of the prefetched batch, one after the other */
@@ -72,27 +95,15 @@ typedef struct {
     Buffer deferred; /* u32: the first states of batches that had a miss */
     u8 *slab;        /* the newest block of compressed edges; starts with a pointer to the previous one */
     size_t slab_used, slab_size;
-    u32 list_bytes;                          /* at the end of the slab */
-    u32 recent_lists[1 << RECENT_LIST_BITS]; /* by hash of a list of instances: its distance to the end of the slab */
+    u32 stored_groups;
+    PreviousEdge *previous_edges;        /* by instance */
+    DecodedGroup decoded[CACHED_GROUPS]; /* a direct-mapped cache */
 } GraphWorker;
 
 typedef struct {
     u32 state;
-    u32 header; /* the position of the state's header, in bytes from the start of its group */
-    u32 offset; /* of the next edge to follow, in bytes from the state's first edge */
+    u32 successor_count; /* its entries on Graph.successors */
 } DfsFrame;
-
-typedef struct {
-    u32 base;          /* the largest target of the group's edges */
-    u32 slab_distance; /* from the group to the end of its slab, in bytes */
-} GroupHeader;
-
-/* An iterator over the outgoing edges of a state; see edges.c. */
-typedef struct {
-    const u8 *next, *end, *instances;
-    u32 base;
-    bool has_fair_edge;
-} EdgeCursor;
 
 typedef struct Graph {
     Core *core;
@@ -128,8 +139,8 @@ typedef struct Graph {
 
     /* The edges. */
     u8 **groups;
-    u32 instance_bytes;
-    u8 varint_sizes[4]; /* in bytes, by the two lowest bits of a varint */
+    u32 instance_bits;
+    u64 edge_sizes[4], edge_masks[4]; /* by size code: the bytes of an edge, and their bits in a word */
 
     /* The breadth-first search. */
     u32 level;    /* the level being expanded */
@@ -164,8 +175,9 @@ typedef struct Graph {
     u16 *marks;
     /* By state: its lowlink while its component is open, then the component's root. */
     u32 *rindex;
-    Buffer frames; /* DfsFrame */
-    Buffer stack;  /* u32: finished states whose component is still open */
+    Buffer frames;     /* DfsFrame */
+    Buffer successors; /* u32: the successors that the frames have yet to examine */
+    Buffer stack;      /* u32: finished states whose component is still open */
     u32 next_index;
     u32 unvisited_end; /* all states from this one on have been visited */
 
@@ -211,61 +223,29 @@ void index_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers);
 void edges_choose_layout(Graph *graph);
 void edges_reopen_group(GraphWorker *worker, u32 first);
 void edges_store(GraphWorker *worker, u32 first, u32 end);
+void edges_decode(const GraphWorker *worker, u32 last, DecodedGroup *decoded);
 
-/* Reads the header of a state's edges and advances `bytes` past it. */
-static inline u64 read_header(const u8 **bytes) {
-    u64 header = *(*bytes)++;
-    if (UNLIKELY(header == UINT8_MAX)) memcpy(&header, *bytes, sizeof header), *bytes += sizeof header;
-    return header;
+static inline EdgeRange select_edges(const DecodedGroup *decoded, u32 state) {
+    const OutEdge *edges = (const OutEdge *)(void *)decoded->edges.items;
+    return (EdgeRange){edges + decoded->starts[state % GROUP_SIZE], edges + decoded->starts[state % GROUP_SIZE + 1]};
 }
 
-/* Reads a varint and advances `bytes` past it. */
-static inline u32 read_varint(const Graph *graph, const u8 **bytes) {
-    u64 word;
-    memcpy(&word, *bytes, sizeof word);
-    u32 size = graph->varint_sizes[word & 3];
-    *bytes += size;
-    return (u32)((word & UINT64_MAX >> (64 - 8 * size)) >> 2);
+/* Returns the edges of a state in the complete graph. They stay valid until the worker's next call. */
+static inline EdgeRange read_edges(GraphWorker *worker, u32 state) {
+    DecodedGroup *decoded = &worker->decoded[state / GROUP_SIZE % CACHED_GROUPS];
+    if (state - decoded->first >= decoded->count) {
+        /* Decode the rest of a group only on the second request. */
+        u32 first = state - state % GROUP_SIZE;
+        decoded->count = decoded->first == first ? GROUP_SIZE : state % GROUP_SIZE + 1;
+        decoded->first = first;
+        edges_decode(worker, first + decoded->count - 1, decoded);
+    }
+    return select_edges(decoded, state);
 }
 
-/* Returns a cursor for the state of a group whose header is at `bytes`. */
-static inline EdgeCursor open_edges_at(const Graph *graph, const u8 *group, const u8 *bytes) {
-    u64 header = read_header(&bytes);
-    GroupHeader shared;
-    memcpy(&shared, group, sizeof shared);
-    EdgeCursor cursor = {bytes, bytes + (header >> 1), group + shared.slab_distance, shared.base, header & 1};
-    cursor.instances -= read_varint(graph, &cursor.next);
-    return cursor;
-}
-
-/* Returns the header of the next state in a group. */
-static inline const u8 *skip_state(const u8 *bytes) {
-    u64 header = read_header(&bytes);
-    return bytes + (header >> 1);
-}
-
-static inline const u8 *find_header(const u8 *group, u32 state) {
-    const u8 *bytes = group + sizeof(GroupHeader);
-    for (u32 skipped = state % GROUP_SIZE; skipped; skipped--) bytes = skip_state(bytes);
-    return bytes;
-}
-
-static inline EdgeCursor open_edges(const Graph *graph, u32 state) {
-    const u8 *group = graph->groups[state / GROUP_SIZE];
-    return open_edges_at(graph, group, find_header(group, state));
-}
-
-/* Returns the target of the next edge and advances the cursor, except for its instances. Requires next < end. */
-static inline u32 read_target(const Graph *graph, EdgeCursor *cursor) {
-    return cursor->base - read_varint(graph, &cursor->next);
-}
-
-/* Like read_target, but also stores the edge's instance. Use only one of the two on a cursor. */
-static inline u32 read_edge(const Graph *graph, EdgeCursor *cursor, u32 *instance) {
-    memcpy(instance, cursor->instances, sizeof *instance);
-    *instance &= UINT32_MAX >> (32 - 8 * graph->instance_bytes);
-    cursor->instances += graph->instance_bytes;
-    return read_target(graph, cursor);
+static inline bool has_fair_edge(const Graph *graph, EdgeRange range) {
+    while (range.next < range.end && graph->roles[range.next->instance] < ROLE_FAIR) range.next++;
+    return range.next < range.end;
 }
 
 /* build.c */

@@ -13,7 +13,7 @@
 
 #include <sched.h>
 
-#define INDEX_LOAD 0.88
+#define INDEX_LOAD 0.83
 
 /* Chooses the number of buckets, and returns the bytes to allocate, with room for alignment. */
 size_t index_choose_layout(Graph *graph) {
@@ -77,8 +77,10 @@ static inline u32 publish_state(GraphWorker *worker, const StateBatch *batch, si
         number = 0;
     } else {
         states_store(worker, i, (u32)number);
-        memcpy(graph->masks[level % 2] + (number - graph->level_starts[level]) * graph->mask_bytes,
-               mask_of(graph->core, batch->rows[i]), graph->mask_bytes);
+        u64 *mask =
+            (u64 *)(void *)(graph->masks[level % 2] + (number - graph->level_starts[level]) * graph->mask_bytes);
+        const u64 *source = mask_of(graph->core, batch->rows[i]);
+        for (size_t w = 0, words = graph->mask_bytes / sizeof(u64); w < words; w++) mask[w] = source[w];
     }
     __atomic_store_n(word, make_extra_tag(graph, worker->hashes[i].lo) | (u32)(number + 1), __ATOMIC_RELEASE);
     return (u32)number;

@@ -14,7 +14,7 @@
 
 void start_component_search(Graph *graph) {
     graph->needs_rescan = false;
-    graph->frames.count = graph->stack.count = 0;
+    graph->frames.count = graph->successors.count = graph->stack.count = 0;
     graph->next_index = 0;
     graph->unvisited_end = graph->state_count;
 }
@@ -24,11 +24,8 @@ void start_component_search(Graph *graph) {
 static void prune_component(Graph *graph, const u32 *members, size_t count) {
     for (size_t i = 0; i < count; i++) {
         graph->marks[members[i]] = 0;
-        u32 instance;
-        for (EdgeCursor cursor = open_edges(graph, members[i]); cursor.next < cursor.end;) {
-            read_edge(graph, &cursor, &instance);
-            if (has_bit(graph->enabled_in_some, instance)) graph->marks[members[i]] = MARK_DONE;
-        }
+        for (EdgeRange range = read_edges(graph->workers, members[i]); range.next < range.end; range.next++)
+            if (has_bit(graph->enabled_in_some, range.next->instance)) graph->marks[members[i]] = MARK_DONE;
     }
     graph->has_pruned = graph->needs_rescan = true;
 }
@@ -37,13 +34,14 @@ typedef enum { UNFAIR, FAIR, STARVES_STRONGLY_FAIR } Fairness;
 
 /* Classifies a component whose states are still open. No other open state is a successor of theirs. */
 static Fairness classify_component(Graph *graph, const u32 *members, size_t count) {
-    u32 words = graph->core->transition_words, instance;
+    u32 words = graph->core->transition_words;
     memset(graph->taken, 0, words * sizeof(u64));
     memset(graph->enabled_in_some, 0, words * sizeof(u64));
     memset(graph->enabled_in_all, 0xff, words * sizeof(u64));
     for (size_t i = 0; i < count; i++) {
-        for (EdgeCursor cursor = open_edges(graph, members[i]); cursor.next < cursor.end;) {
-            bool is_inside = graph->marks[read_edge(graph, &cursor, &instance)] & MARK_OPEN;
+        for (EdgeRange range = read_edges(graph->workers, members[i]); range.next < range.end; range.next++) {
+            u32 instance = range.next->instance;
+            bool is_inside = graph->marks[range.next->target] & MARK_OPEN;
             graph->enabled[instance / 64] |= (u64)1 << instance % 64;
             graph->taken[instance / 64] |= (u64)is_inside << instance % 64;
         }
@@ -62,13 +60,15 @@ static Fairness classify_component(Graph *graph, const u32 *members, size_t coun
 }
 
 /* Completes a component. Its last member is the root, whose marks hold the targets of all members. */
-static void close_component(Graph *graph, const u32 *members, size_t count, bool has_fair_edge) {
+static void close_component(Graph *graph, const u32 *members, size_t count) {
     u32 root = members[count - 1];
     u16 marks = (graph->marks[root] & MARK_TARGETS) | MARK_DONE;
     graph->next_index -= (u32)count;
     if (graph->pass == PASS_FAIRNESS) {
         /* The graph has no self-loops, so a single state is fair only if a run may stop there. */
-        Fairness fairness = count > 1 ? classify_component(graph, members, count) : has_fair_edge ? UNFAIR : FAIR;
+        Fairness fairness = count > 1                            ? classify_component(graph, members, count)
+                            : graph->marks[root] & MARK_MAY_STOP ? FAIR
+                                                                 : UNFAIR;
         if (fairness == STARVES_STRONGLY_FAIR) {
             prune_component(graph, members, count);
             return;
@@ -85,19 +85,42 @@ static inline void *push_item(Graph *graph, Buffer *buffer, size_t item_bytes) {
     return graph_fits(graph, buffer->capacity) ? buffer_push(graph->core, buffer, item_bytes) : NULL;
 }
 
+/* Accounts for an edge whose target has been visited. */
+static inline void follow_edge(Graph *graph, u32 state, u32 target) {
+    u16 *marks = graph->marks;
+    marks[state] |= marks[target] & MARK_TARGETS;
+    if (marks[target] & MARK_OPEN && graph->rindex[target] < graph->rindex[state]) {
+        graph->rindex[state] = graph->rindex[target];
+        marks[state] &= (u16)~MARK_ROOT;
+    }
+}
+
+static inline bool is_visited(const Graph *graph, u32 state) { return graph->marks[state] & (MARK_OPEN | MARK_DONE); }
+
+/* Opens a state. Follows its edges to visited states at once, and pushes its other successors. */
 static bool enter_state(Graph *graph, u32 state) {
     DfsFrame *frame = push_item(graph, &graph->frames, sizeof *frame);
     if (!frame) return false;
-    const u8 *group = graph->groups[state / GROUP_SIZE];
-    for (size_t line = 0; line < 4; line++) __builtin_prefetch(group + 64 * line); /* a group of typical size */
+    *frame = (DfsFrame){state, 0};
     graph->rindex[state] = graph->next_index++;
-    *frame = (DfsFrame){state, (u32)(find_header(group, state) - group), 0};
-    graph->marks[state] |= MARK_OPEN | MARK_ROOT;
+    EdgeRange range = read_edges(graph->workers, state);
+    for (const OutEdge *edge = range.next; edge < range.end; edge++) __builtin_prefetch(&graph->marks[edge->target]);
+    graph->marks[state] |= MARK_OPEN | MARK_ROOT | (has_fair_edge(graph, range) ? 0 : MARK_MAY_STOP);
+    for (u32 *successor; range.next < range.end; range.next++) {
+        u32 target = range.next->target;
+        if (is_visited(graph, target)) {
+            follow_edge(graph, state, target);
+            continue;
+        }
+        if (!(successor = push_item(graph, &graph->successors, sizeof *successor))) return false;
+        *successor = target, frame->successor_count++;
+        __builtin_prefetch(graph->groups[target / GROUP_SIZE]);
+    }
     return true;
 }
 
 /* Finishes a state whose edges have all been followed. If it is a root, pops and completes its component. */
-static bool leave_state(Graph *graph, u32 state, bool has_fair_edge) {
+static bool leave_state(Graph *graph, u32 state) {
     u32 *top = push_item(graph, &graph->stack, sizeof *top), *stack = (u32 *)(void *)graph->stack.items;
     if (!top) return false;
     *top = state;
@@ -106,38 +129,20 @@ static bool leave_state(Graph *graph, u32 state, bool has_fair_edge) {
     u32 *first = top;
     while (first > stack && graph->rindex[first[-1]] >= graph->rindex[state]) first--;
     graph->stack.count = (size_t)(first - stack);
-    close_component(graph, first, (size_t)(top - first) + 1, has_fair_edge);
+    close_component(graph, first, (size_t)(top - first) + 1);
     return true;
 }
 
-/* Follows the edges of the state on top of the DFS stack until one leads to an unvisited state, and enters that state;
- * otherwise finishes the top state. Returns false if memory is exhausted. */
+/* Enters the next unvisited successor of the state on top of the DFS stack, or else finishes that state. A successor
+ * stays on its stack until it has been visited. Returns false if memory is exhausted. */
 static bool advance_search(Graph *graph) {
     DfsFrame *frame = (DfsFrame *)(void *)graph->frames.items + graph->frames.count - 1;
-    u32 state = frame->state;
-    u16 *marks = graph->marks;
-    const u8 *group = graph->groups[state / GROUP_SIZE];
-    EdgeCursor cursor = open_edges_at(graph, group, group + frame->header);
-    const u8 *first = cursor.next;
-    for (EdgeCursor ahead = cursor; !frame->offset && ahead.next < ahead.end;) {
-        u32 target = read_target(graph, &ahead);
-        __builtin_prefetch(&marks[target]);
-        __builtin_prefetch(&graph->groups[target / GROUP_SIZE]);
+    for (; frame->successor_count; frame->successor_count--, graph->successors.count--) {
+        u32 target = ((u32 *)(void *)graph->successors.items)[graph->successors.count - 1];
+        if (!is_visited(graph, target)) return enter_state(graph, target);
+        follow_edge(graph, frame->state, target);
     }
-    for (cursor.next += frame->offset; cursor.next < cursor.end;) {
-        const u8 *edge = cursor.next;
-        u32 target = read_target(graph, &cursor);
-        if (!(marks[target] & (MARK_OPEN | MARK_DONE))) {
-            frame->offset = (u32)(edge - first); /* the edge is examined again after the target is finished */
-            return enter_state(graph, target);
-        }
-        marks[state] |= marks[target] & MARK_TARGETS;
-        if (marks[target] & MARK_OPEN && graph->rindex[target] < graph->rindex[state]) {
-            graph->rindex[state] = graph->rindex[target];
-            marks[state] &= (u16)~MARK_ROOT;
-        }
-    }
-    return leave_state(graph, state, cursor.has_fair_edge);
+    return leave_state(graph, frame->state);
 }
 
 /* Continues the current pass until it ends (STOP_NONE), the deadline passes or memory is exhausted. */

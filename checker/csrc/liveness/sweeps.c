@@ -12,45 +12,35 @@ static inline u16 load_marks(const Graph *graph, u32 state) {
     return __atomic_load_n(&graph->marks[state], __ATOMIC_RELAXED);
 }
 
-/* Finds the headers of all states of a group, which takes no longer than finding the last one. Returns the group. */
-static inline const u8 *find_headers(const Graph *graph, u32 group, const u8 **headers) {
-    headers[0] = graph->groups[group] + sizeof(GroupHeader);
-    for (u32 i = 1; i < GROUP_SIZE && i < graph->state_count - group * GROUP_SIZE; i++)
-        headers[i] = skip_state(headers[i - 1]);
-    return graph->groups[group];
-}
-
-/* Returns the new marks of an incomplete state. In a closure, a state is complete once it reaches all targets. */
-static inline u16 update_marks(const Graph *graph, EdgeCursor cursor, u16 marks) {
+/* Returns the new marks of an incomplete state. In a closure, a state is complete once it reaches all targets. The
+ * loop has no early exit, which lets its cache misses overlap. */
+static inline u16 update_marks(const Graph *graph, EdgeRange range, u16 marks) {
     u16 all_targets = graph->pass == PASS_CLOSURE ? (u16)((1 << graph->target_count) - 1) : REACHES_FAIR;
-    u16 is_done = MARK_DONE;
-    if (graph->pass == PASS_FAIRNESS && !cursor.has_fair_edge) return marks; /* a fair component of its own, perhaps */
-    while (cursor.next < cursor.end && (marks != all_targets || graph->pass == PASS_FAIRNESS)) {
-        u16 successor = load_marks(graph, read_target(graph, &cursor));
+    u16 is_done = MARK_DONE, updated = marks;
+    for (const OutEdge *edge = range.next; edge < range.end; edge++) {
+        u16 successor = load_marks(graph, edge->target);
         is_done &= successor;
-        marks |= successor & MARK_TARGETS;
-        if (!is_done && graph->pass == PASS_FAIRNESS) return marks;
+        updated |= successor & MARK_TARGETS;
     }
-    return marks | (marks == all_targets ? MARK_DONE : is_done);
+    /* Such a state may lie in a fair component, which only scc.c can tell. */
+    if (graph->pass == PASS_FAIRNESS && !(is_done && has_fair_edge(graph, range))) return marks;
+    return updated | (updated == all_targets ? MARK_DONE : is_done);
 }
 
 static inline bool is_productive(u64 progress) { return (u64)(u32)progress * 8 >= progress >> 32; }
 
 /* Sweeps one batch. In a backward sweep, the loop's range is mirrored. */
 static void sweep_states(Graph *graph, u32 thread, u32 first, u32 end) {
-    (void)thread;
     /* Skip the rest of a sweep that has visited an eighth of the graph to little effect. */
     u64 progress = atomic_load_explicit(&graph->sweep_progress, memory_order_relaxed);
     if (progress >> 32 > graph->state_count / 8 && !is_productive(progress)) return;
     bool is_backward = graph->sweep_count % 2;
     u64 visited = 0, completed = 0;
-    const u8 *group = NULL, *headers[GROUP_SIZE];
-    for (u32 position = first, open_group = NO_ID; position < end; position++) {
+    for (u32 position = first; position < end; position++) {
         u32 state = is_backward ? graph->state_count - 1 - position : position;
         u16 marks = load_marks(graph, state);
         if (marks & MARK_DONE) continue;
-        if (state / GROUP_SIZE != open_group) group = find_headers(graph, open_group = state / GROUP_SIZE, headers);
-        marks = update_marks(graph, open_edges_at(graph, group, headers[state % GROUP_SIZE]), marks);
+        marks = update_marks(graph, read_edges(&graph->workers[thread], state), marks);
         __atomic_store_n(&graph->marks[state], marks, __ATOMIC_RELAXED);
         visited++, completed += (marks & MARK_DONE) != 0;
     }
