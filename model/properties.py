@@ -235,7 +235,7 @@ PROPERTIES = {
         fault="have two leaders of the same epoch",
     ),
     "NoVoteCircle": Entry(
-        "Of any two different votes, exactly one beats the other.",
+        "Of any two different votes, exactly one beats the other, or at most one if a candidate has zero weight.",
         source="SandTable NoVoteCircle; ZOOKEEPER-1419",
         fault="produce a cycle in the order of votes",
     ),

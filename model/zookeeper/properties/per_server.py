@@ -66,6 +66,14 @@ def no_vote_circle(state: State, one: int, other: int) -> Verdict:
     if a.role is not Role.LOOKING or b.role is not Role.LOOKING:
         return True
     first, second = a.vote, b.vote
-    return is_better_vote(state.scope, first, second) != is_better_vote(
-        state.scope, second, first
-    ) or because(f"the votes for {first} and for {second} beat each other")
+    wins = is_better_vote(state.scope, first, second) + is_better_vote(state.scope, second, first)
+    if wins > 1:
+        return because(f"the votes for {first} and for {second} beat each other")
+    # A vote for a zero-weight voter beats none, even one with an older history.
+    quorums = state.scope.quorums
+    has_zero_weight = any(sid in quorums.voters and not quorums.weight(sid) for sid in (one, other))
+    return (
+        wins == 1
+        or has_zero_weight
+        or because(f"of the votes for {first} and for {second}, neither beats the other")
+    )

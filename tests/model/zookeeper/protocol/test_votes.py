@@ -8,6 +8,7 @@ from random import Random
 import pytest
 
 from tests.model.zookeeper.peers import Network, Peer
+from zabcheck.checker import Options, check
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.quorums import Group, Hierarchical
@@ -61,6 +62,19 @@ def test_a_server_without_weight_never_wins() -> None:
     scope = Scope(quorum_system=system)
     assert not is_better_vote(scope, Vote(3, Zxid(9, 9), 9), Vote(1, Zxid(1, 1), 1))
     assert is_better_vote(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
+
+
+@pytest.mark.parametrize("weightless", [1, 3])
+def test_a_server_without_weight_forms_no_circle_of_votes(weightless):
+    system = Hierarchical(
+        voters=frozenset({1, 2, 3}),
+        groups=(Group(1, frozenset({1, 2, 3})),),
+        weights=frozenset({(weightless, 0)}),
+    )
+    result = check(
+        model, Scope(quorum_system=system, transactions=0), Options(properties=("NoVoteCircle",), cache=False)
+    )
+    assert result.properties["NoVoteCircle"].verdict == "holds"
 
 
 def make_looking_peer() -> tuple[Peer, Vote, Vote]:
