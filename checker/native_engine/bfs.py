@@ -426,7 +426,7 @@ class NativeSearch:
             remarks=(
                 *self._progress_notes,
                 *map(str, self._checkpoint_notes),
-                *map(str, self.fallback_monitor.notes.values()),
+                *map(str, self.fallback_monitor.reported_notes),
             ),
         )
 

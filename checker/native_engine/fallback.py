@@ -17,6 +17,7 @@ from collections import deque
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.bfs import InterpretedSearch
@@ -65,6 +66,8 @@ class FallbackMonitor:
         self._start_time = self._clock()
         # By function name: why its miss rate stays high.
         self.notes: dict[str, SearchNote] = {}
+        # The notes on the user's own functions. Users cannot change a shipped model.
+        self.reported_notes: list[SearchNote] = []
         self._next_trial_states = 0
         self.reset()
 
@@ -85,7 +88,7 @@ class FallbackMonitor:
     def add_advice(self, stats: SearchStats) -> None:
         """Add the advice to ``stats``. A result has no field for a property's advice, which becomes a note."""
         stats.advice = self.advice
-        stats.search_notes += [n for name, n in self.notes.items() if name in self._problem.model.properties]
+        stats.search_notes += [n for n in self.reported_notes if n.function in self._problem.model.properties]
 
     def should_fall_back(self, session: NativeSession, states: int) -> bool:
         """Update `notes`, and return whether misses have stayed frequent enough for a trial. Call between phases."""
@@ -121,6 +124,8 @@ class FallbackMonitor:
         if remedy or not needs_remedy:
             detail = f"{cause}; {remedy}" if remedy else cause
             self.notes[name] = SearchNote(NoteKind.FREQUENT_MISSES, declared.where, detail, function=name)
+            if not is_shipped_module(str(getattr(declared.function, "__module__", ""))):
+                self.reported_notes.append(self.notes[name])
 
     def try_interpreter(self) -> SearchStats | None:
         """Run an interpreter trial; return its statistics, or ``None`` if the native search should continue."""

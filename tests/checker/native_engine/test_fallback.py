@@ -113,6 +113,14 @@ def test_falls_back_if_the_interpreter_is_much_faster(clock, golden):
     golden(mask_line_numbers(remark.replace(__file__, "model.py")))
 
 
+def test_misses_of_a_shipped_model_are_not_announced(clock, monkeypatch):
+    monkeypatch.setattr(tick, "__module__", "zabcheck.model.clockwork")
+    clock.state_cost, reports = 0.1, []
+    result = check(clockwork, Scope(), Options(on_progress=reports.append, cache=False))
+    assert (result.engine, {progress.remarks for progress in reports}) == ("interpreted", {()})
+    assert "ticks" in result.transitions["tick"].advice
+
+
 @pytest.mark.parametrize("state_cost", [0.3, 1, 5])
 def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
     clock.state_cost = state_cost
