@@ -191,7 +191,7 @@ typedef struct {
 
 /* The decision tree of one instance. */
 typedef struct {
-    /* Copies from the classifiers, so that computing a cache key reads one CPU cache line and follows no pointer. */
+    /* Copies from the classifiers, so that computing a cache key follows fewer pointers. */
     const u16 *row_classes[MAX_CLASSIFIERS];
     u16 blocks[MAX_CLASSIFIERS];
     u32 version;          /* unique per tree and set of classifiers; 0 while the classifiers are out of date */

@@ -170,8 +170,7 @@ static void link_parents(Worker *worker, TreeCursor *const *cursors, u32 count) 
     }
 }
 
-/* Copies the states of `count` cursors to the filling batch and lists their leaves' ops. Returns the end of the list.
- */
+/* Copies the states of `count` cursors to the filling batch and lists their ops. Returns the end of the list. */
 static inline PendingOp *copy_parents(const Worker *worker, StateSize size, TreeCursor *const *cursors, u32 count) {
     u32 *const *successors = worker->filling->rows + worker->filling->count;
     const Leaf *leaves = worker->core->leaves;

@@ -86,7 +86,7 @@ static WriteCacheEntry *write_cache_find(const Core *core, u64 key) {
     }
 }
 
-/* Creates or doubles the table. One extra bucket at the end stays empty, so that apply_op can read the bucket after
+/* Creates or doubles the table. One extra bucket at the end stays empty, so that apply_ops can read the bucket after
  * any home bucket without wrapping around. */
 void write_cache_grow(Core *core) {
     WriteCacheEntry *old_entries = core->write_cache;
