@@ -4,9 +4,8 @@ The miss rate of a search is normally high at first and then falls. It stays hig
 has a new value in nearly every state. The monitor then names that function and starts an *interpreter trial*.
 
 The interpreter must repeat the search from the initial states, and no sample predicts how many states remain or
-whether the misses will fall. The native search is therefore only paused. The trial is abandoned as soon as it has used
-more than a fixed share of the native engine's time for as many states, or reaches states that memoize well. That share
-bounds the time that a trial can waste.
+whether the misses will fall. The native search is therefore only paused. The later a trial starts, the more work it
+repeats, so a trial that clearly lost is not tried again.
 """
 
 from __future__ import annotations
@@ -18,16 +17,13 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.dsl.class_names import is_shipped_module
-from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
-from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial, NativeSample, TrialLostError
 from zabcheck.checker.native_engine.miss_advice import explain_miss_rate, suggest_instances
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container
+    from collections.abc import Callable
 
-    from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.problem import Problem, SearchStats
     from zabcheck.checker.native_engine.session import NativeSession
     from zabcheck.checker.native_engine.table_builder import TableBuilder
@@ -42,16 +38,8 @@ MANY_MISSES = 20_000
 STEADY_RATIO = 0.75
 # CPU time before which a search never falls back, because it may be about to finish.
 GRACE_SECONDS = 0.3
-
-# The share of the native engine's CPU time per state that a trial may use. Liveness halves it, because the interpreter
-# evaluates every step again to build the graph.
-TRIAL_SHARE = 0.25
-# A trial starts with the time for this many states, to absorb its start-up.
-TRIAL_CREDIT_STATES = 300
-# After a failed trial, the state count must grow by this factor before the next.
-RETRY_GROWTH = 8
-# Whenever its state count has grown by CHECK_GROWTH, a trial memoizes a window of the latest states.
-CHECK_GROWTH, MIN_WINDOW_STATES, WINDOW_SHARE = 1.25, 200, 0.01
+# A probe that narrowly fails is repeated at the next sample, up to this many trials in total.
+MAX_TRIALS = 3
 
 
 class FallbackMonitor:
@@ -68,7 +56,7 @@ class FallbackMonitor:
         self.notes: dict[str, SearchNote] = {}
         # The notes on the user's own functions. Users cannot change a shipped model.
         self.reported_notes: list[SearchNote] = []
-        self._next_trial_states = 0
+        self._trials_left = MAX_TRIALS
         self.reset()
 
     def reset(self) -> None:
@@ -112,7 +100,7 @@ class FallbackMonitor:
         self._last_state_count, self._last_evaluations = states, dict(evaluations)
         self._last_miss_rates, self._last_sample_time = rates, self._clock()
         is_steady = bool(frequent) and sum(rates.values()) > STEADY_RATIO * sum(previous.values())
-        return is_steady and states >= self._next_trial_states and now - self._start_time > GRACE_SECONDS
+        return is_steady and self._trials_left > 0 and now - self._start_time > GRACE_SECONDS
 
     def _explain(self, builder: TableBuilder, name: str, *, needs_remedy: bool) -> None:
         """Add a note on a function's misses; with ``needs_remedy``, only if it can suggest a rewrite."""
@@ -131,14 +119,14 @@ class FallbackMonitor:
         """Run an interpreter trial; return its statistics, or ``None`` if the native search should continue."""
         problem = self._problem
         problem.announce_restart("the interpreted engine may be faster")  # also shows the notes
-        share = TRIAL_SHARE / 2 if problem.selection.liveness_instances else TRIAL_SHARE
-        miss_rate = sum(self._last_miss_rates.get(name, 0.0) for name in self.notes)
+        miss_rates = {name: self._last_miss_rates.get(name, 0.0) for name in self.notes}
+        native = NativeSample(self._last_state_count, min(self._costs), miss_rates)
         start_time = self._clock()
-        trial = InterpreterTrial(problem, self._clock, share * min(self._costs), self.notes, miss_rate)
+        trial = InterpreterTrial(problem, self._clock, native)
         try:
             stats = trial.run()
-        except _TrialLostError:
-            self._next_trial_states = RETRY_GROWTH * max(self._last_state_count, len(trial.visited))
+        except TrialLostError as loss:
+            self._trials_left = self._trials_left - 1 if loss.is_close else 0
             problem.restart_reason = "the native engine is faster after all"
             self._last_sample_time += self._clock() - start_time
             return None
@@ -147,57 +135,3 @@ class FallbackMonitor:
         stats.search_notes.insert(0, SearchNote(NoteKind.FELL_BACK))
         self.add_advice(stats)
         return stats
-
-
-class _TrialLostError(Exception):
-    """The interpreter is not, or no longer, much faster than the native engine."""
-
-
-class InterpreterTrial(InterpretedSearch):
-    """An interpreted search that may use ``allowance`` CPU seconds per state, while misses stay frequent.
-
-    In the native search, the functions ``names`` have ``miss_rate`` misses per state.
-    """
-
-    def __init__(
-        self,
-        problem: Problem,
-        clock: Callable[[], float],
-        allowance: float,
-        names: Container[str],
-        miss_rate: float,
-    ) -> None:
-        super().__init__(problem)
-        self._clock, self._start_time, self._allowance = clock, clock(), allowance
-        self._miss_rate = miss_rate
-        self._transitions = [instance for instance in problem.selection.transitions if instance.name in names]
-        self._predicates = [pair for pair in problem.selection.predicates if pair[0].name in names]
-        self._next_check = 2.0 * MIN_SAMPLE_STATES
-        self._window: list[State] = []
-
-    def _expand(self, state: State, next_frontier: list[State]) -> None:
-        super()._expand(state, next_frontier)
-        states = len(self.visited)
-        if self._clock() - self._start_time > self._allowance * (states + TRIAL_CREDIT_STATES):
-            raise _TrialLostError
-        if states >= self._next_check:
-            self._window.append(state)
-            if len(self._window) >= max(MIN_WINDOW_STATES, WINDOW_SHARE * states):
-                if 2 * self._count_misses() < self._miss_rate * len(self._window):
-                    raise _TrialLostError
-                self._next_check, self._window = CHECK_GROWTH * states, []
-
-    def _count_misses(self) -> int:
-        """Return the misses in the window, starting from empty tables. Only active safety properties count."""
-        memoized = MemoizedEvaluator(self.problem.evaluator)
-        for ids in map(memoized.intern_state, self._window):
-            self.poll()
-            for instance in self._transitions:
-                memoized.get_effects(instance, ids)
-            for prop, instance in self._predicates:
-                if (
-                    prop.kind in (PropertyKind.INVARIANT, PropertyKind.GOAL)
-                    and prop.name not in self._stats.hits
-                ):
-                    memoized.evaluate(prop, instance, ids)
-        return memoized.evaluations

@@ -84,7 +84,7 @@ OLD_NAMES: dict[str, tuple[str, str]] = {
         "zabcheck.checker.native_engine.table_builder",
         (
             "FIRST_VALUES=EXPECTED_SET_VALUES "
-            "LATEST=zabcheck.checker.native_engine.fallback:MIN_WINDOW_STATES "
+            "LATEST=zabcheck.checker.native_engine.interpreter_trial:MIN_WINDOW_STATES "
             "MOSTLY=zabcheck.checker.native_engine.miss_advice:DOMINANT_FIELD_SHARE "
             "SAMPLES=MAX_RECHECK_SAMPLES SURELY_TWICE=ALWAYS_RECHECK_COUNT Teacher=TableBuilder"
         ),

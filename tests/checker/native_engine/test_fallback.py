@@ -6,6 +6,7 @@ import inspect
 import re
 from dataclasses import dataclass
 from types import SimpleNamespace
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -23,11 +24,16 @@ from zabcheck.checker import Limits, Model, Options, check, option, require
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial
 from zabcheck.reports.json import serialize_check_result
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 pytestmark = needs_core
 
 FALLBACK = "zabcheck.checker.native_engine.fallback"
+TRIAL = "zabcheck.checker.native_engine.interpreter_trial"
 
 
 @dataclass(frozen=True)
@@ -66,16 +72,42 @@ def turn(s, dial):
 
 
 @dataclass
+class Word:
+    scope: Scope
+    bits: tuple[int, ...] = ()
+
+
+words = Model("words", "a binary tree; half of the states are in the last level", Scope)
+
+
+@words.initial
+def start_word(scope):
+    return Word(scope)
+
+
+@words.transition(over=lambda _: (0, 1))
+def append_bit(s, bit):
+    require(len(s.bits) < s.scope.length)
+    s.bits = (*s.bits, bit)
+
+
+@dataclass
 class Clock:
-    """Counts work instead of time: a miss costs 1, and an interpreted state costs ``state_cost``."""
+    """Counts work instead of time: a miss costs 1, and an interpreted state costs ``state_cost``.
+
+    ``slowdown`` multiplies the cost of the nth interpreted state. A miss in a trial's window costs ``window_cost``.
+    """
 
     state_cost: float = 0.0
+    slowdown: Callable[[int], float] = lambda _: 1
+    window_cost: Callable[[int], float] = lambda _: 0
     misses: int = 0
     interpreted_states: int = 0
+    trial_time: float = 0.0
     pause: float = 0.0
 
     def __call__(self):
-        return self.misses + self.state_cost * self.interpreted_states + self.pause
+        return self.misses + self.trial_time + self.pause
 
 
 @pytest.fixture(autouse=True)
@@ -84,6 +116,7 @@ def clock(monkeypatch):
     from zabcheck.checker.native_engine.table_builder import TableBuilder  # noqa: PLC0415 - needs the core
 
     clock, memoize, expand = Clock(), TableBuilder.memoize, InterpretedSearch._expand  # noqa: SLF001
+    count_misses = InterpreterTrial._count_misses  # noqa: SLF001
 
     def count_miss(*args):
         clock.misses += 1
@@ -91,13 +124,21 @@ def clock(monkeypatch):
 
     def count_state(*args):
         clock.interpreted_states += 1
+        clock.trial_time += clock.state_cost * clock.slowdown(clock.interpreted_states)
         expand(*args)
+
+    def count_window(*args):
+        misses = count_misses(*args)
+        clock.trial_time += misses * clock.window_cost(clock.interpreted_states)
+        return misses
 
     monkeypatch.setattr(TableBuilder, "memoize", count_miss)
     monkeypatch.setattr(InterpretedSearch, "_expand", count_state)
+    monkeypatch.setattr(InterpreterTrial, "_count_misses", count_window)
     monkeypatch.setattr(f"{FALLBACK}.time", SimpleNamespace(thread_time=clock))
-    for name, value in (("MIN_SAMPLE_STATES", 50), ("TRIAL_CREDIT_STATES", 15), ("MIN_WINDOW_STATES", 20)):
-        monkeypatch.setattr(f"{FALLBACK}.{name}", value)
+    monkeypatch.setattr(f"{FALLBACK}.MIN_SAMPLE_STATES", 50)
+    monkeypatch.setattr(f"{TRIAL}.PROBE_STATES", 25)
+    monkeypatch.setattr(f"{TRIAL}.MIN_WINDOW_STATES", 20)
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # skips the cross-check
     return clock
 
@@ -127,6 +168,41 @@ def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
     result = check(clockwork, Scope())
     assert (result.engine, result.distinct_states, result.search_notes) == ("native", 1501, ())
     assert 0 < clock() - clock.misses < 0.05 * clock.misses
+
+
+@pytest.mark.parametrize("start", [0, 10, 30, 90, 400, 1200])
+def test_timing_noise_does_not_prevent_the_fallback(start, clock):
+    clock.state_cost, clock.slowdown = 0.17, lambda state: 3 if start < state <= start + 20 else 1
+    result = check(clockwork, Scope())
+    assert result.engine == "interpreted"
+    assert clock() < 0.5 * result.distinct_states
+
+
+@pytest.mark.parametrize(("length", "state_cost"), [(450, 0.28), (450, 0.9), (900, 0.28), (6000, 0.28)])
+def test_failed_probes_waste_little(length, state_cost, clock):
+    clock.state_cost = state_cost
+    assert check(clockwork, Scope(length)).engine == "native"
+    assert 0 < clock.trial_time < min(0.05 * length, 25)
+
+
+def test_trial_continues_if_both_engines_slow_down(clock):
+    clock.state_cost = 0.1
+    clock.slowdown = clock.window_cost = lambda state: 0.02 * state
+    assert check(clockwork, Scope()).engine == "interpreted"
+
+
+def test_trial_ends_if_only_the_interpreter_slows_down(clock):
+    clock.state_cost, clock.slowdown = 0.1, lambda state: 50 if state > 200 else 1
+    clock.window_cost = lambda _: 0.1
+    result = check(clockwork, Scope())
+    assert (result.engine, result.distinct_states) == ("native", 1501)
+    assert 200 < clock.interpreted_states < 210
+
+
+def test_trial_finishes_a_last_level_without_new_states(clock):
+    clock.state_cost = 0.2
+    result = check(words, Scope(length=10))
+    assert (result.engine, result.distinct_states) == ("interpreted", 2**11 - 1)
 
 
 def test_returns_to_the_native_engine_when_misses_stop(clock):
