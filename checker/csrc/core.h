@@ -62,6 +62,7 @@ static inline u32 collect_signs(Words32 words) {
 }
 
 static inline bool has_bit(const u64 *mask, u32 bit) { return mask[bit / 64] >> bit % 64 & 1; }
+static inline u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 
 static inline bool hash_less(Hash a, Hash b) { return (a.hi < b.hi) | ((a.hi == b.hi) & (a.lo < b.lo)); }
 static inline bool hash_equal(Hash a, Hash b) { return a.lo == b.lo && a.hi == b.hi; }

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from zabcheck.checker.evaluation.evaluator import State
+    from zabcheck.checker.exploration.bfs import Parent
     from zabcheck.checker.exploration.problem import Problem
 
 # The probe must find PROBE_STATES states in PROBE_SHARE of the native engine's CPU time for as many states.
@@ -63,17 +64,22 @@ class InterpreterTrial(InterpretedSearch):
         # CPU seconds per state to memoize the probe's last states; None during the probe.
         self._probe_window_cost: float | None = None
 
+    def _visit(self, state: State, parent: Parent, next_frontier: list[State]) -> None:
+        super()._visit(state, parent, next_frontier)
+        # Checked here because one expansion, or the initial states, may exceed the probe.
+        if self._probe_window_cost is None:
+            states = len(self.visited)
+            if self._clock() - self._start_time > self._probe_seconds_per_state * max(PROBE_STATES, states):
+                raise TrialLostError(is_close=PROBE_SHARE * PROBE_STATES < states <= PROBE_STATES)
+
     def _expand(self, state: State, next_frontier: list[State]) -> None:
         super()._expand(state, next_frontier)
         self._expanded.append(state)
-        seconds, states = self._clock() - self._start_time, len(self.visited)
         if self._probe_window_cost is None:
-            if seconds > self._probe_seconds_per_state * max(PROBE_STATES, states):
-                raise TrialLostError(is_close=states > PROBE_SHARE * PROBE_STATES)
-            if states >= PROBE_STATES:
+            if len(self.visited) >= PROBE_STATES:
                 self._probe_window_cost = self._time_window()
                 self._start_interval()
-        elif seconds > self._next_check_seconds:
+        elif self._clock() - self._start_time > self._next_check_seconds:
             self._compare_with_native(self._probe_window_cost)
             self._start_interval()
 

@@ -202,7 +202,6 @@ int graph_continue_loop(Graph *graph, BatchTask task, double deadline);
 const Miss *graph_next_miss(Graph *graph);
 
 /* states.c */
-static inline u32 count_bits(u64 value) { return value ? 64 - (u32)__builtin_clzll(value) : 0; }
 void states_choose_layout(Graph *graph);
 void states_unpack(const Graph *graph, u32 first, u32 count, u32 *const *rows);
 void states_pack(GraphWorker *worker, const StateBatch *batch);

@@ -22,7 +22,7 @@ static inline u16 update_marks(const Graph *graph, EdgeRange range, u16 marks) {
         is_done &= successor;
         updated |= successor & MARK_TARGETS;
     }
-    /* Such a state may lie in a fair component, which only scc.c can tell. */
+    /* A state with an incomplete successor or no fair edge may lie in a fair component; scc.c decides. */
     if (graph->pass == PASS_FAIRNESS && !(is_done && has_fair_edge(graph, range))) return marks;
     return updated | (updated == all_targets ? MARK_DONE : is_done);
 }

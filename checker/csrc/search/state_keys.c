@@ -212,11 +212,7 @@ static void key_unpack(const Core *core, u64 *key, u32 words, const u32 *width, 
     }
 }
 
-static u32 bits_for(u32 row_count) {
-    u32 bits = 1;
-    while (((u64)1 << bits) <= row_count) bits++;
-    return bits;
-}
+static u32 bits_for(u32 row_count) { return count_bits(row_count | 1); }
 
 /* Assigns consecutive bit ranges to the blocks; a range may span two words. Returns whether all fit in `words`. */
 static bool place_blocks(Core *core, u32 words) {

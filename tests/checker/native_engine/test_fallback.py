@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 from dataclasses import dataclass
+from itertools import count
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
@@ -23,8 +24,8 @@ from tests.checker.agreement import (
 from zabcheck.checker import Limits, Model, Options, check, option, require
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.exploration.bfs import InterpretedSearch
-from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial
+from zabcheck.checker.exploration.problem import Problem, StopSearch
+from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial, NativeSample, TrialLostError
 from zabcheck.reports.json import serialize_check_result
 
 if TYPE_CHECKING:
@@ -183,6 +184,18 @@ def test_failed_probes_waste_little(length, state_cost, clock):
     clock.state_cost = state_cost
     assert check(clockwork, Scope(length)).engine == "native"
     assert 0 < clock.trial_time < min(0.05 * length, 25)
+
+
+def test_probe_ends_among_many_initial_states():
+    model = Model("counters", "many initial states", Scope)
+    model.initial(lambda scope: (State(scope, {0: 0}, ticks) for ticks in range(scope.length)))
+    model.transition()(tick)
+    sample = NativeSample(states=3000, seconds_per_state=1, miss_rates={"tick": 1})
+    trial = InterpreterTrial(Problem(model, Scope(), Options()), count().__next__, sample)
+    with pytest.raises(TrialLostError) as loss:
+        trial.run()
+    assert len(trial.visited) < 10
+    assert not loss.value.is_close
 
 
 def test_trial_continues_if_both_engines_slow_down(clock):
