@@ -104,7 +104,9 @@ void edges_store(GraphWorker *worker, u32 first, u32 end) {
                   : encode_edges(worker, graph->instance_bits, out, base, edges, edges + count);
         edges += count;
     }
-    worker->slab_used = (size_t)(out - worker->slab);
+    /* Another worker may decode an incomplete group while this one stores further groups. The gap keeps the decoder's
+     * last word off their bytes. */
+    worker->slab_used = (size_t)(out - worker->slab) + (end % GROUP_SIZE ? sizeof(u64) : 0);
 }
 
 /* The inverse of encode_edges. */
