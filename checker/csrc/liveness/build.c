@@ -11,6 +11,9 @@
 
 #include "search/worker.h"
 
+#define UNITS_PER_WORKER 16   /* target for large levels */
+#define MAX_UNIT_STATES 16384 /* a phase ends only between units */
+
 /* Replaces advance_pipeline's use of the visited set: numbers the previous batch of successors and records their
  * edges, then prefetches for the batch just filled. */
 static void number_successors(Worker *worker) {
@@ -99,6 +102,14 @@ static bool allocate_masks(Graph *graph, u32 level) {
     return fits;
 }
 
+/* Starts the loop over the current level. Large units keep the successors of adjacent states together. */
+static void start_level(Graph *graph) {
+    u32 first = graph->level_starts[graph->level], end = graph->level_starts[graph->level + 1];
+    graph_start_loop(graph, first, end);
+    u32 share = (end - first) / (UNITS_PER_WORKER * graph->core->worker_count);
+    while (graph->unit_states < share && graph->unit_states < MAX_UNIT_STATES) graph->unit_states *= 2;
+}
+
 static void add_initial_states(Graph *graph, const u32 *rows, u32 count) {
     Worker *worker = attach_worker(graph, 0);
     for (size_t i = 0; i < count; i++) {
@@ -112,7 +123,8 @@ static void add_initial_states(Graph *graph, const u32 *rows, u32 count) {
 static int check_level(const Graph *graph, u32 level) {
     for (u32 b = 0; b < graph->core->block_count; b++)
         if ((u64)(graph->core->blocks[b].row_count - 1) >> graph->row_widths[b]) return STOP_STATES;
-    return graph->is_inconsistent || graph->found_count != graph->level_starts[level + 1] ? STOP_MISMATCH : STOP_NONE;
+    return graph->is_inconsistent || numbering_count_states(graph) != graph->level_starts[level + 1] ? STOP_MISMATCH
+                                                                                                     : STOP_NONE;
 }
 
 /* Continues building until the graph is complete (STOP_NONE), there are misses, the time slice ends or memory is
@@ -121,7 +133,7 @@ static int check_level(const Graph *graph, u32 level) {
  * index. */
 int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds) {
     double deadline = monotonic_seconds() + seconds;
-    if (!graph->found_count) {
+    if (!graph->reserved_count) {
         if (!allocate_masks(graph, 0)) return STOP_MEMORY;
         add_initial_states(graph, initial_rows, initial_count);
         if (check_level(graph, 0)) return STOP_MISMATCH;
@@ -129,7 +141,7 @@ int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double
     for (; graph->level < graph->level_count; graph->level++, graph->has_loop = false) {
         if (!graph->has_loop) {
             if (!allocate_masks(graph, graph->level + 1)) return STOP_MEMORY;
-            graph_start_loop(graph, graph->level_starts[graph->level], graph->level_starts[graph->level + 1]);
+            start_level(graph);
             if (monotonic_seconds() > deadline) return STOP_TIME;
         }
         if (!expand_deferred_batches(graph)) return STOP_MISSES;

@@ -7,7 +7,6 @@
 
 #include "search/worker.h"
 
-#define UNIT_STATES (8 * BATCH_SIZE) /* states that a worker claims at once */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 
 bool graph_fits(const Graph *graph, size_t bytes) { return core_fits(graph->core, graph->core->allocated + bytes); }
@@ -103,6 +102,7 @@ void graph_close(Graph *graph) {
 void graph_start_loop(Graph *graph, u32 first, u32 end) {
     atomic_store(&graph->loop_next, first);
     graph->loop_end = end;
+    graph->unit_states = MIN_UNIT_STATES;
     graph->has_loop = true;
 }
 
@@ -118,7 +118,7 @@ static void run_units(void *argument, u32 thread) {
     Graph *graph = loop->graph;
     Core *core = graph->core;
     /* A single worker claims one batch at a time, which lets it stop sooner. */
-    u64 size = core->workers[thread].exclusive ? BATCH_SIZE : UNIT_STATES;
+    u64 size = core->workers[thread].exclusive ? BATCH_SIZE : graph->unit_states;
     u64 first = atomic_load(&graph->loop_next);
     while (first < graph->loop_end && !atomic_load_explicit(&core->stop_reason, memory_order_relaxed)) {
         u64 end = (first / size + 1) * size < graph->loop_end ? (first / size + 1) * size : graph->loop_end;
@@ -136,7 +136,7 @@ static void run_units(void *argument, u32 thread) {
 int graph_continue_loop(Graph *graph, BatchTask task, double deadline) {
     Core *core = graph->core;
     u64 remaining = graph->loop_end - atomic_load(&graph->loop_next);
-    u32 workers = remaining < (u64)2 * UNIT_STATES * core->worker_count ? 1 : core->worker_count;
+    u32 workers = remaining < (u64)2 * MIN_UNIT_STATES * core->worker_count ? 1 : core->worker_count;
     refresh_derived_tables(core);
     for (u32 w = 0; w < workers; w++) eval_cache_resize(&core->workers[w]);
     core->workers[0].exclusive = workers == 1;

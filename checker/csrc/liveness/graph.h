@@ -3,15 +3,16 @@
  * The graph is built after the safety search, whose tables and level sizes it reuses. States are numbered level by
  * level; the order within a level depends on thread scheduling, and no result depends on that order.
  *
- *   graph.c    allocation, and the parallel loop over states
- *   states.c   packs and stores the states
- *   index.c    maps states to their numbers
- *   edges.c    stores the edges in compressed form
- *   build.c    the breadth-first search that finds the states and edges
- *   labels.c   evaluates predicates in all states
- *   queries.c  decides the properties, by passes that compute the states that reach a target
- *   sweeps.c   starts a pass: completes the easy states, on all workers
- *   scc.c      ends a pass: completes the other states, by their strongly connected components
+ *   graph.c      allocation, and the parallel loop over states
+ *   states.c     packs and stores the states
+ *   numbering.c  hands out the numbers of new states
+ *   index.c      maps states to their numbers
+ *   edges.c      stores the edges in compressed form
+ *   build.c      the breadth-first search that finds the states and edges
+ *   labels.c     evaluates predicates in all states
+ *   queries.c    decides the properties, by passes that compute the states that reach a target
+ *   sweeps.c     starts a pass: completes the easy states, on all workers
+ *   scc.c        ends a pass: completes the other states, by their strongly connected components
  *
  * bindings/graph_module.c is the Python type.
  */
@@ -35,6 +36,8 @@ enum {
 #define MAX_TARGETS 8
 
 #define GROUP_SIZE 16 /* consecutive states whose edges are stored together; divides BATCH_SIZE */
+
+#define MIN_UNIT_STATES (8 * BATCH_SIZE) /* see Graph.unit_states */
 
 #define CACHED_GROUPS 128 /* decoded groups per worker */
 
@@ -86,10 +89,11 @@ typedef struct {
     u32 path, slot, value;
 } BoundRead;
 
-/* The private state of one thread. */
+/* The state of one thread. Other threads access only `numbers`. */
 typedef struct {
     _Alignas(128) struct Graph *graph;
-    u64 *keys; /* the packed states of the prefetched batch, one after the other */
+    atomic_ullong numbers; /* the range of numbers for its new states: end << 32 | first */
+    u64 *keys;             /* the packed states of the prefetched batch, one after the other */
     Hash hashes[BATCH_SIZE];
     Buffer edges;    /* GraphEdge: the edges of the current batch, by source */
     Buffer deferred; /* u32: the first states of batches that had a miss */
@@ -150,6 +154,7 @@ typedef struct Graph {
 
     /* The parallel loop over states. */
     u32 loop_end;
+    u32 unit_states; /* states that a worker claims at once; a multiple of BATCH_SIZE */
     bool has_loop;
 
     /* The labels. */
@@ -185,7 +190,7 @@ typedef struct Graph {
     u8 padding[128];
     atomic_ullong loop_next;
     atomic_ullong sweep_progress; /* states visited by the current sweep << 32 | states completed by it */
-    atomic_ullong found_count;    /* states that have a number */
+    u32 reserved_count;           /* the numbers below this one are in use or in a worker's range */
 } Graph;
 
 /* Processes the states in [first, end), which lie in one aligned range of BATCH_SIZE states. */
@@ -212,6 +217,10 @@ static inline const u32 *graph_read_state(Graph *graph, u32 state) {
     states_unpack(graph, state, 1, &graph->scratch_rows);
     return graph->scratch_rows;
 }
+
+/* numbering.c */
+u32 numbering_allocate(GraphWorker *worker, u32 level_end, u32 *count);
+u32 numbering_count_states(const Graph *graph);
 
 /* index.c */
 size_t index_choose_layout(Graph *graph);

@@ -67,12 +67,19 @@ static inline bool claim_entry(u32 *entry, u32 tag, u32 *found) {
     return !*found && __atomic_compare_exchange_n(entry, found, tag, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 }
 
+/* Returns the level that is being discovered. */
+static inline u32 get_new_level(const Graph *graph) { return graph->has_loop ? graph->level + 1 : 0; }
+
+static inline u32 allocate_numbers(GraphWorker *worker, u32 *count) {
+    return numbering_allocate(worker, worker->graph->level_starts[get_new_level(worker->graph) + 1], count);
+}
+
 /* Stores state `i` of the batch and its mask under a new number, and publishes the claimed entry. Returns the number.
- * A state that the safety search did not count is not stored; the graph will be discarded. */
+ * A state that the safety search did not count gets NO_ID and is not stored; the graph will be discarded. */
 static inline u32 publish_state(GraphWorker *worker, const StateBatch *batch, size_t i, u32 *word, u64 number) {
     Graph *graph = worker->graph;
-    u32 level = graph->has_loop ? graph->level + 1 : 0;
-    if (UNLIKELY(number >= graph->level_starts[level + 1])) {
+    u32 level = get_new_level(graph);
+    if (UNLIKELY(number >= NO_ID)) {
         atomic_store(&graph->is_inconsistent, true);
         number = 0;
     } else {
@@ -95,7 +102,7 @@ static u32 intern_state(GraphWorker *worker, const StateBatch *batch, size_t i) 
         for (u32 entries = select_entries(bucket, tag); entries; entries &= entries - 1) {
             u32 entry = (u32)__builtin_ctz(entries);
             if (claim_entry(&bucket->tags[entry], tag, &found))
-                return publish_state(worker, batch, i, &bucket->words[entry], atomic_fetch_add(&graph->found_count, 1));
+                return publish_state(worker, batch, i, &bucket->words[entry], allocate_numbers(worker, &(u32){1}));
             if (found != tag) continue;
             while (!(word = __atomic_load_n(&bucket->words[entry], __ATOMIC_ACQUIRE))) sched_yield();
             u32 number = (word ^ make_extra_tag(graph, hash)) - 1;
@@ -133,10 +140,12 @@ void index_intern(GraphWorker *worker, const StateBatch *batch, u32 *numbers) {
         else
             unknown[left_count++] = i, __builtin_prefetch(homes[i] + 1, 1);
     }
-    u64 next = claim_count ? atomic_fetch_add(&graph->found_count, claim_count) : 0;
-    for (u32 k = 0; k < claim_count; k++) {
-        u32 i = claimed[k];
-        numbers[i] = publish_state(worker, batch, i, &homes[i]->words[entries[i]], next + k);
+    for (u32 k = 0; k < claim_count;) {
+        u32 count = claim_count - k;
+        for (u64 number = allocate_numbers(worker, &count); count; count--, number++) {
+            u32 i = claimed[k++];
+            numbers[i] = publish_state(worker, batch, i, &homes[i]->words[entries[i]], number);
+        }
     }
     for (u32 k = 0; k < left_count; k++) numbers[unknown[k]] = intern_state(worker, batch, unknown[k]);
 }
