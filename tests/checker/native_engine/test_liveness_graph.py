@@ -96,6 +96,26 @@ def test_wide_levels_give_the_derived_verdicts(options, violations, workers):
     assert list_violations(result) == violations
 
 
+def test_levels_wider_than_the_ranges_of_all_workers_are_numbered_densely(graph_attempts):
+    """The widest level has 38,165 states, and a range has 16,384 numbers."""
+    result = native(make_dials(), Scope(8), workers=2, properties=("finishes",))
+    assert (result.distinct_states, list_violations(result)) == (5**8, {"finishes": 1})
+    assert True not in graph_attempts
+
+
+@pytest.mark.parametrize("difference", [-1, 1])
+def test_level_of_another_size_than_in_the_search_is_detected(monkeypatch, difference):
+    create_graph = _core.Graph
+
+    def resize_widest_level(core, roles, sizes, *arguments):
+        resized = [size + difference * (size == max(sizes)) for size in sizes]
+        return create_graph(core, roles, resized, *arguments)
+
+    monkeypatch.setattr(_core, "Graph", resize_widest_level)
+    with pytest.raises(ValueError, match="have different states"):
+        native(make_dials(), Scope(), workers=3, properties=("finishes",))
+
+
 def test_rows_that_regrouping_dropped_are_added_again(monkeypatch):
     monkeypatch.setattr(block_selection, "SELECT_AFTER_STATES", 2000)
     monkeypatch.setattr(
