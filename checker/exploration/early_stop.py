@@ -146,7 +146,7 @@ def search_within_limits(
     def on_stop(reason: StopReason) -> SearchStats:
         latest = furthest.progress
         levels = [size for size in latest.states_by_depth if size]
-        return SearchStats(
+        stats = SearchStats(
             engine or "native",
             options.workers,
             options.store,
@@ -154,6 +154,9 @@ def search_within_limits(
             latest.generated_states,
             stop_reason=reason,
         )
+        if path := problem.written_checkpoint:
+            stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)))
+        return stats
 
     def search_and_build_result() -> CheckResult:
         stats = run_within_limits(search, on_stop, grace=grace, memory_share=share, caps_allocations=False)

@@ -162,6 +162,8 @@ class Problem:
         self.started = time.monotonic()
         # Why the search last returned to the initial states.
         self.restart_reason = ""
+        # The requested checkpoint, once it has been written. The result of a preempted search names it.
+        self.written_checkpoint: Path | None = None
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)

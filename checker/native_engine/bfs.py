@@ -143,14 +143,14 @@ class NativeSearch:
         """Decide the liveness properties. The core's graph has no self-loops, so use the interpreter if they matter."""
         problem = self.problem
         instances = problem.selection.liveness_instances
+        if not instances or self.stop_reason or problem.should_stop(stats.hits):
+            return
         if not self._is_resumed and not any(is_triggered(self.session, liveness) for liveness in instances):
             return
+        # The graph replaces the visited set, so a later stop could not save the search.
+        self._write_final_checkpoint(self._checkpoint_notes)
         uses_fairness = any(p.kind is PropertyKind.EVENTUALLY for p in problem.selection.checked)
-        if (
-            not (uses_fairness and self.builder.may_hide_steps)
-            or self.stop_reason
-            or problem.should_stop(stats.hits)
-        ):
+        if not (uses_fairness and self.builder.may_hide_steps):
             check_liveness(problem, stats, lambda: NativeGraph(self))
             return
         reference = InterpretedSearch(problem).run()
@@ -164,12 +164,10 @@ class NativeSearch:
 
     def _save_or_discard_progress(self, stats: SearchStats) -> None:
         """Checkpoint a stopped search if requested. Otherwise keep the automatic checkpoint only after an interrupt."""
-        checkpoint = self.problem.options.checkpoint
         if not self.level_sizes:
             return  # there is nothing to save, and a checkpoint that was being loaded must stay intact
-        if self.stop_reason and checkpoint:
-            if self._try_checkpoint(checkpoint):
-                stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(checkpoint)))
+        if self.stop_reason and self.problem.options.checkpoint:
+            self._write_final_checkpoint(stats.search_notes)
         elif self.stop_reason == INTERRUPTED and self._has_autosave() and self._autosave():
             stats.search_notes.append(SearchNote(NoteKind.RESUMABLE))
         elif INTERRUPTED not in stats.undecided_reasons.values():
@@ -376,6 +374,11 @@ class NativeSearch:
             with suppress(OSError):
                 self._autosave_path.unlink(missing_ok=True)
 
+    def _write_final_checkpoint(self, notes: list[SearchNote]) -> None:
+        """Write the requested checkpoint, if any, and announce it in ``notes``."""
+        if (path := self.problem.options.checkpoint) and self._try_checkpoint(path):
+            notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)))
+
     def _try_checkpoint(self, path: Path) -> bool:
         """Write the requested checkpoint. A failure becomes a note, which stays until a later attempt succeeds."""
         notes = self._checkpoint_notes
@@ -386,6 +389,7 @@ class NativeSearch:
             notes.append(SearchNote(NoteKind.CHECKPOINT_FAILED, str(path), error.message))
             self._last_checkpoint_time = time.monotonic()
             return False
+        self.problem.written_checkpoint = path
         return True
 
     @defer_preemption()

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.checker.agreement import agree, native, needs_core
+from tests.checker.agreement import agree, facts, native, needs_core
 from zabcheck.checker import Limits, Model, _core, choose, option, require, require_bound
-from zabcheck.checker.native_engine import bfs, block_selection, state_storage
+from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.native_engine import bfs, block_selection, liveness_graph, state_storage
 
 pytestmark = needs_core
 
@@ -202,6 +203,19 @@ def test_property_that_is_never_triggered_needs_no_graph(monkeypatch):
     monkeypatch.setattr(bfs, "NativeGraph", lambda _: pytest.fail("the graph was built"))
     outcome = agree(make_triggered(5), Scope(3), properties=("restarts",)).properties["restarts"]
     assert (outcome.verdict, outcome.vacuous) == ("holds", True)
+
+
+def test_stop_while_the_graph_is_built_leaves_a_checkpoint_of_the_whole_search(monkeypatch, tmp_path):
+    model, path = make_dials(), tmp_path / "checkpoint"
+    whole = native(model, Scope(4))
+    with monkeypatch.context() as patch:
+        patch.setattr(liveness_graph, "MAX_STATES", 0)
+        stopped = native(model, Scope(4), checkpoint=path)
+    assert stopped.verdict == "incomplete"
+    assert [note.kind for note in stopped.search_notes] == [NoteKind.CHECKPOINT_WRITTEN]
+    resumed = native(model, Scope(4), resume=path)
+    assert resumed.search_notes[0].states == 5**4
+    assert facts(resumed) == facts(whole)
 
 
 def test_trigger_before_a_checkpoint_is_not_lost(tmp_path):
