@@ -102,6 +102,11 @@ class ServerConfiguration:
     # This server's ``server.N`` entry. For a server that a reconfig removed, the last one that it had.
     own_server: QuorumServer | None = None
 
+    @property
+    def extended_types_enabled(self) -> bool:
+        """Whether an ``ephemeralOwner`` can be a TTL marker."""
+        return self.settings.get_string("extendedTypesEnabled").lower() == "true"
+
 
 def read_configuration(path: Path) -> ServerConfiguration:
     """Read a ``zoo.cfg`` file; raise `UsageError`, naming the line, if it is invalid."""

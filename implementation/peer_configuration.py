@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.config_string import format_ensemble
+from zabcheck.formats.data_tree import MAX_EXTENDED_SERVER_ID
 from zabcheck.formats.disk import epoch_files
 from zabcheck.implementation.configuration import SNAPSHOT_SIZE_FACTOR
 from zabcheck.implementation.errors import ServerError
@@ -67,6 +68,13 @@ def build_peer_configuration(
     if (sid := epoch_files.read_long_if_exists(myid_path)) is None:
         raise ServerError(
             f"{myid_path} does not exist", hint="create the file with this server's id as its content"
+        )
+    if sid < 0:
+        raise ServerError(f"{myid_path}: the server id {sid} is negative", hint="use an id from 1 to 255")
+    if configuration.extended_types_enabled and sid > MAX_EXTENDED_SERVER_ID:
+        raise ServerError(
+            f"{myid_path}: the server id is {sid}, but extendedTypesEnabled allows at most {MAX_EXTENDED_SERVER_ID}",
+            hint=f"use a lower id, or remove the setting from {settings.path}",
         )
     scope = build_recorded_ensemble(
         frozenset(s.sid for s in ensemble.voters),

@@ -43,7 +43,12 @@ class QuorumPeerMain:
         if not insecure:
             refuse_security_settings(configuration.settings.path, configuration.settings.properties)
         self.configuration = configuration
-        self.database = Database(tick=configuration.tick_ms, ensemble=configuration.ensemble, release=release)
+        self.database = Database(
+            tick=configuration.tick_ms,
+            ensemble=configuration.ensemble,
+            release=release,
+            extended_types_enabled=configuration.extended_types_enabled,
+        )
         peer_config = build_peer_configuration(configuration, release, bugs)
         try:
             self.peer = QuorumPeer(

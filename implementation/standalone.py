@@ -47,7 +47,11 @@ class StandaloneServer:
         if not insecure:
             refuse_security_settings(configuration.settings.path, configuration.settings.properties)
         self.configuration = configuration
-        self.database = Database(tick=configuration.tick_ms, release=release)
+        self.database = Database(
+            tick=configuration.tick_ms,
+            release=release,
+            extended_types_enabled=configuration.extended_types_enabled,
+        )
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()
         self._serving = False
         self._zxid = 0

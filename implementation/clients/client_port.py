@@ -10,6 +10,7 @@ from hmac import compare_digest
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.implementation.clients.connection import ClientConnection, PendingRequest
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.clients.sessions import generate_password, generate_session_ids
@@ -223,8 +224,8 @@ class ClientPort:
         if index:
             first = pending[0][0].xid
             self.log(
-                f"session 0x{session:x}: the response to request {cxid} overtook the response to request {first}; "
-                "disconnecting the client"
+                f"session {to_unsigned64(session):#x}: the response to request {cxid} overtook "
+                f"the response to request {first}; disconnecting the client"
             )
             for _, connection in self._pending_by_session.pop(session):
                 connection.close()

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients.acl import authenticate, is_allowed
@@ -175,7 +176,7 @@ class ClientConnection(asyncio.Protocol):
             self.close()
 
     def _log_drop(self, reason: str) -> None:
-        session = f" (session 0x{self.session:x})" if self.session else ""
+        session = f" (session {to_unsigned64(self.session):#x})" if self.session else ""
         self.port.drops.record(f"the client connection from {self.peer[1:]}{session}", reason)
 
     def _process_frames(self) -> None:

@@ -62,6 +62,7 @@ class Database:
         tick: The granularity of session expiry, in milliseconds.
         ensemble: The configuration to expose in ``/zookeeper/config``, overriding the contents of any snapshot.
         release: The ZooKeeper release whose client-visible behavior to reproduce.
+        extended_types_enabled: Whether to recognize the TTL znodes that Apache ZooKeeper has created.
     """
 
     def __init__(
@@ -70,10 +71,14 @@ class Database:
         tick: int = 2000,
         ensemble: EnsembleConfig | None = None,
         release: str = FIXED,
+        *,
+        extended_types_enabled: bool = False,
     ) -> None:
         self.behavior = get_client_behavior(release)
         self.supported_opcodes = CLIENT_OPCODES - {OpCode[name] for name in self.behavior.unknown}
-        self.tree = DataTree(watches_keep_modes=self.behavior.watches_keep_modes)
+        self.tree = DataTree(
+            watches_keep_modes=self.behavior.watches_keep_modes, extended_types_enabled=extended_types_enabled
+        )
         # Timeout in milliseconds by session id.
         self.sessions: dict[int, int] = {}
         # Set only while this server is the leader or standalone.

@@ -11,8 +11,9 @@ from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
-from zabcheck.formats.data_tree import CONTAINER_OWNER, get_parent_path, is_session_id, wrap_int32
+from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import wrap_int32
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import (
@@ -59,6 +60,7 @@ class ChangeRecord(NamedTuple):
     version: int
     cversion: int
     aversion: int
+    # The owning session, or 0.
     ephemeral_owner: int
     child_count: int
     acl: tuple[Acl, ...]
@@ -187,7 +189,7 @@ class PrepRequestProcessor:
         """Validate a create, appending the parent's ``cversion`` to the path of a sequential znode."""
         mode = operation.mode
         if opcode == OpCode.CREATE_TTL or mode > CreateMode.CONTAINER:
-            raise KeeperError(ErrorCode.UNIMPLEMENTED)  # needs extendedTypesEnabled, which is off by default
+            raise KeeperError(ErrorCode.UNIMPLEMENTED)  # ZooKeeper's response without extendedTypesEnabled
         parent_path = get_parent_for_create(operation.path)
         acl = fixup_acl(operation.acl, request.auth, accepts_ipv6=self._behavior.accepts_ipv6_acls)
         parent = self._get_record(parent_path, changes)
@@ -198,12 +200,11 @@ class PrepRequestProcessor:
         validate_path(path)
         if self._find_record(path, changes) is not None:
             raise KeeperError(ErrorCode.NODE_EXISTS)
-        if is_session_id(parent.ephemeral_owner):
+        if parent.ephemeral_owner:
             raise KeeperError(ErrorCode.NO_CHILDREN_FOR_EPHEMERALS)
         cversion = wrap_int32(parent.cversion + 1)
         ephemeral = mode in (CreateMode.EPHEMERAL, CreateMode.EPHEMERAL_SEQUENTIAL)
-        container = opcode == OpCode.CREATE_CONTAINER
-        owner = CONTAINER_OWNER if container else request.session if ephemeral else 0
+        owner = request.session if ephemeral and opcode != OpCode.CREATE_CONTAINER else 0
         changes[parent_path] = parent._replace(cversion=cversion, child_count=parent.child_count + 1)
         changes[path] = ChangeRecord(0, 0, 0, owner, 0, acl)
         return CreateTxn(path, operation.data, acl, ephemeral, cversion)
@@ -220,7 +221,7 @@ class PrepRequestProcessor:
         self._check_and_increment_version(node.version, operation.version)
         if node.child_count:
             raise KeeperError(ErrorCode.NOT_EMPTY)
-        if opcode == OpCode.DELETE_CONTAINER and is_session_id(node.ephemeral_owner):
+        if opcode == OpCode.DELETE_CONTAINER and node.ephemeral_owner:
             raise KeeperError(ErrorCode.BAD_VERSION)
         changes[parent_path] = parent._replace(child_count=parent.child_count - 1)
         changes[operation.path] = None
@@ -281,7 +282,7 @@ class PrepRequestProcessor:
             return None
         stat = node.stat
         return ChangeRecord(
-            stat.version, stat.cversion, stat.aversion, stat.ephemeral_owner, len(node.children), node.acl
+            stat.version, stat.cversion, stat.aversion, node.session, len(node.children), node.acl
         )
 
     def _get_record(self, path: str, changes: Changes) -> ChangeRecord:

@@ -5,8 +5,11 @@ Only the leader expires sessions, by proposing ``closeSession``. Learners just r
 
 from __future__ import annotations
 
+from itertools import count
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.data_tree import is_session_id
+from zabcheck.formats.java_compat import to_unsigned64, wrap_int64
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
@@ -33,17 +36,13 @@ def generate_password(session: int) -> bytes:
 
 
 def generate_session_ids(server: int, start_time_ms: int) -> Iterator[int]:
-    """Yield session ids, starting with the server id in the high byte and the time below it.
+    """Return consecutive session ids, starting with the server id in the high byte and the time below it.
 
     Follows ``SessionTrackerImpl.initializeNextSessionId``. Ids are signed 64-bit values.
     """
-    session_id = (((start_time_ms << 24) & (2**64 - 1)) >> 8) | (server & 0xFF) << 56
-    # This value is reserved as the ephemeralOwner of containers.
-    if session_id == 2**63:
-        session_id += 1
-    while True:
-        yield session_id - 2**64 if session_id >= 2**63 else session_id
-        session_id = (session_id + 1) % 2**64
+    first = to_unsigned64(start_time_ms << 24) >> 8 | server << 56
+    # As an ephemeralOwner, 0 denotes a persistent znode and CONTAINER_OWNER a container.
+    return filter(is_session_id, map(wrap_int64, count(first)))
 
 
 class SessionTracker:

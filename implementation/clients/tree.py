@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 class DataTree(BaseDataTree):
     """All znodes by path, with their watches and quotas. In ``nodes``, parents always precede their children."""
 
-    def __init__(self, *, watches_keep_modes: bool = True) -> None:
-        super().__init__()
+    def __init__(self, *, watches_keep_modes: bool = True, extended_types_enabled: bool = False) -> None:
+        super().__init__(extended_types_enabled=extended_types_enabled)
         # An ordered set.
         self.containers: dict[str, None] = {}
         self.data_watches = WatchManager(keeps_modes=watches_keep_modes)

@@ -13,8 +13,7 @@ def encode_entry(txn: Txn) -> bytes:
     """Serialize a transaction as its ``TxnHeader`` followed by its body."""
     entry: TxnEntry = txn.value
     return (
-        TXN_HEADER.pack(entry.session % 2**64, entry.cxid, pack_zxid(txn.zxid), entry.time, entry.type)
-        + entry.body
+        TXN_HEADER.pack(entry.session, entry.cxid, pack_zxid(txn.zxid), entry.time, entry.type) + entry.body
     )
 
 
@@ -23,7 +22,4 @@ def decode_entry(payload: bytes) -> Txn:
     if len(payload) < TXN_HEADER.size:
         raise DecodeError(f"a transaction of {len(payload)} bytes is shorter than its header")
     session, cxid, packed_zxid, time, txn_type = TXN_HEADER.unpack_from(payload)
-    signed_session = session - 2**64 if session >= 2**63 else session
-    return Txn(
-        unpack_zxid(packed_zxid), TxnEntry(signed_session, cxid, time, txn_type, payload[TXN_HEADER.size :])
-    )
+    return Txn(unpack_zxid(packed_zxid), TxnEntry(session, cxid, time, txn_type, payload[TXN_HEADER.size :]))

@@ -12,9 +12,8 @@ from itertools import chain
 from typing import TYPE_CHECKING
 from zlib import adler32
 
-from zabcheck.formats.disk.snapshot import HEADER_BYTES, check_header, encode_seal, read_trailer
+from zabcheck.formats.disk.snapshot import HEADER_BYTES, encode_seal, open_snapshot
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.streams.source import source_from_file
 from zabcheck.formats.zxids import list_files_by_zxid
 from zabcheck.implementation.disk.directory import fsync_directory
@@ -30,7 +29,8 @@ def write_snapshot(snap_dir: Path, zxid: int, body: Iterator[bytes]) -> Path:
     """Atomically and durably write a snapshot for ``zxid`` and return its path. May run on a background thread.
 
     By default ZooKeeper writes directly to the final name, so a crash leaves a partial snapshot. This function
-    writes a temporary file, fsyncs it and then renames it.
+    writes a temporary file, fsyncs it and then renames it. A compressed snapshot of the same zxid is deleted, because
+    it could be loaded in place of the new one.
     """
     path = snap_dir / f"snapshot.{zxid:x}"
     temporary = snap_dir / f"{path.name.replace('.', '-')}.tmp"
@@ -44,6 +44,10 @@ def write_snapshot(snap_dir: Path, zxid: int, body: Iterator[bytes]) -> Path:
         os.fsync(file.fileno())
     temporary.rename(path)
     fsync_directory(snap_dir)
+    for other_zxid, other in list_snapshots(snap_dir):
+        if other_zxid == zxid and other.suffix.lower() in (".gz", ".snappy"):
+            other.unlink(missing_ok=True)
+            fsync_directory(snap_dir)
     return path
 
 
@@ -66,13 +70,9 @@ def load_newest_snapshot(snap_dir: Path, database: StateMachine) -> int | None:
     Only the 100 newest are tried (``FileSnap.deserialize``).
     """
     for zxid, path in list_snapshots(snap_dir)[:100]:
-        source = source_from_file(path)
         try:
-            with source.open() as stream:
-                reader = JuteReader(source.name, stream=stream)
-                check_header(reader)
+            with open_snapshot(source_from_file(path)).open_body() as reader:
                 database.deserialize(reader, zxid)
-                read_trailer(reader)
         except UnreadableError:
             continue
         return zxid
@@ -83,7 +83,7 @@ def purge_old_files(snap_dir: Path, log_dir: Path, keep: int) -> list[Path]:
     """Delete all but the newest ``keep`` snapshots and the logs that those do not need; return the deleted paths.
 
     As in ``PurgeTxnLog``, the last log file that starts at or before the oldest kept snapshot is retained, because
-    it may contain later transactions.
+    it may contain later transactions. So is another snapshot with the zxid of the oldest kept one.
     """
     newest_first = list_snapshots(snap_dir)
     if len(newest_first) <= keep:
@@ -91,7 +91,7 @@ def purge_old_files(snap_dir: Path, log_dir: Path, keep: int) -> list[Path]:
     oldest_kept = newest_first[keep - 1][0]
     logs = list_files_by_zxid(log_dir, "log")
     first_needed_log = max((zxid for zxid, _ in logs if zxid <= oldest_kept), default=0)
-    removed = [path for _, path in newest_first[keep:]] + [
+    removed = [path for zxid, path in newest_first if zxid < oldest_kept] + [
         path for zxid, path in logs if zxid < first_needed_log
     ]
     for path in removed:

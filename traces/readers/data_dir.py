@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.config.config_string import CONFIG_NODE
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, MYID, UPDATING_EPOCH
-from zabcheck.formats.disk.snapshot import SnapshotReader
+from zabcheck.formats.disk.snapshot import open_snapshot
 from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams import snappy
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.transactions import MULTI, RECONFIG, TXN_HEADER, decode_txn, fingerprint_txn
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.event import (
@@ -173,7 +173,7 @@ def _convert_log_records(
             zxid=Hex(zxid),
             body=Hex(checksum << 32 | len(payload)) if kind != MULTI else Hex(fingerprint_txn(payload)),
             type=kind,
-            session=Hex(session),
+            session=Hex(to_unsigned64(session)),
             cxid=cxid,
         )
         if detail:
@@ -196,12 +196,6 @@ def _convert_log_records(
             f"{location}{records.garbage_offset}",
             what="trailing bytes after the end of the log, which ZooKeeper ignores",
         )
-
-
-def open_snapshot(source: Source) -> SnapshotReader:
-    """Return a reader for a snapshot file. A gzipped file is already decompressed by its `Source`."""
-    is_snappy = source.basename.lower().endswith(".snappy")
-    return SnapshotReader(snappy.decompress_source(source) if is_snappy else source)
 
 
 def read_snapshot(source: Source, track: Track) -> Iterator[Snapshot | Unrecognised | Configured]:

@@ -22,6 +22,7 @@ from zabcheck.formats.data_tree import (
 )
 from zabcheck.formats.disk.snapshot import STAT, StatPersisted
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import wrap_int32, wrap_int64
 from zabcheck.formats.keeper_error import KeeperError
 from zabcheck.formats.transactions import (
     CloseSessionTxn,
@@ -86,6 +87,9 @@ class ReplicaTree(BaseDataTree):
     """A data tree in which each znode is either in ``packed`` or, if it was recently used, in ``nodes``.
 
     ``/zookeeper/config`` is omitted, because each server writes its own. `Znode.children` is not maintained.
+
+    A recording does not show whether ``extendedTypesEnabled`` was set, so TTL markers are indexed as session ids. This
+    is harmless: only server 255 issues such ids, and it cannot be part of an ensemble that has TTL znodes.
     """
 
     def __init__(self, acl_table: AclTable) -> None:
@@ -180,11 +184,10 @@ class ReplicaTree(BaseDataTree):
             self.pack()
 
     def _apply_operation(self, txn: DecodedTxn, opcode: int, body: TxnBody | None) -> None:
+        zxid = wrap_int64(txn.zxid)
         with suppress(KeeperError):
             if isinstance(body, SetDataTxn):
-                self.set_data(
-                    body.path, _summarize_data(body.path, body.data), body.version, txn.zxid, txn.time
-                )
+                self.set_data(body.path, _summarize_data(body.path, body.data), body.version, zxid, txn.time)
             elif isinstance(body, CreateTxn):
                 path = body.path
                 if path in self:
@@ -192,18 +195,18 @@ class ReplicaTree(BaseDataTree):
                     # since the creation, so starting afresh always converges; ``DataTree`` may not.
                     self._remove_node(path)
                 data, owner = _summarize_data(path, body.data), get_ephemeral_owner(opcode, txn.session, body)
-                self.create(path, data, body.acl, owner, body.parent_cversion, txn.zxid, txn.time)
+                self.create(path, data, body.acl, owner, body.parent_cversion, zxid, txn.time)
             elif isinstance(body, DeleteTxn):
                 self.has_repeated_change |= body.path not in self
-                self.delete(body.path, txn.zxid)
+                self.delete(body.path, zxid)
             elif isinstance(body, SetAclTxn):
-                self.has_repeated_change |= self.get(body.path).stat.aversion >= body.version
+                self.has_repeated_change |= wrap_int32(self.get(body.path).stat.aversion - body.version) >= 0
                 self.set_acl(body.path, body.acl, body.version)
                 if body.path == "/":
                     self._root_acl_zxid = txn.zxid
             elif isinstance(body, CloseSessionTxn):
                 self.has_repeated_change |= body.paths is None or any(path not in self for path in body.paths)
-                self.kill_session(txn.session, body.paths or (), txn.zxid)
+                self.kill_session(txn.session, body.paths or (), zxid)
 
     def get(self, path: str) -> Znode:
         """Unpack the znode at ``path`` if necessary, and assume that the caller changes it."""

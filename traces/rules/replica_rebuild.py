@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.disk.snapshot import open_snapshot
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn
 from zabcheck.traces.event import Hex
-from zabcheck.traces.readers.data_dir import open_snapshot
 from zabcheck.traces.readers.log_index import read_segments
 from zabcheck.traces.readers.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
 from zabcheck.formats.disk.snapshot import StatPersisted
+from zabcheck.formats.java_compat import wrap_int32
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import CREATE_CONTAINER
@@ -30,8 +31,10 @@ OPEN_ACL_KEY = -1
 
 # The ephemeralOwner of a container (EphemeralType.CONTAINER_EPHEMERAL_OWNER).
 CONTAINER_OWNER = -(2**63)
-# The ephemeralOwner of a TTL node is this marker with the TTL in its low bits.
+# The ephemeralOwner of a TTL node is this marker with the TTL in its low bits. The marker is also the first byte of
+# the session ids of server 255, so ZooKeeper recognizes it only with extendedTypesEnabled, and then forbids that id.
 TTL_OWNER = -(2**56)
+MAX_EXTENDED_SERVER_ID = 254
 
 QUOTA_ROOT = "/zookeeper/quota"
 STATS_NODE = "/zookeeper_stats"
@@ -53,6 +56,14 @@ class Znode:
     acl: tuple[Acl, ...]
     stat: StatPersisted
     children: set[str] = field(default_factory=set)
+    # Set when the znode is added to a tree that has extended types enabled.
+    has_ttl: bool = False
+
+    @property
+    def session(self) -> int:
+        """The session whose end deletes the znode, or 0."""
+        owner = self.stat.ephemeral_owner
+        return owner if is_session_id(owner) and not self.has_ttl else 0
 
     def encode_stat(self) -> bytes:
         """Encode the client-visible ``Stat`` (``DataNode.copyStat``)."""
@@ -66,21 +77,16 @@ class Znode:
             # The stored cversion counts creations; clients see creations plus deletions.
             wrap_int32(stat.cversion * 2 - count),
             stat.aversion,
-            stat.ephemeral_owner if is_session_id(stat.ephemeral_owner) else 0,
+            self.session,
             len(self.data or b""),
             count,
             stat.pzxid,
         )
 
 
-def wrap_int32(number: int) -> int:
-    """Wrap ``number`` to a signed 32-bit value, as Java's ``int`` arithmetic does."""
-    return (number + 2**31) % 2**32 - 2**31
-
-
 def is_session_id(owner: int) -> bool:
-    """Return whether an ``ephemeralOwner`` is a session id, not 0 or a container or TTL marker (``EphemeralType``)."""
-    return owner not in (0, CONTAINER_OWNER) and not TTL_OWNER <= owner < 0
+    """Return whether an ``ephemeralOwner`` is a session id, if extended types are disabled (``EphemeralType.get``)."""
+    return owner not in (0, CONTAINER_OWNER)
 
 
 def get_ephemeral_owner(opcode: int, session: int, body: CreateTxn) -> int:
@@ -99,7 +105,8 @@ def get_parent_path(path: str) -> str:
 class BaseDataTree:
     """All znodes by path, starting with the built-in ones."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, extended_types_enabled: bool = False) -> None:
+        self._extended_types_enabled = extended_types_enabled
         self.nodes: dict[str, Znode] = {
             "/": Znode(b"", OPEN_ACL_UNSAFE, INITIAL_STAT, {"zookeeper"}),
             "/zookeeper": Znode(b"", OPEN_ACL_UNSAFE, INITIAL_STAT, {"quota", "config"}),
@@ -175,8 +182,9 @@ class BaseDataTree:
     def _add_node(self, path: str, node: Znode) -> None:
         """Insert a znode and update the indexes, but not its parent."""
         self.nodes[path] = node
-        if is_session_id(owner := node.stat.ephemeral_owner):
-            self.ephemerals.setdefault(owner, {})[path] = None
+        node.has_ttl = self._extended_types_enabled and TTL_OWNER <= node.stat.ephemeral_owner < 0
+        if session := node.session:
+            self.ephemerals.setdefault(session, {})[path] = None
 
     def _remove_node(self, path: str) -> Znode:
         """Remove a znode from `nodes` and `ephemerals`, but not from its parent."""
@@ -193,6 +201,6 @@ def _set_cversion_pzxid(parent: Znode, cversion: int, zxid: int) -> None:
     """Record a child's creation in ``parent``, unless it reflects a later one (``DataTree.setCversionPzxid``)."""
     stat = parent.stat
     if cversion == -1:
-        cversion = stat.cversion + 1
+        cversion = wrap_int32(stat.cversion + 1)
     if cversion > stat.cversion:
         parent.stat = stat._replace(cversion=cversion, pzxid=zxid)

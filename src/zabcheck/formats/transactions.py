@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # Session id, cxid, zxid, time in milliseconds, type.
-TXN_HEADER = Struct(">QiQqi")
+TXN_HEADER = Struct(">qiQqi")
 
 # Digest version, and the digest of the tree after the transaction.
 TXN_DIGEST = Struct(">iq")

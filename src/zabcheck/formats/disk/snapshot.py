@@ -1,4 +1,4 @@
-"""The snapshot file format (``snapshot.<zxid>``, optionally gzipped), read in constant memory.
+"""The snapshot file format (``snapshot.<zxid>``, optionally ``.gz`` or ``.snappy``), read in constant memory.
 
 A snapshot contains a header, the sessions, the ACL cache and the nodes, terminated by the path ``/``
 (``FileSnap.serialize``, ``SerializeUtils.serializeSnapshot``, ``DataTree.serialize``). Up to three *seals* follow,
@@ -11,11 +11,13 @@ applied while one is written, so a node may be newer than the zxid in the file n
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.streams import snappy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -216,11 +218,23 @@ class SnapshotReader:
         """Yield the nodes in the form of `read_encoded_nodes`."""
         return self._read(read_encoded_nodes)
 
-    def _read(self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
+    @contextmanager
+    def open_body(self) -> Iterator[JuteReader]:
+        """Check the header and provide a reader for the sessions, ACLs and nodes. On exit, check the trailer."""
         with self.source.open() as stream:
             reader = JuteReader(self.source.name, stream=stream)
             check_header(reader)
+            yield reader
+            self.trailer = read_trailer(reader)
+
+    def _read(self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
+        with self.open_body() as reader:
             self.sessions.update(read_sessions(reader))
             self.acls.update(read_acl_cache(reader))
             yield from read_body(reader)
-            self.trailer = read_trailer(reader)
+
+
+def open_snapshot(source: Source) -> SnapshotReader:
+    """Return a reader for a snapshot file. A gzipped file is already decompressed by its `Source`."""
+    is_snappy = source.basename.lower().endswith(".snappy")
+    return SnapshotReader(snappy.decompress_source(source) if is_snappy else source)
