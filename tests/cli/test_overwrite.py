@@ -267,7 +267,7 @@ def test_failing_gate_replaces_its_reports_and_evidence(zabcheck):
     assert [zabcheck("gate", *CI.split()).status for _ in range(2)] == [1, 1]
 
 
-@pytest.mark.parametrize("release", ["74528c5", "a4ecc25"])
+@pytest.mark.parametrize("release", ["74528c5", "a4ecc25", "53db6445"])
 def test_outputs_of_earlier_releases_are_recognised(release):
     folder = ROOT / "tests/compatibility/data" / release
     assert classify_file(folder / "result.json") is FileKind.REPORT

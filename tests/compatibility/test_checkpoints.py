@@ -12,18 +12,48 @@ import pytest
 
 import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
+from tests.compatibility.command_surface import run_json
 from zabcheck.checker import CheckpointError, Limits, Options, check
 from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
 
 TWO_SERVERS = {"servers": 2}
+CHECKPOINTS = Path(__file__).parent / "checkpoints"
+RELEASE = Path(__file__).parent / "data/53db6445"
+SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
 
 
-def unpack(name, folder):
+def unpack(name, folder, source=CHECKPOINTS):
     path = folder / "search"
-    path.write_bytes(gzip.decompress((Path(__file__).parent / "checkpoints" / f"{name}.gz").read_bytes()))
+    path.write_bytes(gzip.decompress((source / f"{name}.gz").read_bytes()))
     return path
+
+
+@pytest.fixture(params=SEARCHES)
+def stored_search(request, tmp_path):
+    """Unpack a checkpoint of 53db6445 as ``search``, and return its entry in the index."""
+    if request.param in ("recipe", "kazoo") and sys.version_info[:2] != (3, 11):
+        pytest.skip("these states contain bytecode offsets of Python 3.11")
+    for source in RELEASE.glob("*.py"):
+        shutil.copy(source, tmp_path)
+    unpack(request.param, tmp_path, RELEASE / "checkpoints")
+    return SEARCHES[request.param]
+
+
+def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_one(stored_search):
+    command = f"check {stored_search['query']} --no-cache --workers 1 --resume search"
+    stored, expected = stored_search["stored_states_by_depth"], stored_search["uninterrupted"]
+
+    # A search that started again could not reach the last stored level within this limit.
+    _, kept = run_json(f"{command} --max-depth {len(stored) - 1}")
+    assert (kept["states_by_depth"], kept["distinct_states"]) == (stored, sum(stored))
+
+    _, result = run_json(f"{command} {stored_search['limit']}")
+    assert f"resumed search at {sum(stored):,} states" in result["notes"]
+    assert result["distinct_states"] > sum(stored)
+    result["properties"] = {name: result["properties"][name] for name in expected["properties"]}
+    assert {key: result[key] for key in expected} == expected
 
 
 @pytest.mark.parametrize(

@@ -12,19 +12,22 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from tests.compatibility.command_surface import run, run_json
+from tests.compatibility.command_surface import VIOLATION, run, run_json
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck.implementation.local.ensemble import ask
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.traces import jsonl
 
 DATA = Path(__file__).parent / "data"
+MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
 
 
-@pytest.fixture(params=["74528c5", "a4ecc25"])
+@pytest.fixture(params=["74528c5", "a4ecc25", "53db6445"])
 def release(request, tmp_path):
-    shutil.copytree(DATA / request.param, tmp_path, dirs_exist_ok=True)
+    shutil.copytree(
+        DATA / request.param, tmp_path, ignore=shutil.ignore_patterns("checkpoints"), dirs_exist_ok=True
+    )
     return request.param
 
 
@@ -36,18 +39,24 @@ def test_recording_shows_the_lost_write(release, path, events):
     assert "0x200000001" in result["rejection"]["observed"]
 
 
+def read_event(line):
+    """Return the fields of a stored line, without the versions, which describe the writer and not the event."""
+    fields = json.loads(line)
+    return {key: fields[key] for key in fields.keys() - {"format_version", "zabcheck_version"}}
+
+
 def test_events_keep_every_field(release):
     stored = Path("events.jsonl")
     with stored.open("rb") as stream:
         for line, event in zip(stored.read_bytes().splitlines(), jsonl.read(stream, "events"), strict=True):
-            assert json.loads(jsonl.line(event)).items() >= json.loads(line).items()
+            assert json.loads(jsonl.line(event)).items() >= read_event(line).items()
 
 
 def test_client_history_keeps_every_field(release):
     status, output = run("trace ensemble/client.jsonl -o -")
     _header, operation = map(json.loads, output.splitlines())
     assert (status, operation["path"]) == (0, "/write-1")
-    assert operation.items() >= json.loads(Path("ensemble/client.jsonl").read_bytes()).items()
+    assert operation.items() >= read_event(Path("ensemble/client.jsonl").read_bytes()).items()
 
 
 def test_counterexample_replays_to_its_last_step(release):
@@ -62,6 +71,41 @@ def test_generated_test_passes(release, check):
     test(check)
 
 
+@pytest.mark.parametrize("release", ["53db6445"], indirect=True)
+@pytest.mark.parametrize("arguments", ["exported.jsonl", f"exported.itf.json --model {MODEL}"])
+def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments):
+    status, result = run_json(f"validate {arguments}")
+    assert (status, result["properties"]["P1s"], result["kinds"]["Step"]) == (1, "violated", 26)
+    violated = ["CommittedLogDurability", "LeaderLogCompleteness", "P1s", "CommittedLogMonotonicity"]
+    assert [finding["property"] for finding in result["findings"]] == violated
+
+
+@pytest.mark.parametrize("release", ["53db6445"], indirect=True)
+@pytest.mark.parametrize(("name", "expected_status"), [("steps", 0), ("steps-rejected", 1)])
+def test_step_log_gets_the_result_that_the_release_gave(release, name, expected_status):
+    stored = json.loads(Path(f"{name}.json").read_bytes())
+    status, result = run_json(f"validate {name}.jsonl --model lock_model.py")
+    assert status == expected_status
+    for key in ("verdict", "events", "properties", "shown"):
+        assert result[key] == stored[key]
+    for key in ("total_steps", "matched_steps", "inferred_steps"):
+        assert result["match"][key] == stored["match"][key]
+
+
+@pytest.mark.parametrize("release", ["53db6445"], indirect=True)
+def test_versioned_gate_file_lists_its_checks(release):
+    status, output = run("gate gate.toml --list")
+    assert status == 0
+    assert output.replace("zabcheck check ", "").splitlines() == [
+        "failover  # holds",
+        "zab --timeouts 2 --epochs 3  # holds",
+        "zookeeper --release fixed --storage coarse  # holds",
+        "zookeeper --release fixed --storage fine  # holds",
+        "zookeeper --bug ZOOKEEPER-4643 --property LeaderLogCompleteness  # violated by LeaderLogCompleteness",
+    ]
+
+
+@pytest.mark.parametrize("release", ["74528c5", "a4ecc25"], indirect=True)
 def test_gate_file_lists_its_checks(release):
     status, output = run("gate gate.toml --list")
     bounds = "--transactions 1 --epochs 2 --timeouts 1 --restarts 1"
@@ -91,7 +135,7 @@ def test_bom_and_crlf_do_not_change_the_result(release, command):
     assert run(command) == expected
 
 
-@pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
+@pytest.mark.parametrize("release", ["a4ecc25", "53db6445"], indirect=True)
 def test_evidence_folder_replays_and_can_be_replaced(release):
     status, result = run_json("replay evidence/run.json")
     assert (status, result["taken"]) == (1, 26)

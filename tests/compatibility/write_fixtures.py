@@ -5,12 +5,15 @@ Usage: python -m tests.compatibility.write_fixtures VENV/bin/zabcheck tests/comp
 The only edit is to remove the installation prefix from source locations in the results.
 """
 
+import gzip
+import json
 import re
 import shutil
 import socket
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from kazoo.client import KazooClient
@@ -18,20 +21,59 @@ from kazoo.security import make_acl
 
 from tests.compatibility.command_surface import VIOLATION
 
+# The query, the depth at which its checkpoint is written, and the depth limit of the complete search, if any.
+SEARCHES = {
+    "failover": ("failover --servers 2", 10, None),
+    "failover-default": ("failover", 6, 7),
+    "fle": ("fle --servers 2", 7, None),
+    "fle-default": ("fle", 4, 5),
+    "compose": ("failover --compose --servers 2", 9, None),
+    "zab": ("zab --servers 2 --store exact", 12, None),
+    "zookeeper": ("zookeeper --servers 2 --grain coarse --release fixed", 10, None),
+    "recipe": ("lock --expiries 0 --losses 0", 7, None),
+    "user-model": ("lock_model.py --clients 5", 4, None),
+    "kazoo": ("printer.py --losses 0 --expiries 0", 9, None),
+}
+SEARCH_KEYS = ("verdict", "distinct_states", "generated_states", "states_by_depth", "properties")
 
-def write_results(program, folder):
-    def run(command, status):
-        done = subprocess.run([program, *command.split()], cwd=folder, capture_output=True, check=False)
-        assert done.returncode == status, done
-        return done.stdout
 
-    evidence = "--evidence evidence" if b"--evidence" in run("check --help", 0) else ""
-    run(f"check {VIOLATION} --json result.json --write-test generated.py {evidence}", 1)
+def run_release(program, folder, command, *statuses):
+    done = subprocess.run([program, *command.split()], cwd=folder, capture_output=True, check=False)
+    assert done.returncode in statuses, done
+    return done.stdout
+
+
+def write_results(run, folder):
+    exports = "--export exported.jsonl --export exported.itf.json"
+    run(f"check {VIOLATION} --json result.json --write-test generated.py --evidence evidence {exports}", 1)
     run("replay result.json --data ensemble", 1)
     run("trace ensemble -o events.jsonl", 0)
     run("gate gate.toml --init", 0)
+    run("validate steps.jsonl --model lock_model.py --json steps.json", 0)
+    run("validate steps-rejected.jsonl --model lock_model.py --json steps-rejected.json", 1)
     for path in folder.rglob("*.json"):
-        path.write_bytes(re.sub(rb'"/[^"]*/site-packages/', b'"', path.read_bytes()))
+        path.write_bytes(re.sub(rb'"/[^"]*/(?:site-packages|src)/(?=zabcheck/)', b'"', path.read_bytes()))
+
+
+def write_checkpoints(run, folder):
+    """Write each checkpoint, and an index with its number of states and the result of an uninterrupted search."""
+    folder.mkdir()
+    index = {}
+    for name, (query, depth, last_depth) in SEARCHES.items():
+        command, path = f"check {query} --no-cache --workers 1 --json -", folder / name
+        stopped = json.loads(run(f"{command} --max-depth {depth} --checkpoint {folder.name}/{name}", 3))
+        limit = f"--max-depth {last_depth}" if last_depth else ""
+        whole = json.loads(run(f"{command} {limit}", 0, 3))
+        path.with_suffix(".gz").write_bytes(gzip.compress(path.read_bytes(), mtime=0))
+        path.unlink()
+        index[name] = {
+            "query": query,
+            "stored_states_by_depth": stopped["states_by_depth"],
+            "limit": limit,
+            "uninterrupted": {key: whole[key] for key in SEARCH_KEYS},
+        }
+    lines = (f"{json.dumps(name)}: {json.dumps(entry)}" for name, entry in index.items())
+    (folder / "index.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
 def write_data_directory(program, folder):
@@ -68,8 +110,15 @@ def write_after_restart(client):
     transaction.commit()
 
 
-if __name__ == "__main__":
+def main(program, destination):
     with tempfile.TemporaryDirectory() as scratch:
-        write_results(Path(sys.argv[1]).absolute(), Path(scratch))
-        write_data_directory(Path(sys.argv[1]).absolute(), Path(scratch))
-        shutil.copytree(scratch, sys.argv[2], dirs_exist_ok=True)
+        folder = Path(scratch)
+        shutil.copytree(Path(__file__).with_name("user_files"), folder, dirs_exist_ok=True)
+        write_results(partial(run_release, program, folder), folder)
+        write_checkpoints(partial(run_release, program, folder), folder / "checkpoints")
+        write_data_directory(program, folder)
+        shutil.copytree(folder, destination, ignore=shutil.ignore_patterns("__pycache__"))
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]).absolute(), sys.argv[2])
