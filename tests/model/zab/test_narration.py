@@ -34,6 +34,9 @@ SCOPES: dict[str, list[Any]] = {
     "zookeeper": [
         zookeeper.Scope(release="3.8.0", window=1, **FAULTS),
         zookeeper.Scope(release="3.8.0", window=1, observers=1, **FAULTS),
+        # With few faults, the walks get as far as broadcast: an observer is informed, and a log thread is orphaned.
+        zookeeper.Scope(observers=1, crashes=0, grain="coarse"),
+        zookeeper.Scope(release="3.8.0", crashes=0, timeouts=1, transactions=3),
         zookeeper.Scope(election="fine", grain="coarse", resets=2, crashes=2, partitions=1, rounds=9),
         zookeeper.Scope(reconfigurations=1, change="replace", grain="coarse"),
         zookeeper.Scope(reconfigurations=1, change="remove", change_by="restart", grain="coarse"),
