@@ -18,6 +18,8 @@ from zabcheck.traces.results.details.kinds import FindingKind
 
 WALKS = 10  # per release and kind of fault, in the slow test
 STEPS = 120
+# Releases with the same switches have the same runs, so the latest one stands for them all.
+DISTINCT_RELEASES = list({switches: release for release, switches in RELEASE_SWITCHES.items()}.values())
 # Scope options for each kind of fault or granularity.
 FAULTS: dict[str, dict[str, Any]] = {
     "crashes": {"crashes": 3},
@@ -47,7 +49,7 @@ def test_rules_accept_sample_of_random_runs(number: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASE_SWITCHES)
+@pytest.mark.parametrize("release", DISTINCT_RELEASES)
 @pytest.mark.parametrize("faults", FAULTS)
 def test_rules_accept_every_release_with_every_fault(release: str, faults: str) -> None:
     for seed in range(WALKS):
