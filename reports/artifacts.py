@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Suite
     from zabcheck.reports.diagram.page import ReportPage
 
-README_NAME, DIAGRAM_NAME = "README.txt", "picture.svg"
+README_NAME, DIAGRAM_NAME, EVENTS_NAME = "README.txt", "picture.svg", "events.jsonl"
 # Separates the README's description of the failure from its list of files. The gate splits the README here.
 FILE_LIST_HEADING = "\n\nFiles in this directory:\n"
 # {model} expands to a --model option for models in a user's file, and to nothing for shipped models.
@@ -24,8 +24,9 @@ _FILE_DESCRIPTIONS = {
     "page.html": "the HTML report",
     DIAGRAM_NAME: "the diagram, for attaching to a ticket",
     "run.json": "the counterexample; replay it with `zabcheck replay run.json{model}`",
-    "events.jsonl": "the recorded events; browse them with `zabcheck explore events.jsonl`",
+    EVENTS_NAME: "the recorded events; browse them with `zabcheck explore events.jsonl`",
 }
+EVIDENCE_NAMES = frozenset((README_NAME, *_FILE_DESCRIPTIONS))
 
 
 def build_evidence_files(

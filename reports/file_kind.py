@@ -12,6 +12,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
 
@@ -98,9 +99,9 @@ def classify_file(path: Path) -> FileKind:
         head = file.read(_HEAD_BYTES)
     if head.startswith(b"zabcheck checkpoint "):
         return FileKind.CHECKPOINT
-    text = head.decode("utf-8-sig", "replace").replace("\r\n", "\n")
+    text = _decode_head(head)
     if not _PLACEHOLDER.fullmatch(text):
-        return _classify_text(text, path)
+        return _classify_text(text, path.read_bytes)
     target = path.resolve()
     if _DATA_NAME.search(path.name) or _DATA_NAME.search(target.name):
         return FileKind.OTHER
@@ -111,23 +112,36 @@ def classify_file(path: Path) -> FileKind:
     return FileKind.REPORT if target.suffix in _REPORT_SUFFIXES or text.strip() == "[]" else FileKind.OTHER
 
 
-def _classify_text(text: str, path: Path) -> FileKind:
+def is_report(content: bytes) -> bool:
+    """Return whether a file with ``content`` is a `FileKind.REPORT`, whatever its name."""
+    return _classify_text(_decode_head(content), lambda: content) is FileKind.REPORT
+
+
+def _decode_head(content: bytes) -> str:
+    return content[:_HEAD_BYTES].decode("utf-8-sig", "replace").replace("\r\n", "\n")
+
+
+def _classify_text(text: str, read_all: Callable[[], bytes]) -> FileKind:
     """Identify a file from ``text``, its first megabyte. JSON candidates are then parsed in full."""
     if header := _EVENTS_HEADER.match(text):
         return _EVENT_WRITERS.get(header[1], FileKind.OTHER)
     if _JSON_START.match(text) and not _JSON_LINES.search(text):
         if '"#meta":' in text:
             return FileKind.EXPORTED_TRACE if _OWN_ITF.search(text) else FileKind.OTHER
-        return FileKind.REPORT if _JSON_REPORT_HINT.search(text) and _is_json_report(path) else FileKind.OTHER
+        return (
+            FileKind.REPORT
+            if _JSON_REPORT_HINT.search(text) and _is_json_report(read_all())
+            else FileKind.OTHER
+        )
     # A second definition means that the user added code to the generated file.
     if _TEST_MARK in text and len(_DEFINITION.findall(text.partition(_TEST_MARK)[2])) == 1:
         return FileKind.TEST
     return FileKind.REPORT if _TEXT_REPORT.match(_PROLOGUE.sub("", text, count=1)) else FileKind.OTHER
 
 
-def _is_json_report(path: Path) -> bool:
+def _is_json_report(content: bytes) -> bool:
     try:
-        document = json.loads(path.read_bytes())
+        document = json.loads(content)
     except (ValueError, RecursionError):
         return False
     if not isinstance(document, list):

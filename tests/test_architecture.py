@@ -77,6 +77,7 @@ LIBRARIES = {
     "cli": {"_typeshed", "prompt_toolkit", "rich", "shtab"},
     "conformance": {"kazoo", "platformdirs"},
     "formats": {"cramjam"},
+    "gate": {"msgspec"},
     "implementation": {"dpkt"},
     "reports": {"jinja2", "markupsafe", "msgspec", "networkx", "rich"},
     "testing": {"greenlet", "kazoo", "pytest"},

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Self, TextIO
 
 from rich.live import Live
@@ -43,6 +44,8 @@ STATUS_DESCRIPTIONS = {
 
 # The summary of a failure shows only its first paragraphs: the violation, the known bug and the trace summary.
 SUMMARY_PARAGRAPHS = 3
+# An interrupt may leave thousands of checks unfinished. The summary only counts those after the first few.
+SUMMARY_INTERRUPTED_CHECKS = 10
 _LABEL_WIDTH = len("Reproduce")
 
 
@@ -67,6 +70,9 @@ class GateResult:
     def description(self) -> str:
         """The reason and hint, followed by the vacuous properties if there are any."""
         return self.reason_with_hint + describe_vacuous(self.vacuous)
+
+
+NOT_RUN = GateResult("undecided", "the gate was interrupted")
 
 
 @dataclass(frozen=True)
@@ -121,9 +127,9 @@ class ProgressBoard:
 
     def _render_table(self) -> Table:
         table = Table("", "Check", "Expected", "Actual", box=None, pad_edge=False)
-        for (title, expected), mark, description in zip(
-            self._checks, self._marks, self._descriptions, strict=True
-        ):
+        rows = zip(self._checks, self._marks, self._descriptions, strict=True)
+        # Rich lays out all rows before it drops those that do not fit on the screen.
+        for (title, expected), mark, description in islice(rows, self._console.height):
             table.add_row(mark, Text(sanitize_line(title)), Text(sanitize_line(expected)), Text(description))
         return table
 
@@ -134,12 +140,14 @@ def summarize_gate(
     """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
     vacuous = sum(entry.result.status == "passed" and bool(entry.result.vacuous) for entry in entries)
     explained = sum(bool(entry.explanation) for entry in entries)
+    interrupted = sum(entry.result == NOT_RUN for entry in entries)
+    is_shortened = explained > 1 or interrupted > SUMMARY_INTERRUPTED_CHECKS
     return Summary(
         f"gate {decide_gate_verdict(counts)}",
         _describe_counts(counts) + (f" ({vacuous} vacuous)" if vacuous else ""),
         print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Evidence", evidence_page),) if evidence_page else (),
-        next_commands=(("Details", verbose_command),) if explained > 1 else (),
+        next_commands=(("Details", verbose_command),) if is_shortened else (),
     )
 
 
@@ -171,13 +179,25 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     entries = sorted(entries, key=lambda entry: order.index(entry.result.status))
     unsuccessful = [entry for entry in entries if entry.result.status != "passed"]
     first_explained = next((entry for entry in entries if entry.explanation), None)
+    interrupted = 0
     for entry in unsuccessful:
+        if not verbose and entry.result == NOT_RUN:
+            interrupted += 1
+            if interrupted > SUMMARY_INTERRUPTED_CHECKS:
+                continue
         console.print()
         _print_comparison(console, entry)
         if verbose:
             _print_explanation(console, entry.explanation)
         elif entry is first_explained:
             _print_explanation(console, entry.explanation[:SUMMARY_PARAGRAPHS])
+    if (omitted := interrupted - SUMMARY_INTERRUPTED_CHECKS) > 0:
+        console.print()
+        console.print(
+            Text.assemble(
+                STATUS_MARKS["undecided"], f" {format_count(omitted, 'more check')}: {NOT_RUN.reason}"
+            )
+        )
     passed = entries[len(unsuccessful) :]
     if unsuccessful and passed:
         console.print()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import shutil
@@ -19,6 +20,15 @@ if TYPE_CHECKING:
 _MARKER_FILE, _MARKER_TEXT = ".gitignore", "# Made by zabcheck, which replaces all of this folder.\n*\n"
 # Version 0.1.0 wrote no version line. Changing `_MARKER_TEXT` would make existing directories unrecognisable.
 _MARKER_PATTERN = re.compile(re.escape(_MARKER_TEXT) + r"(?:# zabcheck \S+, format version (\d{1,9})\n)?")
+
+
+def _require_confined(name: str) -> None:
+    """Raise `OSError` unless ``name`` is a normalized relative path that leaves the marker intact.
+
+    The text of the name suffices, because files are written to a new directory, which has no symbolic links.
+    """
+    if "\0" in name or not {"", ".", "..", _MARKER_FILE}.isdisjoint(name.casefold().split("/")):
+        raise OSError(errno.EINVAL, f"invalid file name {name!r}")
 
 
 class OutputDirectory:
@@ -41,7 +51,13 @@ class OutputDirectory:
             shutil.rmtree(self._path, ignore_errors=True)
 
     def write(self, files: Mapping[str, bytes]) -> None:
-        """Replace the directory with ``files`` by renaming a complete copy. File names may contain subdirectories."""
+        """Replace the directory with ``files`` by renaming a complete copy. File names may contain subdirectories.
+
+        Raises:
+            OSError: a file cannot be written, or its name is not that of a file inside the directory.
+        """
+        for name in files:
+            _require_confined(name)
         self._path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(
             prefix=f".{self._path.name[:60]}.", dir=self._path.parent

@@ -1,33 +1,79 @@
-"""Cached gate results, for shipped models and recordings."""
+"""Cached gate results, for shipped models and recordings.
+
+CI services restore the cache from earlier jobs, so an entry is untrusted input. One that a check could not have
+produced is a miss.
+"""
 
 from __future__ import annotations
 
 import json
 import sys
-from typing import TYPE_CHECKING, Any
+from itertools import starmap
+from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar
 
+import msgspec
+
+from zabcheck.checker import result as checking  # noqa: TC001 - msgspec evaluates the annotations
 from zabcheck.checker.native_engine.persistence.cache import GATE_RESULTS, make_key
 from zabcheck.gate.inputs import are_unchanged
 from zabcheck.gate.process import runs_user_code
+from zabcheck.reports.artifacts import EVENTS_NAME, EVIDENCE_NAMES, README_NAME
+from zabcheck.reports.file_kind import is_report
+from zabcheck.reports.text.job_log import escape_lines
+from zabcheck.reports.text.sanitize import MAX_NAME_LENGTH, MAX_TEXT_LENGTH
+from zabcheck.traces.results import outcome as validation  # noqa: TC001 - as above
+from zabcheck.traces.results.status import Status  # noqa: TC001 - as above
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.gate.inputs import Input
     from zabcheck.gate.matrix import GateCheck
 
-# The parts of a result that expectations and reports use.
-STORED_KEYS = (
-    "vacuous",
-    "bounds",
-    "status",
-    "verdict",
-    "properties",
-    "property_aliases",
-    "reason",
-    "headline",
-    "evidence",
-)
+_MAX_NAMES = 1000  # of properties or bounds; a shipped model has fewer than 100
+_MAX_PATH_LENGTH = 4096
+_Name = Annotated[str, msgspec.Meta(min_length=1, max_length=MAX_NAME_LENGTH)]
+_Text = Annotated[str, msgspec.Meta(max_length=MAX_TEXT_LENGTH)]
+_Path = Annotated[str, msgspec.Meta(max_length=_MAX_PATH_LENGTH, pattern=r"\A[^\x00]+\Z")]
+_FEW = msgspec.Meta(max_length=_MAX_NAMES)
+
+
+class _Result(msgspec.Struct, forbid_unknown_fields=True):
+    """The parts of a JSON report that expectations and reports use, and the files of its evidence by name."""
+
+    reason: _Text
+    property_aliases: Annotated[dict[_Name, _Name], _FEW]
+    evidence: dict[str, str]
+
+
+class _CheckResult(_Result):
+    verdict: checking.Verdict
+    properties: Annotated[dict[_Name, checking.PropertyVerdict], _FEW]
+    vacuous: Annotated[list[_Name], _FEW]
+    bounds: Annotated[dict[_Name, int | _Text], _FEW]
+
+
+class _ValidateResult(_Result):
+    verdict: validation.Verdict
+    properties: Annotated[dict[_Name, validation.PropertyVerdict], _FEW]
+    status: Status
+    headline: _Text
+
+
+R = TypeVar("R", bound=_Result)
+
+
+class _Entry(msgspec.Struct, Generic[R], forbid_unknown_fields=True):
+    result: R
+    inputs: list[tuple[_Path, bool, str]]
+
+
+_DECODERS: dict[str, msgspec.json.Decoder[_Entry[Any]]] = {
+    "check": msgspec.json.Decoder(_Entry[_CheckResult]),
+    "validate": msgspec.json.Decoder(_Entry[_ValidateResult]),
+}
+STORED_KEYS = tuple(dict.fromkeys(_CheckResult.__struct_fields__ + _ValidateResult.__struct_fields__))
 
 
 def make_result_key(check: GateCheck, folder: Path) -> str | None:
@@ -39,13 +85,33 @@ def make_result_key(check: GateCheck, folder: Path) -> str | None:
     return make_key(check.command, folder.resolve(), sys.prefix)
 
 
-def load_result(key: str, folder: Path) -> dict[str, Any] | None:
-    """Return the cached result if all inputs of its run are unchanged."""
-    content = GATE_RESULTS.load(key)
-    if content is None:
+def load_result(key: str, folder: Path, command: str = "check") -> dict[str, Any] | None:
+    """Return the cached result of a ``command`` if the entry is valid and all inputs of its run are unchanged."""
+    try:
+        entry = _DECODERS[command].decode(GATE_RESULTS.load(key) or b"")
+    except (msgspec.DecodeError, UnicodeDecodeError):
         return None
-    entry = json.loads(content)
-    return dict(entry["result"]) if are_unchanged(entry["inputs"], folder) else None
+    result: dict[str, Any] = msgspec.to_builtins(entry.result)
+    evidence = result["evidence"]
+    printed = _iter_strings(result | {"evidence": evidence.get(README_NAME, "")})
+    is_valid = all(starmap(_is_evidence, evidence.items())) and all(
+        escape_lines(text) == text for text in printed
+    )
+    return result if is_valid and are_unchanged(entry.inputs, folder) else None
+
+
+def _is_evidence(name: str, text: str) -> bool:
+    """Return whether a check could have written this file. A later run refuses to replace any other."""
+    return name in (README_NAME, EVENTS_NAME) or (name in EVIDENCE_NAMES and is_report(text.encode()))
+
+
+def _iter_strings(value: object) -> Iterator[str]:
+    """Yield the strings in a JSON value, including its keys."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list | tuple):
+        for item in value.items() if isinstance(value, dict) else value:
+            yield from _iter_strings(item)
 
 
 def store_result(key: str, result: dict[str, Any], inputs: list[Input]) -> None:

@@ -38,7 +38,16 @@ def describe_path(name: str, *, with_content: bool) -> str:
 
 def are_unchanged(inputs: Iterable[Input], folder: Path) -> bool:
     """Return whether the inputs of a check that ran in ``folder`` still match their descriptions."""
-    return all(describe_path(str(folder / name), with_content=read) == old for name, read, old in inputs)
+    return all(
+        not (read and _is_kernel_file(folder / name))
+        and describe_path(str(folder / name), with_content=read) == old
+        for name, read, old in inputs
+    )
+
+
+def _is_kernel_file(path: Path) -> bool:
+    """Return whether ``path`` leads into `SYSTEM_PATHS`, where reading a regular file may never end."""
+    return any(map(Path(os.path.realpath(path)).is_relative_to, SYSTEM_PATHS))
 
 
 class InputRecorder:

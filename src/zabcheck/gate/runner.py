@@ -18,7 +18,7 @@ from zabcheck.checker.errors import CheckerError, parse_error_output
 from zabcheck.child_process import PYTHON_MODULE_COMMAND, build_environment
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.gate import cache
-from zabcheck.reports.commands.gate import GateResult
+from zabcheck.reports.commands.gate import NOT_RUN, GateResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from zabcheck.gate.resources import ResourceAllocation, ResourcePool
 
 CONCLUSIVE_STATUSES = (ExitStatus.HOLDS, ExitStatus.VIOLATED)  # only these results are cached
-NOT_RUN = GateResult("undecided", "the gate was interrupted")
 
 
 class GateRunner:
@@ -83,8 +82,8 @@ class GateRunner:
     def _run_check(self, check: GateCheck, allocation: ResourceAllocation) -> GateResult:
         """Return the cached result of ``check``, or run the check and cache a conclusive result."""
         key = cache.make_result_key(check, self._directory) if self._uses_cache else None
-        if key and (cached := cache.load_result(key, self._directory)):
-            return replace(_evaluate_result(check, cached), cached=True, evidence=cached.get("evidence", {}))
+        if key and (cached := cache.load_result(key, self._directory, check.command[0])):
+            return replace(_evaluate_result(check, cached), cached=True, evidence=cached["evidence"])
         started = time.monotonic()
         with (
             tempfile.TemporaryFile() as report,

@@ -48,3 +48,23 @@ def test_foreign_directory_is_not_removed_or_replaced(tmp_path: Path) -> None:
 def test_directory_is_ignored_by_git(tmp_path: Path) -> None:
     OutputDirectory(str(tmp_path / "evidence")).write({"a": b"1"})
     assert "*" in (tmp_path / "evidence" / ".gitignore").read_text().splitlines()
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["../../../a", "{root}/a", "a/../../b", "", ".", "a//b", "a/", "a\0", ".gitignore", ".GitIgnore/a"],
+)
+def test_rejects_a_name_that_is_not_inside_the_directory(tmp_path: Path, name: str) -> None:
+    folder = OutputDirectory(str(tmp_path / "checkout" / "evidence"))
+    folder.write({"old.txt": b"1"})
+    with pytest.raises(OSError, match="invalid file name"):
+        folder.write({"new.txt": b"2", name.format(root=tmp_path): b"3"})
+    assert read_files(tmp_path) == {"checkout/evidence/old.txt": b"1"}
+
+
+def test_does_not_write_through_a_link_in_the_old_directory(tmp_path: Path) -> None:
+    folder = OutputDirectory(str(tmp_path / "evidence"))
+    folder.write({})
+    (tmp_path / "evidence" / "link").symlink_to(tmp_path)
+    folder.write({"link/a.txt": b"1"})
+    assert read_files(tmp_path) == {"evidence/link/a.txt": b"1"}
