@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
 from zabcheck.format_versions import EXPORT
-from zabcheck.reports.ci_formats.source_location import Location, relative_to_checkout
+from zabcheck.reports.ci_formats.source_location import Location, make_path_resolver
 from zabcheck.reports.text.job_log import escape_xml
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from zabcheck.reports.ci_formats.source_location import PathResolver
     from zabcheck.reports.ci_formats.suite import Case, Suite
 
 # Undecided cases are errors, so that no consumer counts them as passed.
@@ -24,6 +25,7 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
     """Render ``suites`` as JUnit XML. Apart from timestamps and durations, the output is deterministic."""
     cases = [case for suite in suites for case in suite.cases]
     root = ET.Element("testsuites", {"name": "zabcheck", **_summarize_cases(cases)})
+    resolve = make_path_resolver()
     for suite in suites:
         started = datetime.now(UTC) - timedelta(seconds=suite.seconds)
         element = ET.SubElement(
@@ -41,7 +43,7 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
                 ET.SubElement(element, "properties"), "property", name="status", value=suite.overall_status
             )
         for case in suite.cases:
-            _add_test_case(element, suite, case)
+            _add_test_case(element, suite, case, resolve)
         if suite.remarks:
             ET.SubElement(element, "system-out").text = sanitize_text("\n".join(suite.remarks))
     ET.indent(root)
@@ -49,7 +51,7 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
     return escape_xml(document.decode()).encode() + b"\n"
 
 
-def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
+def _add_test_case(element: ET.Element, suite: Suite, case: Case, resolve: PathResolver) -> None:
     """Append the ``<testcase>`` element of ``case`` to the ``<testsuite>`` ``element``."""
     location = next(iter(case.locations), Location(suite.subject or suite.name))
     child = ET.SubElement(
@@ -58,7 +60,7 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
         {
             "classname": _format_classname(suite.name),
             "name": sanitize_text(case.name),
-            "file": sanitize_text(str(relative_to_checkout(location))),
+            "file": sanitize_text(str(resolve(location))),
             "line": str(location.line),
             "time": f"{case.seconds:.3f}",
         },
@@ -71,7 +73,7 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case) -> None:
             problem.set("type", case.table_status)
             problem.text = sanitize_text(case.details)
     if case.diagram_path:
-        attachment = relative_to_checkout(Location(case.diagram_path))
+        attachment = resolve(Location(case.diagram_path))
         ET.SubElement(child, "system-out").text = sanitize_text(f"[[ATTACHMENT|{attachment}]]")  # GitLab
 
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 from zabcheck.reports.text.sanitize import sanitize_text
@@ -32,6 +34,9 @@ class Location:
         return os.path.exists(self.file)  # noqa: PTH110 - never raises
 
 
+PathResolver = Callable[[Location], Path]
+
+
 def parse_location(text: str) -> tuple[Location, ...]:
     """Parse ``FILE:LINE``, ``FILE, frame N`` or ``FILE at byte N`` into a tuple of at most one location.
 
@@ -57,6 +62,12 @@ def relative_to_checkout(location: Location) -> Path:
     file = Path(os.path.realpath(sanitize_text(location.file)))
     root = _find_checkout_root()
     return file.relative_to(root) if file.is_relative_to(root) else file
+
+
+def make_path_resolver() -> PathResolver:
+    """Return a `relative_to_checkout` for one report, which resolves each file once."""
+    resolve_file = cache(lambda file: relative_to_checkout(Location(file)))
+    return lambda location: resolve_file(location.file)
 
 
 def _find_checkout_root() -> Path:

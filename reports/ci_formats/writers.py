@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.markdown import render_markdown
 from zabcheck.reports.ci_formats.sarif import render_sarif
-from zabcheck.reports.ci_formats.source_location import relative_to_checkout
+from zabcheck.reports.ci_formats.source_location import make_path_resolver
 from zabcheck.reports.text.job_log import escape_inline_commands
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from zabcheck.reports.ci_formats.source_location import PathResolver
     from zabcheck.reports.ci_formats.suite import Case, Suite
 
 # Keyed by the command-line option that requests the format.
@@ -25,8 +26,9 @@ _STATUS_WORDING = {"mistaken": "error", "undecided": "inconclusive"}
 
 def render_github_annotations(suites: Sequence[Suite]) -> str:
     """Return a GitHub workflow command (``::error``, ``::warning``) for each failed, undecided or vacuous case."""
+    resolve = make_path_resolver()
     return "".join(
-        f"::{case.level} {_format_location(case)}title={_escape_property(_format_title(case))}"
+        f"::{case.level} {_format_location(case, resolve)}title={_escape_property(_format_title(case))}"
         f"::{_escape_data(sanitize_text(_format_message(suite, case), _MAX_ANNOTATION_LENGTH))}\n"
         for suite in suites
         for case in suite.cases
@@ -43,10 +45,10 @@ def _format_message(suite: Suite, case: Case) -> str:
     return "\n\n".join(filter(None, (f"{case.message} ({suite.name})", case.details)))
 
 
-def _format_location(case: Case) -> str:
+def _format_location(case: Case, resolve: PathResolver) -> str:
     """Format the first location inside the checkout as ``file=...,line=...,``. GitHub ignores other locations."""
     for location in case.locations:
-        if not (file := relative_to_checkout(location)).is_absolute():
+        if not (file := resolve(location)).is_absolute():
             return f"file={_escape_property(str(file))},line={location.line},"
     return ""
 

@@ -57,6 +57,22 @@ def of_junit(data: bytes) -> Found:
     return found
 
 
+def read_sarif_message(text: str) -> str:
+    """Return the text that a viewer shows (SARIF 2.1.0, 3.11.5 and 3.11.6), asserting that none of it is markup."""
+    shown, position, is_in_brackets = [], 0, False
+    while position < len(text):
+        pair = text[position : position + 2]
+        if pair in ("{{", "}}", "\\\\", "\\[", "\\]"):
+            position += 1
+        else:
+            assert pair[0] not in "{}", f"a placeholder in {text!r}"
+            assert not (is_in_brackets and pair == "]("), f"a link in {text!r}"
+            is_in_brackets |= pair[0] == "["
+        shown.append(text[position])
+        position += 1
+    return "".join(shown)
+
+
 def of_sarif(data: bytes) -> Found:
     """Return the results with their levels, parsed by strict models generated from the OASIS schema.
 
@@ -68,6 +84,7 @@ def of_sarif(data: bytes) -> Found:
         for description in (rule.shortDescription, rule.fullDescription, rule.help):
             assert description is not None
             assert 0 < len(description.text) <= MAX_DESCRIPTION_LENGTH
+            assert read_sarif_message(description.text)
     rules = [rule.id for rule in run.tool.driver.rules or []]
     assert len(set(rules)) == len(rules)
     found = []
@@ -76,7 +93,7 @@ def of_sarif(data: bytes) -> Found:
         assert result.ruleIndex is not None
         assert result.level is not None
         assert rules[result.ruleIndex] == result.ruleId
-        assert result.message.text
+        assert read_sarif_message(result.message.text)
         assert result.partialFingerprints
         (location,) = result.locations or []
         assert location.physicalLocation.artifactLocation.uri

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
+from functools import cached_property
 from pathlib import Path
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any
@@ -13,6 +15,7 @@ from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import REPRODUCE_PREFIX, Case, Suite, join_paragraphs
 from zabcheck.reports.commands.gate import GateEntry
 from zabcheck.reports.diagram.index import render_index_page
+from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -33,6 +36,9 @@ class GateReport:
         self._path = path
         self._evidence_directory = evidence_directory
         self._results = results
+        self._title_counts = Counter(check.title for check, _ in results)
+        directory = path.parent
+        self._cd_prefix = "" if directory.resolve() == Path.cwd() else f"cd {quote(str(directory))} && "
 
     @property
     def serialized_checks(self) -> list[dict[str, Any]]:
@@ -55,7 +61,7 @@ class GateReport:
         """The checks as the terminal shows them."""
         return [self._build_entry(check, result) for check, result in self._results]
 
-    @property
+    @cached_property
     def suite(self) -> Suite:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
@@ -73,7 +79,7 @@ class GateReport:
                 _, heading, file_list = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)
                 comparison = f"Expected: {check.expected.description}\nActual:   {result.description}"
                 readme = f"{comparison}\n\n{self._describe_failure(check, result)}{heading}{file_list}"
-                files = {**result.evidence, README_NAME: f"{readme.rstrip()}\n"}
+                files = {**result.evidence, README_NAME: sanitize_text(readme.rstrip(), len(readme)) + "\n"}
                 name = self._get_check_directory(number).name
                 yield from ((f"{name}/{file}", text.encode()) for file, text in files.items())
         if any(result.status == "failed" for _, result in self._results):
@@ -115,9 +121,8 @@ class GateReport:
             directory = self._get_check_directory(number)
             details += f"\n\nEvidence: {directory}"
             diagram_path = str(directory / DIAGRAM_NAME) if DIAGRAM_NAME in result.evidence else ""
-        titles = [other.title for other, _ in self._results]
         return Case(
-            check.title if titles.count(check.title) == 1 else f"{check.title} ({check.expected})",
+            check.title if self._title_counts[check.title] == 1 else f"{check.title} ({check.expected})",
             result.status,
             _format_expected_and_actual(check, result),
             details,
@@ -133,9 +138,7 @@ class GateReport:
         details = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)[0] or join_paragraphs(
             command=join(("zabcheck", *check.display_arguments))
         )
-        directory = self._path.parent
-        cd_prefix = "" if directory.resolve() == Path.cwd() else f"cd {quote(str(directory))} && "
-        return details.replace(REPRODUCE_PREFIX, REPRODUCE_PREFIX + cd_prefix)
+        return details.replace(REPRODUCE_PREFIX, REPRODUCE_PREFIX + self._cd_prefix)
 
 
 def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:

@@ -5,6 +5,11 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from tests.reports.consumers import of_sarif, read_sarif_message
 from zabcheck.reports.ci_formats.sarif import render_sarif
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite
@@ -12,8 +17,6 @@ from zabcheck.reports.commands.check_suite import build_check_suite
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
     from tests.reports.conftest import Samples
 
@@ -60,3 +63,39 @@ def test_untrusted_text_is_sanitized_and_truncated() -> None:
     assert len(report) < 100_000
     (result,) = json.loads(report)["runs"][0]["results"]
     assert not set(json.dumps(result, ensure_ascii=False)) & set("\x00\x1b\ud800\u202e")
+
+
+def list_messages(text):
+    """Return every message string of a report whose case has ``text`` in all its fields."""
+    case = Case(text, "failed", text, text, description=text)
+    (run,) = json.loads(render_sarif([Suite(text, (case,))]))["runs"]
+    (rule,), (result,) = run["tool"]["driver"]["rules"], run["results"]
+    assert result["ruleId"] == rule["id"] == text
+    return [
+        value["text"]
+        for value in (*result.values(), *rule.values())
+        if isinstance(value, dict) and "text" in value
+    ]
+
+
+@given(st.lists(st.sampled_from([*"{}[]()\\0a ", "](", "{0}"]), min_size=1).map("".join))
+@example("holders = {2}")
+@example(r"[text](https://example.com) \[text\\](1)")
+def test_a_viewer_shows_every_message_as_written(text):
+    shown = [read_sarif_message(message) for message in list_messages(text)]
+    assert shown == [f"{text} ({text})\n{text}", text, text, text]
+
+
+@pytest.mark.parametrize(
+    ("text", "escaped"),
+    [("holders = {2}", "holders = {{2}}"), ("[a](b)", r"\[a\](b)"), ("servers[1].role", "servers[1].role")],
+)
+def test_escapes_only_what_a_viewer_would_interpret(text, escaped):
+    assert list_messages(text)[-1] == escaped
+
+
+@pytest.mark.parametrize("text", ["{" * 600, "[](" * 5000])
+def test_an_escaped_description_fits_the_limit_of_github(text):
+    assert of_sarif(render_sarif([Suite("zab", (Case("P", "failed", description=text),))])) == [
+        ("P", "error")
+    ]
