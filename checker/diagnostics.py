@@ -105,6 +105,18 @@ class StopReason:
 
 
 INTERRUPTED = StopReason(StopCause.INTERRUPTED)
+# The causes after which a resumed search can get further.
+RESUMABLE_CAUSES = frozenset(
+    {
+        StopCause.INTERRUPTED,
+        StopCause.DEPTH_LIMIT,
+        StopCause.STATE_LIMIT,
+        StopCause.TIME_LIMIT,
+        StopCause.MEMORY_LIMIT,
+        StopCause.GRAPH_TOO_LARGE,
+        StopCause.OTHER,
+    }
+)
 
 
 class RemedyKind(Enum):
@@ -150,6 +162,7 @@ class NoteKind(Enum):
     RESUMABLE = auto()  # the interrupted search is cached, and the same command resumes it
     REMEDIES = auto()  # remedies
     DISTRIBUTED = auto()  # ranks, and the largest peak_memory_bytes of any rank
+    CHECKPOINT_NOT_WRITTEN = auto()  # path, and in detail why there was nothing to save
 
 
 @dataclass(frozen=True)
@@ -178,6 +191,8 @@ class SearchNote:
                 return f"{self.function} ({self.path}) {self.detail}"
             case NoteKind.CHECKPOINT_WRITTEN:
                 return f"checkpoint written to {self.path}"
+            case NoteKind.CHECKPOINT_NOT_WRITTEN:
+                return f"no checkpoint was written to {self.path} because {self.detail}"
             case NoteKind.CHECKPOINT_RESUMED:
                 return f"resumed {self.path} at {_format_count(self.states, 'state')}"
             case NoteKind.CHECKPOINT_RENAMED:

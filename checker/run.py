@@ -13,6 +13,7 @@ from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
 from zabcheck.checker.exploration.cross_check import cross_check, has_user_code
 from zabcheck.checker.exploration.early_stop import run_query_within_limits, search_within_limits
 from zabcheck.checker.exploration.problem import Problem
@@ -144,10 +145,14 @@ def _explain_restart(query: Query) -> Query:
 
 
 def _run_within_limits(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
-    return run_query_within_limits(query, engine, lambda: _run_once(query, engine, simulation))
+    checkpoints = CheckpointLog()
+    run = partial(_run_once, query, engine, simulation, checkpoints)
+    return checkpoints.close(run_query_within_limits(query, engine, run), query.options.checkpoint)
 
 
-def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+def _run_once(
+    query: Query, engine: str | None, simulation: Simulation | None, checkpoints: CheckpointLog
+) -> CheckResult:
     """Run the search and add the query's own details (subject, explicit bounds, remarks) to the result."""
     problem = Problem(
         query.model,
@@ -156,6 +161,7 @@ def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -
         query.variants,
         is_simulation=simulation is not None,
         coverage=query.coverage,
+        checkpoints=checkpoints,
     )
 
     def build_checked_result(stats: SearchStats) -> CheckResult:

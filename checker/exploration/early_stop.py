@@ -146,7 +146,7 @@ def search_within_limits(
     def on_stop(reason: StopReason) -> SearchStats:
         latest = furthest.progress
         levels = [size for size in latest.states_by_depth if size]
-        stats = SearchStats(
+        return SearchStats(
             engine or "native",
             options.workers,
             options.store,
@@ -154,18 +154,17 @@ def search_within_limits(
             latest.generated_states,
             stop_reason=reason,
         )
-        if path := problem.written_checkpoint:
-            stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)))
-        return stats
 
     def search_and_build_result() -> CheckResult:
-        stats = run_within_limits(search, on_stop, grace=grace, memory_share=share, caps_allocations=False)
+        stats = run_within_limits(
+            search, on_stop, grace=SEARCH_GRACE, memory_share=share, caps_allocations=False, save=save
+        )
         return _build_result_within_limits(problem, furthest.restore_counts(stats), build)
 
     problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
-    grace = RESULT_GRACE if options.checkpoint else SEARCH_GRACE  # a preempted search writes no checkpoint
+    save = problem.checkpoints.save_stopped_search
     # The outer region lets the partial result be built after an inner one was preempted.
-    return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25)
+    return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25, save=save)
 
 
 def _build_result_within_limits(
@@ -198,4 +197,7 @@ def _build_result_within_limits(
         )
 
     stats.hits = {name: memoize_path(name, hit) for name, hit in stats.hits.items()}
-    return run_within_limits(lambda: build(stats), on_stop, grace=RESULT_GRACE, caps_allocations=False)
+    save = problem.checkpoints.save_stopped_search
+    return run_within_limits(
+        lambda: build(stats), on_stop, grace=RESULT_GRACE, caps_allocations=False, save=save
+    )

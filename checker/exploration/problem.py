@@ -21,6 +21,7 @@ from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, State
 from zabcheck.checker.evaluation.selection import Selection, build_selection
+from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator, Mapping
@@ -141,6 +142,7 @@ class Problem:
         *,
         is_simulation: bool = False,
         coverage: bool = True,
+        checkpoints: CheckpointLog | None = None,
     ) -> None:
         validate_scope(scope)
         _validate_options(options)
@@ -162,8 +164,7 @@ class Problem:
         self.started = time.monotonic()
         # Why the search last returned to the initial states.
         self.restart_reason = ""
-        # The requested checkpoint, once it has been written. The result of a preempted search names it.
-        self.written_checkpoint: Path | None = None
+        self.checkpoints = checkpoints or CheckpointLog()
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)

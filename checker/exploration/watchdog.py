@@ -105,15 +105,17 @@ class _Watchdog:
             self._resources.callback(signal.setitimer, _TIMER, *previous)
         # The timer counts CPU time, so a blocked thread needs another one to wake it. `threading` is avoided because
         # checks of kazoo code patch it.
-        stop, stopped = _thread.allocate_lock(), _thread.allocate_lock()
+        stop, running = _thread.allocate_lock(), _thread.allocate_lock()
         stop.acquire()
-        stopped.acquire()
+        # A signal handler may raise at any line, so the thread starts only once its cleanup is registered.
+        self._resources.callback(running.acquire)
+        self._resources.callback(stop.release)
         with suppress(RuntimeError):  # no thread can be started
-            _thread.start_new_thread(self._monitor, (stop, stopped))
-            self._resources.callback(stopped.acquire)
-            self._resources.callback(stop.release)
+            _thread.start_new_thread(self._monitor, (stop, running))
 
-    def _monitor(self, stop: _thread.LockType, stopped: _thread.LockType) -> None:
+    def _monitor(self, stop: _thread.LockType, running: _thread.LockType) -> None:
+        if not running.acquire(blocking=False):
+            return  # the cleanup ran before this thread did
         try:
             while not stop.acquire(timeout=TICK_INTERVAL * (10 if self._uses_signal else 1)):
                 with suppress(MemoryError):
@@ -122,7 +124,7 @@ class _Watchdog:
                     elif self.region and self.stop_reason:
                         signal.pthread_kill(self._thread_id, _SIGNAL)
         finally:
-            stopped.release()
+            running.release()
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -267,6 +269,7 @@ def run_within_limits(
     grace: float = DEFAULT_GRACE,
     memory_share: float = 1.1,
     caps_allocations: bool = True,
+    save: Callable[[], None] = lambda: None,
 ) -> T:
     """Return ``work()``, or ``on_stop(reason)`` if it is preempted, raises `StopSearch`, or exceeds the memory limit.
 
@@ -277,11 +280,12 @@ def run_within_limits(
         memory_share: the multiple of the memory limit at which ``work`` is preempted. Below 1, no allocation may
             pass the limit itself.
         caps_allocations: false if ``work`` reserves address space that it does not use, such as thread stacks.
+        save: runs before ``on_stop``, and after a `KeyboardInterrupt`, as if in `defer_preemption`.
     """
     watchdog = _current.watchdog
     if watchdog is None:
         with enforce_limits(None):
-            return run_within_limits(work, on_stop, grace=grace)
+            return run_within_limits(work, on_stop, grace=grace, save=save)
     limit, outer_region, tracer = watchdog.limits.memory, watchdog.region, sys.gettrace()
     region = _Region(grace, memory_share, caps_allocations)
     try:
@@ -294,12 +298,19 @@ def run_within_limits(
                 sys.settrace(tracer)
     except StopSearch as stop:
         reason = stop.stop_reason
+        with defer_preemption():
+            save()
+    except KeyboardInterrupt:
+        save()
+        raise
     except (_Preempted, Exception) as error:
         # Cleanup code may fail in the state that a preemption leaves.
         if region.reason is None and (limit is None or not _is_caused_by_memory_error(error)):
             raise
         reason = region.reason or StopReason(StopCause.MEMORY_LIMIT, limit)
         traceback.clear_frames(error.__traceback__)
+        with defer_preemption():
+            save()
     finally:
         if outer_region:
             outer_region.not_before = monotonic() + RETRY_INTERVAL  # time to pass on a partial result
@@ -324,11 +335,31 @@ def poll_deadline() -> None:
         raise StopSearch(reason)
 
 
+def raise_if_preempted() -> None:
+    """Raise again if the running work has caught its preemption, after which its results mean nothing."""
+    if (watchdog := _current.watchdog) and watchdog.region and watchdog.region.reason:
+        raise _Preempted
+
+
 def request_stop() -> None:
     """Stop the current thread's work as if its deadline had passed. May be called from a signal handler."""
     if watchdog := _current.watchdog:
         watchdog.is_interrupted = True
         watchdog.start()
+
+
+@contextmanager
+def block_preemption() -> Iterator[None]:
+    """Let a short block finish. Unlike `defer_preemption`, this postpones no later preemption, so it suits a loop."""
+    watchdog = _current.watchdog
+    if watchdog is None:
+        yield
+        return
+    region, watchdog.region = watchdog.region, None
+    try:
+        yield
+    finally:
+        watchdog.region = region
 
 
 @contextmanager
@@ -338,13 +369,13 @@ def defer_preemption() -> Iterator[None]:
     if watchdog is None:
         yield
         return
-    region, started = watchdog.region, monotonic()
+    region, noticed_at, started = watchdog.region, watchdog.noticed_at, monotonic()
     try:
         watchdog.enter(None)
         yield
     finally:
-        if watchdog.noticed_at is not None:
-            watchdog.noticed_at += monotonic() - started
+        if watchdog.noticed_at is not None:  # from the value at entry, so that nested blocks count once
+            watchdog.noticed_at = (noticed_at or watchdog.noticed_at) + monotonic() - started
         if region:
             region.not_before = monotonic() + RETRY_INTERVAL
         watchdog.enter(region)

@@ -23,6 +23,7 @@ from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
 from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.checkpoint_log import make_unsaved_note
 from zabcheck.checker.exploration.liveness import check_liveness
 from zabcheck.checker.exploration.problem import (
     POLL_INTERVAL,
@@ -32,7 +33,7 @@ from zabcheck.checker.exploration.problem import (
     StopSearch,
     read_current_memory,
 )
-from zabcheck.checker.exploration.watchdog import defer_preemption
+from zabcheck.checker.exploration.watchdog import block_preemption, defer_preemption
 from zabcheck.checker.native_engine.fallback import FallbackMonitor
 from zabcheck.checker.native_engine.liveness_graph import NativeGraph, is_triggered
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
@@ -59,6 +60,7 @@ CHECKPOINT_INTERVAL, MAX_CHECKPOINT_OVERHEAD = 180.0, 0.02
 # A search that stops with fewer states had a tight limit, so advice on scaling would not help.
 MIN_STATES_FOR_ADVICE = 100_000
 RESOURCE_LIMITS = (StopCause.MEMORY_LIMIT, StopCause.TIME_LIMIT)
+FAILURE_NOTES = (NoteKind.CHECKPOINT_FAILED, NoteKind.CHECKPOINT_NOT_WRITTEN)
 # Allocations between runs of the garbage collector. The tables consist of many long-lived tuples without cycles.
 GC_THRESHOLD = 50_000
 
@@ -93,8 +95,8 @@ class NativeSearch:
         # Names the work outside the search proper in progress reports, such as "building the liveness graph".
         self.phase = ""
         self.peak_allocated = 0
-        # A resumed level must be finished even if its first part already decided the query.
-        self._resumed_mid_level = False
+        # True if the core, `level_sizes` and `hits` describe one search, which the final checkpoint does not hold yet.
+        self._can_save = False
         # The triggers of liveness properties may not have been evaluated in the states of a checkpoint.
         self._is_resumed = False
         self._may_regroup = True
@@ -103,7 +105,7 @@ class NativeSearch:
         # The checkpoint in the cache, from which the same command resumes after the process is killed.
         self._autosave_path: Path | None = None
         self._progress_notes: tuple[str, ...] = ()
-        self._checkpoint_notes: list[SearchNote] = []
+        self._checkpoint_notes = problem.checkpoints.notes
         # A checkpoint that could not be resumed and must not be overwritten.
         self._stale_checkpoint: Path | None = None
 
@@ -114,6 +116,14 @@ class NativeSearch:
         self.level_sizes: list[int] = []
         # By property name: the depth and value ids of the state that decides it.
         self.hits: dict[str, tuple[int, StateIds]] = {}
+
+    @contextmanager
+    def _update_atomically(self) -> Iterator[None]:
+        """Change the search in several steps. A preemption waits for them; after an error, the search is not saved."""
+        with block_preemption():
+            self._can_save = False
+            yield
+            self._can_save = bool(self.level_sizes)
 
     def run(self) -> SearchStats:
         """Search until no state is left, the query is decided or a limit is reached; then check liveness."""
@@ -128,11 +138,11 @@ class NativeSearch:
                 raise
             except StopSearch as stop:
                 self.stop_reason = stop.stop_reason
-                self._collect_hits(len(self.level_sizes))
+                with self._update_atomically():
+                    self._collect_hits(len(self.level_sizes))
             stats = self._build_stats()
             self._check_liveness(stats)
             self._save_or_discard_progress(stats)
-            stats.search_notes[:0] = self._checkpoint_notes
             with suppress(StopSearch):
                 self.builder.recheck_samples()
         if self.level_sizes:
@@ -148,7 +158,7 @@ class NativeSearch:
         if not self._is_resumed and not any(is_triggered(self.session, liveness) for liveness in instances):
             return
         # The graph replaces the visited set, so a later stop could not save the search.
-        self._write_final_checkpoint(self._checkpoint_notes)
+        self._write_final_checkpoint()
         uses_fairness = any(p.kind is PropertyKind.EVENTUALLY for p in problem.selection.checked)
         if not (uses_fairness and self.builder.may_hide_steps):
             check_liveness(problem, stats, lambda: NativeGraph(self))
@@ -167,7 +177,7 @@ class NativeSearch:
         if not self.level_sizes:
             return  # there is nothing to save, and a checkpoint that was being loaded must stay intact
         if self.stop_reason and self.problem.options.checkpoint:
-            self._write_final_checkpoint(stats.search_notes)
+            self._write_final_checkpoint()
         elif self.stop_reason == INTERRUPTED and self._has_autosave() and self._autosave():
             stats.search_notes.append(SearchNote(NoteKind.RESUMABLE))
         elif INTERRUPTED not in stats.undecided_reasons.values():
@@ -179,6 +189,7 @@ class NativeSearch:
         if options.checkpoint:
             require_replaceable(options.checkpoint)
             require_writable(options.checkpoint)
+            self.problem.checkpoints.on_stop = self._save_preempted_search
         elif not self.session.distributed and (key := self.session.table_key):
             # A search that has passed a limit would give a verdict that a new search cannot reach.
             limits = options.limits
@@ -204,28 +215,40 @@ class NativeSearch:
                     f"resuming an interrupted search at {states:,} states (--no-cache starts over)",
                 )
                 return
+        self._report_start()
         session, journal, states = self.session.load_cache()
         self._use_session(session)
         session.initialize_tables(journal)
-        self._start_from_initial_states(states)
+        with self._update_atomically():
+            self._start_from_initial_states(states)
+
+    def _report_start(self) -> None:
+        """Report progress before any slow step, because until then a signal ends the command without saving."""
+        if self.problem.options.checkpoint:
+            self.problem.poll_now()
 
     def _resume(self, path: Path) -> None:
         """Load the search from a checkpoint and resolve the misses that were pending when it was saved."""
         self.phase = "loading the checkpoint"
         try:
+            self._report_start()
             session, progress = load_search(self.problem, path)
-        except StopSearch:
-            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_NOT_LOADED, str(path)))
+        except BaseException as error:
+            if not isinstance(error, CheckpointError):
+                self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_NOT_LOADED, str(path)))
             raise
         finally:
             self.phase = ""
-        self._use_session(session)
-        self.level_sizes, self.hits = progress["levels"], progress["hits"]
-        if path != self._autosave_path:
-            states = self.core.statistics()["states"]
-            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_RESUMED, str(path), states=states))
+        with self._update_atomically():
+            self._use_session(session)
+            self.level_sizes, self.hits = progress["levels"], progress["hits"]
+            if path != self._autosave_path:
+                states = self.core.statistics()["states"]
+                self._checkpoint_notes.append(
+                    SearchNote(NoteKind.CHECKPOINT_RESUMED, str(path), states=states)
+                )
         self._deactivate_decided()
-        self._resumed_mid_level = self._is_resumed = True
+        self._is_resumed = True
         session.resolve_misses(self.core.next_miss)
 
     def _start_from_initial_states(self, states: int) -> None:
@@ -237,23 +260,32 @@ class NativeSearch:
     def _explore_levels(self) -> None:
         """Expand levels until none is left or the query is decided."""
         depth = self.problem.options.limits.depth
-        while self._resumed_mid_level or not self.problem.should_stop(self.hits):
-            self._resumed_mid_level = False
+        while not self.problem.should_stop(self._list_settled_hits()):
             if depth is not None and len(self.level_sizes) >= depth:
                 raise StopSearch(StopReason(StopCause.DEPTH_LIMIT, depth))
             self._expand_level()
-            self._collect_hits(len(self.level_sizes))
+            with self._update_atomically():
+                self._collect_hits(len(self.level_sizes))
             layout = self.builder.required_layout(self.core.statistics()["states"])
             if layout and (self.builder.unwatched_fields or not self.problem.should_stop(self.hits)):
                 self._restart_with_layout(layout)
                 continue
-            level_size = self.core.next_level()
-            if not level_size:
-                break
-            self.level_sizes.append(level_size)
+            with self._update_atomically():
+                if not (level_size := self.core.next_level()):
+                    break
+                self.level_sizes.append(level_size)
             self._deactivate_decided()
             if self._may_regroup and not self.problem.should_stop(self.hits):
                 self._regroup_if_useful()
+
+    def _list_settled_hits(self) -> list[str]:
+        """Return the hits of completely expanded levels. A resumed search finishes its level, whatever that has hit."""
+        properties = self.problem.model.properties
+        return [
+            name
+            for name, (depth, _) in self.hits.items()
+            if depth + (properties[name].kind is PropertyKind.FINAL) <= len(self.level_sizes)
+        ]
 
     def _restart_with_layout(self, layout: Layout) -> None:
         """Search again from the initial states. Until the new tables are ready, a limit stops the old search."""
@@ -268,9 +300,10 @@ class NativeSearch:
         session = self.session.migrate(layout)
         self.problem.announce_restart(reason)
         del builder
-        self._use_session(session)
-        gc.collect()  # free the previous core before the new one allocates
-        self._start_from_initial_states(0)
+        with self._update_atomically():
+            self._use_session(session)
+            gc.collect()  # free the previous core before the new one allocates
+            self._start_from_initial_states(0)
 
     def _regroup_if_useful(self) -> None:
         """Continue the search with another grouping into blocks, if one is proposed and fits in memory."""
@@ -279,7 +312,9 @@ class NativeSearch:
         if not (session := self.session.regroup(layout)):
             self._may_regroup = False
         else:
-            self.session, self.core, self.builder = session, session.core, session.builder
+            with self._update_atomically():
+                session.core.take_fingerprints(self.core)
+                self.session, self.core, self.builder = session, session.core, session.builder
             self._deactivate_decided()
         gc.collect()  # free the core that is not used
 
@@ -336,6 +371,7 @@ class NativeSearch:
         The search stores no parent pointers, so it is repeated with a parent log. The repetition uses one worker
         and complete tables, so its order and its path are those of the interpreted engine.
         """
+        self._write_final_checkpoint()  # the repetition replaces the search, and can take as long
         core, session = self.core, self.session
         for predicate in range(len(self.problem.selection.predicates)):
             core.set_active(predicate, False)
@@ -363,7 +399,7 @@ class NativeSearch:
     def _autosave(self) -> bool:
         """Write a checkpoint into the cache; return false if that fails, which does not end the search."""
         if self._autosave_path and SEARCHES.reserve(self._autosave_path, self.core.statistics()["allocated"]):
-            with suppress(CheckpointError):
+            with suppress(CheckpointError, MemoryError):
                 self._write_checkpoint(self._autosave_path)
                 return True
         return False
@@ -374,31 +410,46 @@ class NativeSearch:
             with suppress(OSError):
                 self._autosave_path.unlink(missing_ok=True)
 
-    def _write_final_checkpoint(self, notes: list[SearchNote]) -> None:
-        """Write the requested checkpoint, if any, and announce it in ``notes``."""
-        if (path := self.problem.options.checkpoint) and self._try_checkpoint(path):
-            notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)))
+    def _save_preempted_search(self) -> None:
+        """Write the final checkpoint, and report the counts that it holds, which become those of the result."""
+        listener = self.problem.options.on_progress
+        if self._write_final_checkpoint() and listener:
+            with suppress(StopSearch):
+                listener(self._measure_progress())
+
+    def _write_final_checkpoint(self) -> bool:
+        """Write and announce the requested checkpoint, at most once; return whether this call did."""
+        if not (self._can_save and (path := self.problem.options.checkpoint)):
+            return False
+        with defer_preemption():
+            is_written, self._can_save = self._try_checkpoint(path), False
+            if is_written:
+                self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)))
+        return is_written
 
     def _try_checkpoint(self, path: Path) -> bool:
         """Write the requested checkpoint. A failure becomes a note, which stays until a later attempt succeeds."""
         notes = self._checkpoint_notes
-        notes[:] = [note for note in notes if note.kind is not NoteKind.CHECKPOINT_FAILED]
+        notes[:] = [note for note in notes if note.kind not in FAILURE_NOTES]
         try:
             self._write_checkpoint(path)
         except CheckpointError as error:
             notes.append(SearchNote(NoteKind.CHECKPOINT_FAILED, str(path), error.message))
-            self._last_checkpoint_time = time.monotonic()
-            return False
-        self.problem.written_checkpoint = path
-        return True
+        except MemoryError:  # also raised by a core that has dropped states
+            notes.append(make_unsaved_note(path, "the memory did not suffice to keep all states"))
+        else:
+            return True
+        self._last_checkpoint_time = time.monotonic()
+        return False
 
     @defer_preemption()
     def _write_checkpoint(self, path: Path) -> None:
         """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
         start_time = time.monotonic()
-        if self.session.distributed:
-            self.session.distributed.call_all("exchange")
-        self._collect_hits(len(self.level_sizes))
+        with self._update_atomically():
+            if self.session.distributed:
+                self.session.distributed.call_all("exchange")
+            self._collect_hits(len(self.level_sizes))
         if (
             self._stale_checkpoint
             and self._stale_checkpoint.exists()

@@ -12,6 +12,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import CheckerError, UsageError
+from zabcheck.checker.exploration.watchdog import block_preemption
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,9 +48,10 @@ class MpiWorld:
 
     def call_all(self, *call: Any) -> list[Any]:
         """Execute a call on all ranks and return the results by rank, or raise the first error."""
-        deferred, self._deferred_calls = self._deferred_calls, []
-        self.comm.bcast((deferred, call))
-        results: list[Any] = self._execute_and_gather(call)
+        with block_preemption():  # the ranks must stay in step to write a checkpoint
+            deferred, self._deferred_calls = self._deferred_calls, []
+            self.comm.bcast((deferred, call))
+            results: list[Any] = self._execute_and_gather(call)
         for result in results:
             if isinstance(result, Exception):
                 raise result

@@ -12,6 +12,7 @@ from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, require_symmetric_initial_states
+from zabcheck.checker.exploration.watchdog import raise_if_preempted
 from zabcheck.checker.native_engine import block_selection
 from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, DistributedCore
 from zabcheck.checker.native_engine.journal_migration import migrate_journal
@@ -91,6 +92,7 @@ class NativeSession:
         self.local_core: _core.Core = core.local_shard if world else core
         self.builder = TableBuilder(problem.evaluator, schema, self.core, self.mappings, block_of, layout)
         self._budget = budget or MemoryBudget(options.limits.memory)
+        self._committed_records = 0
 
     def with_layout(self, layout: Layout | None) -> NativeSession:
         """Return an empty session for the same problem and memory budget, to replace this one."""
@@ -112,7 +114,7 @@ class NativeSession:
     def regroup(self, layout: Layout) -> NativeSession | None:
         """Return a session that continues this search with other blocks, or ``None`` if memory does not suffice.
 
-        Call this between levels. This session is intact unless another is returned.
+        Call this between levels. This session is intact until the new core calls ``take_fingerprints``.
         """
         bytes_for_both_cores = self._budget.bytes_for_core(2 * self._retained_evaluations)
         if bytes_for_both_cores < self.local_core.statistics()["allocated"]:
@@ -121,10 +123,7 @@ class NativeSession:
         session.builder.inherit_counters(self.builder)
         session.builder.inherit_samples(self.builder)
         session.initialize_tables(self.builder.journal)
-        if not session.core.copy_search(self.core, bytes_for_both_cores):
-            return None
-        session.core.take_fingerprints(self.core)
-        return session
+        return session if session.core.copy_search(self.core, bytes_for_both_cores) else None
 
     @cached_property
     def table_key(self) -> str | None:
@@ -188,6 +187,7 @@ class NativeSession:
                 self.problem.poll()
                 self.builder.memoize(tree, ids)
             del trees[len(properties) :]
+        self._commit_journal()
 
     def resolve_misses(self, next_miss: Any) -> None:
         """Evaluate each pending miss in Python and add the result to the tables.
@@ -203,6 +203,20 @@ class NativeSession:
             previous = miss
             self.problem.poll()
             self.builder.memoize(*miss)
+            self._commit_journal()
+
+    def _commit_journal(self) -> None:
+        raise_if_preempted()
+        self._committed_records = len(self.builder.journal)
+
+    @property
+    def committed_journal(self) -> list[tuple[Any, ...]]:
+        """The journal up to the last miss that was resolved completely.
+
+        The core's search rests only on these records, because it does not advance while Python evaluates a miss. The
+        later ones may end anywhere if the evaluation was preempted; its miss is still queued.
+        """
+        return self.builder.journal[: self._committed_records]
 
     @property
     def memory_limit(self) -> int:

@@ -496,7 +496,7 @@ class TableBuilder(ValueInterner):
                 for path, outcome in outcomes:
                     self._add_outcome(tree, path, outcome)
         except StopSearch:
-            self._check_new_entries()  # the journal is about to be saved
+            self._check_new_entries()  # the journal is about to be cached
             raise
         self._check_new_entries()
 

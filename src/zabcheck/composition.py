@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flags, list_main_bounds, list_options
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.checkpoint_log import is_stopped, make_unsaved_note, prepend_notes
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.checker.result import PartResult, PropertyResult, Remark, RemarkKind
+from zabcheck.checker.native_engine.persistence.destination import read_model_name
+from zabcheck.checker.result import NoteKind, PartResult, PropertyResult, Remark, RemarkKind
 from zabcheck.model.zookeeper.presets import composition, failover, voter
 
 if TYPE_CHECKING:
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
 ELECTION_CLAIM = "votes elect only eligible leaders"
 ZAB_CLAIM = "Zab is safe with any eligible leader"
 NOT_PRESERVED = "not preserved by composition; omit --compose"
+# The notes of the election part that still matter after the Zab part has run.
+RESUME_NOTES = (NoteKind.CHECKPOINT_RESUMED, NoteKind.CHECKPOINT_STALE, NoteKind.CHECKPOINT_RENAMED)
 BROKEN_INTERFACE = (
     "the trace shows one server against arbitrary notifications, so an ensemble may not realize it, and it need not "
     "lose data; to search for a real run, omit --compose"
@@ -57,7 +61,7 @@ def prepare_composition(query: Query) -> Query:
 
 
 def build_election_query(query: Query) -> Query:
-    """Return the query of the election part. Checkpoints and witnesses apply only to the Zab part."""
+    """Return the query of the election part, without checkpoints. Witnesses apply only to the Zab part."""
     options = replace(
         query.options,
         compose=False,
@@ -86,15 +90,20 @@ def find_reported_query(query: Query, result: CheckResult) -> Query:
 
 def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckResult:
     """Check both parts with ``run``. They share the time limit; the other limits apply to each."""
-    zab_query = build_zab_query(query)
+    election_query, zab_query = _assign_checkpoints(query)
     with enforce_limits(query.options.limits):
-        election = run(replace(build_election_query(query), given=frozenset(), remarks=()))
+        election = run(replace(election_query, given=frozenset(), remarks=()))
         zab = run(zab_query) if election.verdict == "holds" else None
     parts = (
         _summarize_part("election", voter.model.name, ELECTION_CLAIM, election),
         _summarize_part("zab", failover.model.name, ZAB_CLAIM, zab),
     )
     result = _merge_parts(query, election, zab) if zab else _report_election(zab_query, election)
+    if zab:
+        result = prepend_notes(result, [note for note in election.search_notes if note.kind in RESUME_NOTES])
+    elif (path := query.options.checkpoint) and not election_query.options.checkpoint and is_stopped(result):
+        reason = "the check stopped in the election part, before it had resumed the Zab part"
+        result = prepend_notes(result, [make_unsaved_note(path, reason)])
     remarks = tuple(_list_remarks(query, result))
     return replace(
         result,
@@ -104,6 +113,19 @@ def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckR
         typed_remarks=(*result.typed_remarks, *remarks),
         assumptions=(*result.assumptions, *(composition.ASSUMPTIONS if result.verdict == "holds" else ())),
     )
+
+
+def _assign_checkpoints(query: Query) -> tuple[Query, Query]:
+    """Return the queries of both parts. A checkpoint holds the part that was running, and only that part resumes it.
+
+    A checkpoint of the Zab part does not show that the election part holds, so that part runs again. It is then not
+    saved, because it must not replace the progress of the Zab part.
+    """
+    election, zab, options = build_election_query(query), build_zab_query(query), query.options
+    if options.resume and read_model_name(options.resume) != voter.model.name:
+        return election, zab
+    saved = replace(election.options, checkpoint=options.checkpoint, resume=options.resume)
+    return replace(election, options=saved), replace(zab, options=replace(zab.options, resume=None))
 
 
 def _summarize_part(name: str, model: str, claim: str, result: CheckResult | None) -> PartResult:

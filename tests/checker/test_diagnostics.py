@@ -35,6 +35,9 @@ NOTES = [
     SearchNote(NoteKind.RESUMABLE),
     SearchNote(NoteKind.REMEDIES, remedies=tuple(LimitAdvice(kind, 6) for kind in RemedyKind)),
     SearchNote(NoteKind.DISTRIBUTED, ranks=4, peak_memory_bytes=1500 << 20),
+    SearchNote(
+        NoteKind.CHECKPOINT_NOT_WRITTEN, "run.ckpt", "the search stopped before it had anything to save"
+    ),
 ]
 
 

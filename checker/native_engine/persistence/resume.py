@@ -35,12 +35,13 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
         "initial_states": _hash_initial_states(problem),
         "table_key": session.table_key,
     }
+    journal = session.committed_journal
     progress = progress | {
         "store": problem.options.store,
-        "journal": session.builder.journal,
+        "journal": journal,
         "evaluations": session.builder.evaluations,
         "instances": problem.selection.list_labels(),
-        "value_hash": _hash_values(session, session.builder.journal),
+        "value_hash": _hash_values(session, journal),
         "stamp": stamp,
         "ranks": distributed.ranks if distributed else 1,
     }

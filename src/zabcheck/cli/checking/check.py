@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.search_runner import (
@@ -21,7 +22,7 @@ from zabcheck.cli.checking.search_runner import (
     search_and_report,
 )
 from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
-from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, CommandStopped, print_stderr
 from zabcheck.cli.limits import build_optional, with_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
 from zabcheck.cli.output import check_destination, defer_error, write_file
@@ -95,7 +96,12 @@ def run(arguments: Sequence[str]) -> int:
 
 @with_limits
 def _run_search(arguments: Sequence[str]) -> int:
-    model, args = build_parser().parse_and_load_model(arguments)
+    try:
+        model, args = build_parser().parse_and_load_model(arguments)
+    except (CommandStopped, KeyboardInterrupt):
+        if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
+            print_stderr("zabcheck: note: no checkpoint was written because the search had not started")
+        raise
     check_destination(args.checkpoint, "--checkpoint")
     if args.resume is not None:
         try:
@@ -123,12 +129,11 @@ def _run_search(arguments: Sequence[str]) -> int:
     if test_file is not None:
         write_test = partial(_write_regression_test, test_file, result, args, query)
         build_optional("the regression test", write_test, lambda: None)
-    status = STATUS_BY_VERDICT[result.verdict]
-    is_resumable = status == ExitStatus.UNDECIDED and args.checkpoint and Path(args.checkpoint).exists()
-    if is_resumable and not args.quiet:
+    is_saved = any(note.kind is NoteKind.CHECKPOINT_WRITTEN for note in result.search_notes)
+    if is_saved and is_stopped(result) and not args.quiet:
         resume = shlex.join(["--resume", args.checkpoint])
         print_stderr(f"zabcheck: note: to continue the search, repeat the command with `{resume}`")
-    return status
+    return STATUS_BY_VERDICT[result.verdict]
 
 
 def _suggest_smaller_search(query: Query) -> None:
