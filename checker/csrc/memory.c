@@ -5,7 +5,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #define SLAB_BYTES ((size_t)64 << 10)
 
@@ -38,10 +37,8 @@ void run_in_threads(u32 count, void (*task)(void *argument, u32 threads), void *
     while (--started) pthread_join(threads[started], NULL);
 }
 
-/* Returns whether a total of `bytes` is within both the memory limit and 90% of physical memory. */
-bool core_fits(const Core *core, u64 bytes) {
-    return bytes <= core->memory_limit && bytes <= (u64)sysconf(_SC_PHYS_PAGES) / 10 * 9 * (u64)sysconf(_SC_PAGESIZE);
-}
+/* Returns whether a total of `bytes` is within the limit, which native_engine/memory_budget.py decides. */
+bool core_fits(const Core *core, u64 bytes) { return bytes <= core->memory_limit; }
 
 /* Exits the process. The visited set handles its own allocation failures; any other failure leaves no way to
  * continue. */

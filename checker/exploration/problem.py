@@ -21,6 +21,7 @@ from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, State
 from zabcheck.checker.evaluation.selection import Selection, build_selection
+from zabcheck.checker.exploration.available_memory import is_nearly_exhausted, read_available_memory
 from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
 
 if TYPE_CHECKING:
@@ -165,6 +166,7 @@ class Problem:
         # Why the search last returned to the initial states.
         self.restart_reason = ""
         self.checkpoints = checkpoints or CheckpointLog()
+        self._available_memory = read_available_memory()
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)
@@ -243,7 +245,7 @@ class Problem:
         """Report progress and check the deadline, at most once per `POLL_INTERVAL`. Call this between evaluations.
 
         Raises:
-            StopSearch: the listener requested a stop, or the time limit was reached.
+            StopSearch: the listener requested a stop, the time limit was reached, or the memory is nearly full.
         """
         if self._get_progress and time.monotonic() >= self._next_poll:
             self.poll_now()
@@ -255,6 +257,8 @@ class Problem:
             listener(self._get_progress())
         if limit is not None and self.seconds >= limit:
             raise StopSearch(StopReason(StopCause.TIME_LIMIT, limit))
+        if is_nearly_exhausted(self._available_memory):
+            raise StopSearch(StopReason(StopCause.MEMORY_LIMIT))
         self._next_poll = self._compute_next_poll()
 
     def announce_restart(self, reason: str) -> None:

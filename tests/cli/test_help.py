@@ -42,4 +42,4 @@ def test_usage_line_names_only_required_arguments(zabcheck: Callable[..., Any]) 
 def test_every_search_limit_states_its_default(zabcheck: Callable[..., Any]) -> None:
     limits = zabcheck("check", "--help").out.partition("\nlimits:\n")[2].partition("\ncheckpoints:\n")[0]
     assert limits.count("(default:") == limits.count("\n  --max-") == 4
-    assert "90% of physical memory" in " ".join(limits.split())
+    assert "90% of the machine's or container's memory" in " ".join(limits.split())

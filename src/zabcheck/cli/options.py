@@ -113,9 +113,7 @@ def add_search_limits(parser: CommandParser) -> None:
     add_option(limits, "--max-depth N", help_text, type=IntegerParser(1))
     help_text = "maximum number of distinct states (default: no limit)"
     add_option(limits, "--max-states N", help_text, type=IntegerParser(1))
-    add_memory_limit(
-        limits, "90%% of physical memory for the native engine, no limit for the interpreted one"
-    )
+    add_memory_limit(limits, "about 90%% of the machine's or container's memory")
     add_time_limit(limits)
 
 

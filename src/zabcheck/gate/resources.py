@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import threading
-from contextlib import suppress
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.available_memory import CGROUP_LIMIT_FILES as CGROUP_LIMIT_FILES  # noqa: PLC0414 - has an old name here
+from zabcheck.checker.exploration.available_memory import read_available_memory
 
 if TYPE_CHECKING:
     from zabcheck.gate.matrix import GateCheck
 
 MIN_CHECK_MEMORY = 128 << 20  # bytes that a check needs to start
-
-# A container's memory limit, under cgroup v2 and v1.
-CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 
 
 @dataclass(frozen=True)
@@ -67,8 +63,4 @@ class ResourcePool:
 
 def compute_default_memory() -> int:
     """Return three quarters of the physical memory or of the container's limit, whichever is smaller."""
-    limits = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
-    for name in CGROUP_LIMIT_FILES:
-        with suppress(OSError, ValueError):  # no such cgroup file, or "max"
-            limits.append(int(Path(name).read_text(encoding="ascii")))
-    return max(min(limits) * 3 // 4, MIN_CHECK_MEMORY)
+    return max(read_available_memory() * 3 // 4, MIN_CHECK_MEMORY)
