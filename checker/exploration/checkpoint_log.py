@@ -1,4 +1,4 @@
-"""What a query did with its checkpoints. The record outlives the search, whose own result is lost if it is preempted."""
+"""What a query did with its checkpoints. The record outlives a preempted search, whose own notes are lost."""
 
 from __future__ import annotations
 

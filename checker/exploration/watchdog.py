@@ -22,7 +22,7 @@ import threading
 import traceback
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from time import monotonic  # by name, because checks of kazoo code replace `time.monotonic`
+from time import monotonic
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from zabcheck.checker.diagnostics import INTERRUPTED, StopCause, StopReason
@@ -33,6 +33,9 @@ if TYPE_CHECKING:
     from types import FrameType
 
 T = TypeVar("T")
+
+# Bound now, like `monotonic`, because a signal may start the watchdog while a check of kazoo code has replaced them.
+_set_handler, _allocate_lock, _start_thread = signal.signal, _thread.allocate_lock, _thread.start_new_thread
 
 # Seconds between checks.
 TICK_INTERVAL = 0.01
@@ -99,19 +102,19 @@ class _Watchdog:
             return
         self._is_started = True
         if self._uses_signal:
-            self._resources.callback(signal.signal, _SIGNAL, signal.signal(_SIGNAL, self._on_signal))
-            self._resources.callback(signal.signal, _SIGNAL, signal.SIG_IGN)  # discards a pending signal
+            self._resources.callback(_set_handler, _SIGNAL, _set_handler(_SIGNAL, self._on_signal))
+            self._resources.callback(_set_handler, _SIGNAL, signal.SIG_IGN)  # discards a pending signal
             previous = signal.setitimer(_TIMER, TICK_INTERVAL, TICK_INTERVAL)
             self._resources.callback(signal.setitimer, _TIMER, *previous)
         # The timer counts CPU time, so a blocked thread needs another one to wake it. `threading` is avoided because
         # checks of kazoo code patch it.
-        stop, running = _thread.allocate_lock(), _thread.allocate_lock()
+        stop, running = _allocate_lock(), _allocate_lock()
         stop.acquire()
         # A signal handler may raise at any line, so the thread starts only once its cleanup is registered.
         self._resources.callback(running.acquire)
         self._resources.callback(stop.release)
         with suppress(RuntimeError):  # no thread can be started
-            _thread.start_new_thread(self._monitor, (stop, running))
+            _start_thread(self._monitor, (stop, running))
 
     def _monitor(self, stop: _thread.LockType, running: _thread.LockType) -> None:
         if not running.acquire(blocking=False):

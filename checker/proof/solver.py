@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -263,7 +264,7 @@ def solve(
         else:
             solver.set("timeout", max(1, int(budget.seconds * 1000)))
         solver.add(encoder.build_query(obligation, bounds).translate(context))
-        result = solver.check()
+        result = _check_interruptibly(solver)
         resources = getattr(solver.statistics(), "rlimit_count", 0)
         if result == z3.unknown:
             reason = _explain_unknown(solver.reason_unknown(), budget, resources)
@@ -273,6 +274,18 @@ def solve(
         result, reason = z3.unknown, str(error)
     verdict: Verdict = "proved" if result == z3.unsat else "refuted" if result == z3.sat else "unknown"
     return SolverResult(verdict, time.monotonic() - started, reason, model, resources)
+
+
+def _check_interruptibly(solver: Any) -> Any:
+    """Run the solver in another thread, because Python runs no signal handler during a call into C."""
+    with ThreadPoolExecutor(1) as thread:
+        future = thread.submit(solver.check)
+        try:
+            return future.result()
+        finally:
+            while not future.done():  # z3 loses an interrupt that arrives before it has started
+                solver.ctx.interrupt()
+                wait([future], timeout=0.05)
 
 
 def _explain_unknown(reason: str, budget: SolverBudget, resources: int) -> str:

@@ -6,21 +6,27 @@ import json
 import os
 import pty
 import signal
+import subprocess
+import sys
+import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.checker.agreement import needs_core
+from tests.cli.conftest import COUNTER
 from tests.cli.interrupting import run_interrupted
-from tests.waiting import wait_until
+from tests.waiting import TIMEOUT, wait_until
 from zabcheck.checker import native_available
 from zabcheck.checker.diagnostics import INTERRUPTED
+from zabcheck.checker.exploration import watchdog
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.result import Progress
+from zabcheck.cli import exit_status, signals
 from zabcheck.cli.signals import NOTICE, InterruptHandler
 
 if TYPE_CHECKING:
-    import subprocess
     from collections.abc import Callable
     from pathlib import Path
 
@@ -210,3 +216,148 @@ def test_listener_stops_search_after_a_signal() -> None:
         with pytest.raises(StopSearch):
             listener(Progress())
     assert len(reported) == 1
+
+
+@pytest.fixture
+def terminating_counter(model_file, monkeypatch):
+    """Return a function that writes a counter whose step from 5 receives SIGTERMs and then blocks, if armed."""
+    monkeypatch.setattr("zabcheck.checker.exploration.early_stop.SEARCH_GRACE", 0)
+    monkeypatch.setenv("STUCK", "1")
+
+    def write(signal_count):
+        return model_file(
+            f"""import os, signal, time\n{COUNTER}
+    if s.n == 6 and os.environ["STUCK"]:
+        for _ in range({signal_count}):
+            signal.raise_signal(signal.SIGTERM)
+        time.sleep(600)
+"""
+        )
+
+    return write
+
+
+@needs_core
+@pytest.mark.parametrize("signal_count", [1, 2], ids=["kill", "timeout"])
+def test_sigterm_saves_a_search_whose_step_never_returns(
+    zabcheck, terminating_counter, tmp_path, monkeypatch, signal_count
+):
+    monkeypatch.setattr(signals, "monotonic", lambda: 0.0)
+    command, path = ("check", terminating_counter(signal_count), "--most", 9), tmp_path / "search"
+    stopped = zabcheck(*command, "--checkpoint", path)
+    assert (stopped.status, "--resume" in stopped.err) == (3, True)
+    monkeypatch.setenv("STUCK", "")
+    resumed = json.loads(zabcheck(*command, "--resume", path, "--json", "-").out)
+    assert (resumed["verdict"], resumed["distinct_states"]) == ("holds", 10)
+    assert resumed["notes"] == [f"resumed {path} at 6 states"]
+
+
+@needs_core
+def test_second_signal_during_the_write_keeps_the_earlier_checkpoint(
+    zabcheck, terminating_counter, tmp_path, monkeypatch
+):
+    path = tmp_path / "saved" / "search"
+    path.parent.mkdir()
+    command = ("check", terminating_counter(1), "--most", 9, "--checkpoint", path)
+    assert zabcheck(*command, "--max-depth", 2).status == 3
+    earlier = path.read_bytes()
+    monkeypatch.setattr(signals, "REPEAT_WINDOW", 0)
+    monkeypatch.setattr(os, "fsync", lambda _: signal.raise_signal(signal.SIGTERM))
+    assert zabcheck(*command).status == 143
+    assert {file: file.read_bytes() for file in path.parent.iterdir()} == {path: earlier}
+
+
+@needs_core
+def test_suggests_no_resume_without_a_checkpoint(zabcheck, counter, tmp_path):
+    path = tmp_path / "search"
+    assert zabcheck("check", "two-phase-commit", "--checkpoint", path, "--max-depth", 2).status == 3
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(InterruptHandler, "signal_count", 1)
+        stopped = zabcheck("check", counter, "--checkpoint", path, "--json", "-")
+    assert (stopped.status, "--resume" in stopped.err) == (3, False)
+    (note,) = json.loads(stopped.out)["notes"]
+    assert note.startswith(f"no checkpoint was written to {path}")
+
+
+@pytest.mark.parametrize("target", range(1, 16))
+def test_watchdog_shuts_down_after_a_signal_at_any_line_of_its_start(target):
+    lines, outcomes = [], []
+
+    def trace(frame, event, _):
+        if frame.f_code.co_name != "start":
+            return None
+        lines.append(event)
+        if len(lines) == target:
+            raise KeyboardInterrupt
+        return trace
+
+    def run():
+        with suppress(KeyboardInterrupt), watchdog.enforce_limits(None):
+            sys.settrace(trace)
+            watchdog.request_stop()
+        outcomes.append("returned")
+
+    thread = threading.Thread(target=run, daemon=True)
+    thread.start()
+    thread.join(TIMEOUT)
+    assert outcomes == ["returned"]
+
+
+def test_second_signal_aborts_even_if_it_is_caught():
+    try:
+        with pytest.raises(exit_status.CommandExit) as abort, InterruptHandler(quiet=True):  # noqa: PT012 - two signals
+            for _ in range(2):
+                with suppress(BaseException):
+                    signal.raise_signal(signal.SIGTERM)
+    finally:
+        exit_status.cancel_forced_exit()
+    assert abort.value.status == 143
+
+
+BLOCKED = """
+import asyncio, contextlib, signal, time
+from zabcheck.cli import exit_status, signals
+
+exit_status.CLEANUP_SECONDS = signals.REPEAT_WINDOW = 0
+
+def block():
+    for _ in range(2):
+        with contextlib.suppress(BaseException):
+            signal.raise_signal(signal.SIGTERM)
+    time.sleep(600)
+
+def command():
+    with signals.InterruptHandler():
+        block()
+
+async def serve():
+    signals.stop_loop_on_signal(lambda: None, lambda: print("killed", flush=True))
+    block()
+"""
+
+
+@pytest.mark.parametrize(("call", "output"), [("command()", ""), ("asyncio.run(serve())", "killed\n")])
+def test_second_signal_ends_a_blocked_process(call, output):
+    command = [sys.executable, "-c", BLOCKED + call]
+    process = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    assert (process.returncode, process.stdout, process.stderr) == (143, output, "")
+
+
+SIGNALLED_CLIENT = """
+import signal
+
+def work(client, me):
+    client.create("/" + me)
+    if len(client.get_children("/")) > 2:
+        signal.raise_signal(signal.SIGTERM)
+"""
+
+
+@needs_core
+def test_signal_inside_kazoo_code_saves_the_search(start, tmp_path):
+    """The handler runs while the check has replaced threads, clocks and `signal.signal`."""
+    program, path = tmp_path / "client.py", tmp_path / "search"
+    program.write_text(SIGNALLED_CLIENT + "        while True:\n            pass\n")
+    process = start("check", program, "--checkpoint", path, "--json", "-")
+    out, _ = await_exit(process)
+    assert (process.returncode, json.loads(out)["reason"], path.exists()) == (3, str(INTERRUPTED), True)

@@ -3,10 +3,21 @@
 from __future__ import annotations
 
 import sys
+from _thread import LockType, allocate_lock, start_new_thread
 from contextlib import suppress
 from enum import IntEnum
+from os import _exit
 
 from zabcheck.checker.errors import ERROR_PREFIX, HINT_PREFIX
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# Seconds that cleanup may take after a second signal.
+CLEANUP_SECONDS = 2.0
+# Releasing one of these locks cancels a forced exit.
+_forced_exits: list[LockType] = []
 
 
 class ExitStatus(IntEnum):
@@ -50,6 +61,35 @@ class CommandExit(BaseException):
 
 class CommandStopped(BaseException):
     """Ends a command as inconclusive, because a limit was reached in a phase that has no partial result."""
+
+
+def schedule_forced_exit(status: int, kill_children: Callable[[], None] = lambda: None) -> None:
+    """End the process after `CLEANUP_SECONDS`, even if cleanup blocks or a model catches `CommandExit`.
+
+    This is safe in a signal handler, unlike `threading`, whose locks the interrupted code may hold. The functions
+    that it calls are imported by name, because checks of kazoo code replace them in their modules.
+    """
+    cancelled = allocate_lock()
+    cancelled.acquire()
+    _forced_exits.append(cancelled)
+
+    def exit_unless_cancelled(seconds: float) -> None:
+        if not cancelled.acquire(timeout=seconds):
+            try:
+                kill_children()
+            finally:
+                _exit(status)
+
+    try:
+        start_new_thread(exit_unless_cancelled, (CLEANUP_SECONDS,))
+    except RuntimeError:  # no thread can be started
+        exit_unless_cancelled(0)
+
+
+def cancel_forced_exit() -> None:
+    """Keep the process alive, because the command has returned to a program that called it."""
+    while _forced_exits:
+        _forced_exits.pop().release()
 
 
 def suggest_memory_remedy(command: str) -> str:

@@ -32,6 +32,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if arguments is None:
             _exit_immediately(ExitStatus.UNDECIDED)
         return ExitStatus.UNDECIDED
+    finally:
+        if arguments is not None:
+            from zabcheck.cli.exit_status import cancel_forced_exit
+
+            cancel_forced_exit()
 
 
 def _reexec_with_fixed_hash_seed() -> None:

@@ -110,7 +110,10 @@ def run(arguments: Sequence[str]) -> int:
     require_writable_folder(evidence, "--evidence")
     evidence.remove()
     rows = [(check.title, str(check.expected)) for check in checks]
-    with InterruptHandler(quiet=parsed.quiet), ProgressBoard(rows, sys.stderr, quiet=parsed.quiet) as board:
+    with (
+        InterruptHandler(quiet=parsed.quiet, merges_repeats=True),
+        ProgressBoard(rows, sys.stderr, quiet=parsed.quiet) as board,
+    ):
         results = GateRunner(path.parent, pool, uses_cache=not parsed.no_cache).run(checks, board.update)
     counts: Counter[str] = Counter(result.status for result in results)
     report = GateReport(path, Path(evidence.name), list(zip(checks, results, strict=True)))

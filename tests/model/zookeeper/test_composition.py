@@ -6,7 +6,9 @@ from itertools import product
 import pytest
 
 import zabcheck
+from tests.checker.agreement import needs_core
 from zabcheck.checker import Limits, Options, UsageError, check
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.ensemble import Disk, boot
 from zabcheck.model.zookeeper.presets import failover, voter
@@ -24,6 +26,33 @@ def compose(scope=None, variant=(), **options):
 
 def list_verdicts(result):
     return [part.verdict for part in result.composition]
+
+
+@needs_core
+@pytest.mark.slow
+def test_checkpoint_holds_the_part_that_was_running(tmp_path):
+    scope, path = {"servers": 2, "rounds": 1}, tmp_path / "search"
+
+    def run(depth=None, **options):
+        result = compose(scope, limits=Limits(depth=depth), **options)
+        return result, [note.kind for note in result.search_notes]
+
+    def list_counts(result):
+        return [(part.verdict, part.distinct_states) for part in result.composition]
+
+    whole, _ = run()
+    election_depth = whole.composition[0].depth
+    for depth, verdicts in [
+        (2, ["incomplete", "not checked"]),
+        (election_depth + 1, ["holds", "incomplete"]),
+    ]:
+        stopped, notes = run(depth, checkpoint=path)
+        assert (list_verdicts(stopped), notes) == (verdicts, [NoteKind.CHECKPOINT_WRITTEN])
+        resumed, notes = run(resume=path)
+        assert (list_counts(resumed), notes) == (list_counts(whole), [NoteKind.CHECKPOINT_RESUMED])
+    zab_part = path.read_bytes()
+    assert run(2, resume=path, checkpoint=path)[1] == [NoteKind.CHECKPOINT_NOT_WRITTEN]
+    assert path.read_bytes() == zab_part
 
 
 def collect(model, scope, project, **limits):

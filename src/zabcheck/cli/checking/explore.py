@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -22,6 +21,7 @@ from zabcheck.cli.options import (
     prepare_redaction,
     print_remarks,
 )
+from zabcheck.cli.signals import InterruptHandler
 from zabcheck.model import MODEL_NAMES
 from zabcheck.option_parsing import parse_limits, parse_search_options
 from zabcheck.reports.result_reader import read_result
@@ -166,8 +166,7 @@ def _serve(endpoints: Endpoints, port: int, *, quiet: bool) -> ExitStatus:
         raise UsageError(
             f"cannot listen on {LOOPBACK}:{port}: {error.strerror}", hint="use --port 0 to pick a free port"
         ) from error
-    with server:
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with InterruptHandler(merges_repeats=True), server:
         try:
             print_stderr(f"zabcheck: explorer running on {server.address} (press Ctrl-C to stop)")
             server.serve_forever()

@@ -55,7 +55,7 @@ def show_progress(query: Query, *, quiet: bool) -> Iterator[Callable[[Progress],
     from zabcheck.reports.tty.progress import create_reporter
 
     with (
-        InterruptHandler(quiet=quiet) as interrupts,
+        InterruptHandler(quiet=quiet, merges_repeats=query.options.checkpoint is not None) as interrupts,
         create_reporter(sys.stderr, query.title, quiet=quiet) as reporter,
     ):
         yield interrupts.wrap_listener(reporter)

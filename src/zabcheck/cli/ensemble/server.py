@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
+from zabcheck.cli.signals import stop_loop_on_signal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -87,6 +87,5 @@ def run(arguments: Sequence[str]) -> int:
 
 async def _serve(server: StandaloneServer | QuorumPeerMain, log: Callable[[str], None]) -> None:
     """Run ``server`` until SIGTERM or SIGINT, passing its status messages to ``log``."""
-    for signum in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(signum, server.stop)
+    stop_loop_on_signal(server.stop)
     await server.run(log)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 import sys
 from contextlib import suppress
 from shlex import quote
@@ -13,6 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.control_socket import serve_commands
 from zabcheck.cli.ensemble.shell_commands import execute_command, format_status_table, list_completions
 from zabcheck.cli.exit_status import print_error, print_stderr
+from zabcheck.cli.signals import stop_loop_on_signal
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
@@ -51,9 +51,7 @@ class EnsembleShell:
 
     async def run(self, control_socket: socket.socket, workload: Workload | None = None) -> None:
         """Start the ensemble, and stop it on ``quit``, Ctrl-C, SIGTERM or the end of ``workload``."""
-        loop = asyncio.get_running_loop()
-        for signum in (signal.SIGINT, signal.SIGTERM):
-            loop.add_signal_handler(signum, self._stopping.set)
+        stop_loop_on_signal(self._stopping.set, self._kill_servers)
         try:
             await self._call_locked(self._ensemble.start)
             self._log(f"ensemble directory: {self._ensemble.layout.folder}")
@@ -65,6 +63,12 @@ class EnsembleShell:
             await self._call_locked(self._ensemble.stop)
         folder = quote(str(self._ensemble.layout.folder))
         self._log(f"stopped; check the recording with `zabcheck validate {folder}`")
+
+    def _kill_servers(self) -> None:
+        """Kill the servers, which would outlive this process. The ensemble's lock may be held, so it is not taken."""
+        for sid in self._ensemble.layout.sids:
+            with suppress(KeyError):  # another thread is stopping the same server
+                self._ensemble.kill(sid)
 
     def _log(self, message: str) -> None:
         if not self._quiet:

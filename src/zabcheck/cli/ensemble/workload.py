@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 import threading
 from abc import ABC, abstractmethod
 from collections import Counter
@@ -29,6 +28,7 @@ try:
     from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT, RecipeWorkload, WorkloadResult
 except ModuleNotFoundError as error:
     raise UsageError("--recipe requires kazoo", hint="run `pip install kazoo greenlet`") from error
+from zabcheck.cli.signals import stop_loop_on_signal
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -102,8 +102,7 @@ class Workload(ABC):
 
     async def run_on_hosts(self, hosts: str, folder: Path) -> None:
         """Run the workload on external servers, stopping early on Ctrl-C or SIGTERM."""
-        for signum in (signal.SIGINT, signal.SIGTERM):
-            asyncio.get_running_loop().add_signal_handler(signum, self.stop)
+        stop_loop_on_signal(self.stop)
         if not self._is_quiet:
             print_stderr(
                 f"zabcheck: running {self._title} on {hosts} for {self._seconds:g} s; press Ctrl-C to stop"
