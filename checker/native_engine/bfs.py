@@ -6,6 +6,7 @@ import gc
 import math
 import time
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
@@ -415,7 +416,7 @@ class NativeSearch:
         listener = self.problem.options.on_progress
         if self._write_final_checkpoint() and listener:
             with suppress(StopSearch):
-                listener(self._measure_progress())
+                listener(replace(self._measure_progress(), remarks=()))
 
     def _write_final_checkpoint(self) -> bool:
         """Write and announce the requested checkpoint, at most once; return whether this call did."""
