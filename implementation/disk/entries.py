@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.transactions import TXN_HEADER
-from zabcheck.formats.zxids import pack_zxid, unpack_zxid
+from zabcheck.formats.zxids import MAX_EPOCH, pack_zxid, unpack_zxid
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn
 
@@ -22,4 +22,6 @@ def decode_entry(payload: bytes) -> Txn:
     if len(payload) < TXN_HEADER.size:
         raise DecodeError(f"a transaction of {len(payload)} bytes is shorter than its header")
     session, cxid, packed_zxid, time, txn_type = TXN_HEADER.unpack_from(payload)
+    if packed_zxid >> 32 > MAX_EPOCH:
+        raise DecodeError(f"the epoch of zxid {packed_zxid:#x} exceeds {MAX_EPOCH}")
     return Txn(unpack_zxid(packed_zxid), TxnEntry(session, cxid, time, txn_type, payload[TXN_HEADER.size :]))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk import transaction_log
 from zabcheck.formats.streams.source import source_from_file
 from zabcheck.formats.transactions import TXN_HEADER
-from zabcheck.formats.zxids import list_files_by_zxid, pack_zxid
+from zabcheck.formats.zxids import MAX_EPOCH, list_files_by_zxid, pack_zxid
 from zabcheck.implementation.disk.directory import fsync_directory
 from zabcheck.implementation.disk.entries import decode_entry, encode_entry
 from zabcheck.implementation.errors import ServerError
@@ -133,6 +133,8 @@ class TransactionLog:
                 raise ServerError(
                     f"{path} at byte {offset}: a record of {len(payload)} bytes is shorter than its header"
                 )
+            if (zxid := TXN_HEADER.unpack_from(payload)[2]) >> 32 > MAX_EPOCH:
+                raise ServerError(f"{path} at byte {offset}: the epoch of zxid {zxid:#x} exceeds {MAX_EPOCH}")
             yield offset, payload
 
     def _require_fd(self) -> int:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config import config_string
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.quorum_packets import QuorumPacket, encode_packet
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
@@ -254,7 +255,7 @@ def decode_from_leader(packet: QuorumPacket, data: bytes) -> QuorumMessage:
         case "SYNC":
             return SyncResponse()
         case "REVALIDATE":
-            last_proposed = NO_ZXID if packet.zxid == NO_ZXID % 2**64 else packet.zxid
+            last_proposed = NO_ZXID if packet.zxid == to_unsigned64(NO_ZXID) else packet.zxid
             session, valid = _REVALIDATE_RESPONSE.unpack_from(data)
             return RevalidateResponse(session, valid, last_proposed)
     raise DecodeError(f"unexpected {packet.type} from a leader")

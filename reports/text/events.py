@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.event import Ballot, Sent
 from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.finding import describe_known_bug, find_consistent_prefix
@@ -68,7 +69,8 @@ def format_track_title(event: Base) -> str:
     """Return a readable title for the event's track, such as ``server 1, log`` or ``s1 → s2, connection 3``."""
     _, *parts = event.track.split("/")
     if isinstance(event, (Sent, Ballot)):
-        return f"s{event.server or '?'} → s{event.to or '?'}, connection {parts[0] if parts else event.track}"
+        ends = f"s{format_sid(event.server)} → s{format_sid(event.to)}"
+        return f"{ends}, connection {parts[0] if parts else event.track}"
     if event.server is None or not event.track.startswith(f"s{event.server}/"):
         return event.track.replace("/", " ", 1) if len(parts) == 1 else event.track
     return f"server {event.server}, {' '.join(reversed(parts))}"

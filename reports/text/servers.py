@@ -12,6 +12,11 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.incident import Incident
 
 
+def format_sid(sid: int | None, unknown: str = "?") -> str:
+    """Return a server id, which may be 0, or ``unknown`` for ``None``."""
+    return unknown if sid is None else str(sid)
+
+
 def name_server(sid: int, incident: Incident | None) -> str:
     """Return ``server 1``, or ``the server`` for one without an id."""
     return name_servers((sid,), incident)

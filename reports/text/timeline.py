@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
+from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.results.incident import format_log_time
 
 if TYPE_CHECKING:
@@ -148,11 +149,11 @@ def format_seconds(seconds: float) -> str:
 
 def describe_leader_change(interval: LeaderlessInterval) -> str:
     """Return ``leader 3, then leader 2 in epoch 5``, as far as the logs show either."""
-    before = "startup" if interval.is_startup else f"leader {interval.old_leader or 'unknown'}"
+    before = "startup" if interval.is_startup else f"leader {format_sid(interval.old_leader, 'unknown')}"
     if interval.is_ongoing:
         return f"{before}, then none until the logs end"
     epoch = "" if interval.epoch is None else f" in epoch {interval.epoch}"
-    return f"{before}, then leader {interval.new_leader or 'unknown'}{epoch}"
+    return f"{before}, then leader {format_sid(interval.new_leader, 'unknown')}{epoch}"
 
 
 def _describe_interval(interval: LeaderlessInterval, *, verbose: bool = False) -> str:

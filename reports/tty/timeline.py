@@ -13,6 +13,7 @@ from zabcheck.reports.text.events import (
     format_time_of_day,
 )
 from zabcheck.reports.text.humanize import format_duration
+from zabcheck.reports.text.servers import format_sid
 from zabcheck.reports.tty.console import print_truncated, print_wrapped
 from zabcheck.traces.event import (
     Ballot,
@@ -80,7 +81,7 @@ def print_timeline(
 def format_event_source(event: Base) -> str:
     """Return the server, client or connection that produced ``event``."""
     if isinstance(event, (Sent, Ballot)):
-        return f"{event.server or '?'} → {event.to or '?'}"
+        return f"{format_sid(event.server)} → {format_sid(event.to)}"
     if isinstance(event, (Operation, SessionState)):
         return f"client {event.client}"
     return event.track if event.server is None else f"server {event.server}"

@@ -12,8 +12,9 @@ from hypothesis import strategies as st
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-INTEGERS = (0, 1, 2, 3, 4, 14, 16, -1, -2, -11, 255, 2**16, 2**26, 2**31 - 1, -(2**31), 2**32, 2**32 + 1,
-            2**32 - 1, 2**33 + 2, 2**53, 2**63 - 1, -(2**63), 2**64 - 1)  # fmt: skip
+INTEGERS = (0, 1, 2, 3, 4, 14, 16, -1, -2, -11, 128, 255, 256, 2**16, 2**26, 2**31 - 1, -(2**31),
+            2**32, 2**32 + 1, 2**32 - 1, 2**33 + 2, 2**32 + 2**31, 2**53, -(2**56) + 5, 2**63 - 1,
+            -(2**63), 2**64 - 1)  # fmt: skip
 NUMERALS = (
     *map(str, INTEGERS),
     "00",

@@ -9,6 +9,7 @@ from pathlib import Path
 from random import Random
 from zlib import adler32
 
+from tests.java_values import make_session_id
 from tests.traces import outages, scaled_inputs, story
 from tests.traces.replica_files import Leader, encode_snapshot
 from zabcheck.formats import jute
@@ -33,6 +34,7 @@ CONFIGS = (
 @cache
 def build_leader() -> Leader:
     leader = Leader()
+    leader.sessions = (make_session_id(128), make_session_id(255))
     leader.write_randomly(Random(1), 12)
     return leader
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from tests.java_values import make_session_id
 from zabcheck.formats import jute
 from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.implementation.clients.opcodes import CreateMode, OpCode
@@ -12,7 +13,7 @@ from zabcheck.implementation.replication import Request
 if TYPE_CHECKING:
     from zabcheck.formats.jute import Acl
 
-SESSION = 0x1000
+SESSION = make_session_id(255)
 
 
 def create(

@@ -62,6 +62,22 @@ def test_unusable_address_or_directory_fails_with_one_line(
     assert reason in get_startup_error(tmp_path, capsys, lines)
 
 
+@pytest.mark.parametrize(
+    ("sid", "setting", "reason"),
+    [(255, "extendedTypesEnabled=true", "allows at most 254"), (-2, "", "is negative")],
+)
+def test_unusable_server_id_is_rejected(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], sid: int, setting: str, reason: str
+) -> None:
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data" / "myid").write_text(str(sid))
+    servers = f"server.1=127.0.0.1:2:3\nserver.{sid}=127.0.0.1:4:5"
+    path = tmp_path / "zoo.cfg"
+    path.write_text(f"dataDir={tmp_path}/data\nclientPort=1\ninitLimit=5\nsyncLimit=5\n{servers}\n{setting}")
+    assert main(["server", str(path)]) == 2
+    assert reason in capsys.readouterr().err
+
+
 def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str) -> str:
     """Return the one-line error with which the server rejects a zoo.cfg that consists of ``lines``."""
     path = tmp_path / "zoo.cfg"

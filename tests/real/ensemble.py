@@ -49,17 +49,26 @@ def installed() -> dict[str, list[Path]]:
 
 
 class Ensemble:
-    """Servers with ids from 1, each with its configuration, log and data in ``folder/sN``."""
+    """Servers with ids from 1 or the given ``sids``, each with its configuration, log and data in ``folder/sN``."""
 
     def __init__(
-        self, folder: Path, size: int = 3, logging: str = LOG4J_PROPERTIES, jars: Sequence[Path] = JARS
+        self,
+        folder: Path,
+        size: int = 3,
+        logging: str = LOG4J_PROPERTIES,
+        jars: Sequence[Path] = JARS,
+        *,
+        sids: Sequence[int] = (),
+        extra_settings: Sequence[str] = (),
     ) -> None:
         self.folder = folder
         self.jars = jars
+        sids = sids or range(1, size + 1)
+        size = len(sids)
         ports = free_ports(3 * size)
-        self.clients = dict(enumerate(ports[:size], 1))
-        peers = zip(ports[size : 2 * size], ports[2 * size :], strict=True)
-        lines = [f"server.{n}=127.0.0.1:{q}:{e}" for n, (q, e) in enumerate(peers, 1)]
+        self.clients = dict(zip(sids, ports[:size], strict=True))
+        peers = zip(sids, ports[size : 2 * size], ports[2 * size :], strict=True)
+        lines = [f"server.{n}=127.0.0.1:{q}:{e}" for n, q, e in peers]
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         for sid, port in self.clients.items():
             home = folder / f"s{sid}"
@@ -79,7 +88,7 @@ class Ensemble:
                 "admin.enableServer=false",
                 "4lw.commands.whitelist=*",
             ]
-            (home / "zoo.cfg").write_text("\n".join([*settings, *lines]) + "\n")
+            (home / "zoo.cfg").write_text("\n".join([*settings, *extra_settings, *lines]) + "\n")
 
     def start(self, sid: int) -> None:
         output = (self.folder / f"s{sid}.out").open("ab")

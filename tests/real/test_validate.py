@@ -36,15 +36,27 @@ def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
         pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
     folder = tmp_path_factory.mktemp("ensemble")
-    ensemble = Ensemble(folder)
+    # The sessions of these servers are small, negative, and similar to a TTL marker. The setting makes each server
+    # find a session's ephemeral znodes by their owner.
+    ensemble = Ensemble(
+        folder, sids=(0, 200, 255), extra_settings=["closeSessionTxn.enabled=false", "snapCount=40"]
+    )
     try:
         for sid in ensemble.clients:
             ensemble.start(sid)
         leader = ensemble.leader()
+        owners = [KazooClient(f"127.0.0.1:{port}", timeout=30) for port in ensemble.clients.values()]
+        for owner in owners:
+            owner.start(timeout=60)
+            owner.create("/owned-", ephemeral=True, sequence=True)
         client = KazooClient(",".join(f"127.0.0.1:{port}" for port in ensemble.clients.values()), timeout=30)
         client.start(timeout=60)
         for number in range(50):
             client.create(f"/before-{number}", b"x")
+        for owner in owners:
+            owner.create("/owned-", ephemeral=True, sequence=True)
+            owner.stop()
+            owner.close()
         ensemble.kill(leader)
         ensemble.leader()
         for number in range(50):
@@ -62,6 +74,7 @@ def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 def test_recording_of_leader_failure_conforms(recording: Path) -> None:
     status, result = validate(recording)
     assert status == 0, result["findings"]
+    assert result["status"] == "healthy"
     assert result["release"] == "3.8.0"
     decided = {name for name, verdict in result["properties"].items() if verdict == "holds"}
     assert decided >= {

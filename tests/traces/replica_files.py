@@ -7,6 +7,7 @@ from struct import pack
 from typing import TYPE_CHECKING
 from zlib import crc32
 
+from tests.java_values import COUNTERS, EPOCHS, SERVER_IDS, UPTIMES, VERSIONS, as_int, make_session_id
 from tests.traces.zookeeper_files import log, record, sealed, text, vector
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from random import Random
 
-SESSIONS = (0x100000000000001, 0x200000000000001)
+SESSIONS = (make_session_id(200), make_session_id(1))
 CREATE_TYPES = {"create": 1, "create2": 15, "container": 19, "ttl": 21}
 
 
@@ -77,6 +78,18 @@ class Leader:
         self.zxid = 1 << 32
         self.trees = {0: dict(self.tree)}
         self.records: dict[int, bytes] = {}
+        self.sessions = SESSIONS
+
+    def start_at_extremes(self, random: Random) -> None:
+        """Continue as an ensemble with unusual server ids, whose zxids and versions are close to a boundary."""
+        self.sessions = tuple(
+            make_session_id(random.choice(SERVER_IDS), random.choice(UPTIMES), number) for number in (1, 2)
+        )
+        self.zxid = random.choice(EPOCHS) << 32 | random.choice(COUNTERS) + 1
+        for path in ("/a", "/b"):
+            version, cversion, aversion = random.choices(VERSIONS, k=3)
+            self.tree[path] = Node(b"", 31, self.zxid, self.zxid, version, cversion, aversion, 0, self.zxid)
+        self.trees[self.zxid] = dict(self.tree)
 
     def start_epoch(self, last_zxid: int) -> None:
         """Start the next epoch from the tree at ``last_zxid``. Later transactions stay in `records`."""
@@ -86,7 +99,7 @@ class Leader:
         """Log an operation that one of the methods below has applied, and return its zxid."""
         self.zxid += 1
         digest = pack(">iq", 2, compute_digest(self.tree)) if self.has_digests else b""
-        header = pack(">qiqqi", session, 1, self.zxid, self.zxid, operation[0])
+        header = pack(">qiqqi", session, as_int(self.zxid), self.zxid, self.zxid, operation[0])
         self.records[self.zxid] = record(header + operation[1] + digest)
         self.trees[self.zxid] = dict(self.tree)
         return self.zxid
@@ -96,10 +109,11 @@ class Leader:
     ) -> tuple[int, bytes]:
         zxid, parent = self.zxid + 1, self.tree[get_parent(path)]
         owner = {"container": -(2**63), "ttl": -(2**56) | 5000}.get(kind, session)
-        self.tree[get_parent(path)] = replace(parent, cversion=parent.cversion + 1, pzxid=zxid)
+        if (cversion := as_int(parent.cversion + 1)) > parent.cversion:  # ZooKeeper ignores an overflow
+            self.tree[get_parent(path)] = replace(parent, cversion=cversion, pzxid=zxid)
         self.tree[path] = Node(data, czxid=zxid, mzxid=zxid, pzxid=zxid, owner=owner)
         flag = pack("?", bool(session)) if kind.startswith("create") else b""
-        body = text(path) + text(data) + encode_acl(31) + flag + pack(">i", parent.cversion + 1)
+        body = text(path) + text(data) + encode_acl(31) + flag + pack(">i", cversion)
         return CREATE_TYPES[kind], body + pack(">q", 5000) * (kind == "ttl")
 
     def delete(self, path: str) -> tuple[int, bytes]:
@@ -109,13 +123,13 @@ class Leader:
 
     def set_data(self, path: str, data: bytes) -> tuple[int, bytes]:
         node = self.tree[path]
-        self.tree[path] = replace(node, data=data, mzxid=self.zxid + 1, version=node.version + 1)
-        return 5, text(path or "/") + text(data) + pack(">i", node.version + 1)
+        self.tree[path] = replace(node, data=data, mzxid=self.zxid + 1, version=as_int(node.version + 1))
+        return 5, text(path or "/") + text(data) + pack(">i", as_int(node.version + 1))
 
     def set_acl(self, path: str, permissions: int) -> tuple[int, bytes]:
         node = self.tree[path]
-        self.tree[path] = replace(node, permissions=permissions, aversion=node.aversion + 1)
-        return 7, text(path or "/") + encode_acl(permissions) + pack(">i", node.aversion + 1)
+        self.tree[path] = replace(node, permissions=permissions, aversion=as_int(node.aversion + 1))
+        return 7, text(path or "/") + encode_acl(permissions) + pack(">i", as_int(node.aversion + 1))
 
     def close_session(self, session: int) -> tuple[int, bytes]:
         paths = [path for path, node in self.tree.items() if node.owner == session]
@@ -127,7 +141,7 @@ class Leader:
         """Commit ``count`` transactions of all types on a few paths, and return their zxids."""
         zxids = []
         for _ in range(count):
-            session, choice = random.choice(SESSIONS), random.randrange(12)
+            session, choice = random.choice(self.sessions), random.randrange(12)
             if choice == 0:
                 operation = self.close_session(session)
             elif choice == 1:
@@ -146,10 +160,16 @@ class Leader:
         return [path for path in self.tree if not path.startswith("/zookeeper")]
 
     def _change_randomly(self, random: Random, session: int) -> tuple[int, bytes]:
-        parents = [path for path in self._list_paths() if self.tree[path].owner <= 0 and path.count("/") < 3]
+        parents = [
+            path
+            for path in self._list_paths()
+            if self.tree[path].owner not in self.sessions and path.count("/") < 3
+        ]
         path, data = f"{random.choice(parents)}/{random.choice('ab')}", random.randbytes(random.randrange(4))
         if path not in self.tree:
-            kind = random.choice(list(CREATE_TYPES))
+            # TTL znodes require extendedTypesEnabled, which forbids the server id 255.
+            has_server_255 = any(other >> 56 == -1 for other in self.sessions)
+            kind = random.choice([kind for kind in CREATE_TYPES if kind != "ttl" or not has_server_255])
             is_ephemeral = kind.startswith("create") and random.random() < 0.4
             return self.create(path, data, kind, session * is_ephemeral)
         if random.random() < 0.7 and not any(get_parent(other) == path for other in self.tree):

@@ -7,6 +7,7 @@ from struct import pack
 from typing import TYPE_CHECKING
 from zlib import adler32
 
+import cramjam
 from hypothesis import strategies as st
 
 from zabcheck.formats.streams.source import source_from_bytes
@@ -18,7 +19,8 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
 
-SESSION = 0x1000_0000_0000_0001
+# A session of server 255, unsigned as in events.
+SESSION = 0xFF00_0035_3874_0005
 ACL = pack(">ii5si6s", 31, 5, b"world", 6, b"anyone")
 DIGEST = pack(">iq", 2, -77)
 
@@ -58,6 +60,12 @@ def log(*records: bytes, zeros: int = 100) -> bytes:
 def log_of(*zxids: int) -> bytes:
     """Encode a transaction log file with one setData per zxid."""
     return log(*(record(payload(zxid)) for zxid in zxids))
+
+
+def compress_with_snappy(content: bytes) -> bytes:
+    """Encode a stream of snappy-java, with one block."""
+    block = bytes(cramjam.snappy.compress_raw(content))
+    return b"\x82SNAPPY\0" + pack(">iii", 1, 1, len(block)) + block
 
 
 def node(path: str, data: bytes | None, zxid: int = 1, owner: int = 0) -> bytes:

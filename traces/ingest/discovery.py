@@ -61,7 +61,7 @@ CONSOLE_PREFIX = b"zabcheck: "
 ANONYMOUS_ID = 0
 STANDALONE_MAIN_CLASS = b"ZooKeeperServerMain"
 # This thread is named after the server's id. The id 0 may be that of a standalone server.
-SYNC_THREAD_PATTERN = re.compile(rb"\bSyncThread:([1-9]\d{0,17})\b")
+SYNC_THREAD_PATTERN = re.compile(rb"\bSyncThread:([1-9]\d{0,18})\b")
 # pcap (microseconds and nanoseconds, each in both byte orders) and pcapng.
 CAPTURE_MAGIC_NUMBERS = (
     b"\xd4\xc3\xb2\xa1",
@@ -220,7 +220,8 @@ def _assign_jvm_outputs(
         output = ServerLog.from_source(source)
         if OUT_OF_MEMORY_ERROR not in read_prefix(output, SNIFF_BYTES):
             continue
-        sid = owners.find_owner(source.name) or files.anonymous_server
+        owner = owners.find_owner(source.name)
+        sid = files.anonymous_server if owner is None else owner
         if sid in files.logs:
             files.jvm_outputs[sid] = output
             files.unrecognized.remove(source.name)

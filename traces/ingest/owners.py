@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 SERVER_FOLDER_PATTERN = re.compile(
     r"^(?:s|srv|server|zk|zoo|zookeeper|node|peer|host)[-_.]?"
     r"(?!\d+\.(?:\d|x\b)|\d{1,3}(?:-\d{1,3}){3}(?!\d)|20\d\d[-_]?[01]\d[-_]?[0-3]\d)"
-    r"(\d{1,18})(?:\D.*)?$"
+    r"(\d{1,19})(?:\D.*)?$"
 )
 REPORT_COMMAND_PATTERN = re.compile("srvr|mntr|stat")
 

@@ -19,6 +19,7 @@ import msgspec
 
 from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.input_limits import HISTORY_ARRAY_SIZE, JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
@@ -220,4 +221,4 @@ def _parse_hex(value: str | int | None) -> Hex | None:
     number = value if isinstance(value, int) else int(value, 0)
     if not -(2**63) <= number < 2**64:
         raise ValueError(f"{value} does not fit in 64 bits")
-    return Hex(number % 2**64)
+    return Hex(to_unsigned64(number))

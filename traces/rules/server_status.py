@@ -316,7 +316,10 @@ class ServerStatusRule(Rule):
         status.is_standalone, status.has_unlogged_role, status.inferred_role = False, False, None
         status.last_learner_events.clear()
         status.synchronized_learners.clear()
-        status.leader = event.server if event.role == "leading" else event.leader or status.leader
+        if event.role == "leading":
+            status.leader = event.server
+        elif event.leader is not None:
+            status.leader = event.leader
 
     def _on_role_left(self, event: Left) -> None:
         """Mark the server as leaderless, count a failed attempt to join, and flag a zxid rollover."""
@@ -382,7 +385,7 @@ class ServerStatusRule(Rule):
         if isinstance(event, FirstProposal):
             status.is_standalone = False
             status.persisted_epoch = max(status.persisted_epoch, int(event.zxid) >> 32)
-            leader = self._statuses.get(status.leader or 0)
+            leader = None if status.leader is None else self._statuses.get(status.leader)
             if leader is not None and leader.is_serving and leader.epoch == event.zxid >> 32:
                 leader.last_known_zxid = max(leader.last_known_zxid, int(event.zxid))
         if isinstance(event, SyncReceived):

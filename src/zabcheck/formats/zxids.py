@@ -10,6 +10,9 @@ from zabcheck.model.transaction import Zxid
 if TYPE_CHECKING:
     from pathlib import Path
 
+# A higher epoch would set the sign bit of a zxid, and would not fit in ACKEPOCH.
+MAX_EPOCH = 2**31 - 1
+
 
 def unpack_zxid(value: int) -> Zxid:
     """Split a 64-bit zxid into its epoch (high 32 bits) and counter (low 32 bits)."""

@@ -11,6 +11,7 @@ import pytest
 
 from tests.implementation.client_requests import create, set_data, versioned
 from tests.implementation.raw_client import RawClient
+from tests.java_values import SERVER_IDS, UPTIMES, make_session_id
 from zabcheck.formats import jute
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode
@@ -267,9 +268,10 @@ def test_password_matches_java_random() -> None:
     assert generate_password(1) != generate_password(2)
 
 
-def test_session_id_has_server_id_in_high_byte() -> None:
-    ids = generate_session_ids(200, 1_700_000_000_000)
-    first, second = next(ids), next(ids)
-    assert second == first + 1
-    assert first >> 56 & 0xFF == 200
-    assert first < 0
+@pytest.mark.parametrize("server", SERVER_IDS)
+def test_session_ids_count_from_server_id_and_time(server: int) -> None:
+    for uptime in UPTIMES:
+        # 0 denotes a persistent znode, and Long.MIN_VALUE a container.
+        first = int(make_session_id(server, uptime, 0) in (0, -(2**63)))
+        ids = generate_session_ids(server, uptime)
+        assert [next(ids), next(ids)] == [make_session_id(server, uptime, first + n) for n in (0, 1)]

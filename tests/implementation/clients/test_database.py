@@ -18,19 +18,23 @@ from tests.implementation.client_requests import (
     versioned,
 )
 from tests.implementation.pipelines import make_pipeline
-from zabcheck.formats.data_tree import READ_ACL_UNSAFE
+from tests.java_values import SERVER_IDS, make_session_id
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.keeper_error import ErrorCode
-from zabcheck.formats.transactions import CreateTxn, MultiTxn, decode_body
+from zabcheck.formats.transactions import CreateTxn, MultiTxn, decode_body, encode_body
 from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.clients.opcodes import WRITE_OPCODES, CreateMode, OpCode
 from zabcheck.implementation.clients.sessions import SessionTracker
+from zabcheck.implementation.replication import TxnEntry
 
 if TYPE_CHECKING:
     from zabcheck.implementation.clients.results import TxnResult
-    from zabcheck.implementation.replication import Request, TxnEntry
+    from zabcheck.implementation.replication import Request
 
+# The position in an encoded Stat.
+EPHEMERAL_OWNER = slice(44, 52)
 (ALICE,) = authenticate("digest", b"alice:secret")
 (BOB,) = authenticate("digest", b"bob:secret")
 
@@ -38,8 +42,8 @@ if TYPE_CHECKING:
 class Server:
     """A leader's database whose prepared transactions are applied when the test chooses."""
 
-    def __init__(self) -> None:
-        self.database = Database(clock=lambda: 1000)
+    def __init__(self, **options: bool) -> None:
+        self.database = Database(clock=lambda: 1000, **options)
         self.database.start_leading(SessionTracker(1000, 0))
         self.results: list[TxnResult] = []
         self.database.on_txn_applied = lambda _zxid, _entry, result: self.results.append(result)
@@ -176,6 +180,43 @@ def test_ephemeral_nodes_are_childless_and_deleted_with_session(server: Server) 
     assert server.database.sessions == {}
     assert server.database.tree.ephemerals == {}
     assert server.execute(request(OpCode.CREATE, create("/x"))).code == ErrorCode.SESSION_EXPIRED
+
+
+@pytest.mark.parametrize("server_id", SERVER_IDS)
+def test_session_of_any_server_owns_its_znodes(server: Server, server_id: int) -> None:
+    session = make_session_id(server_id)
+    server.execute(opening(session))
+    result = server.execute(request(OpCode.CREATE_2, create("/e", flags=CreateMode.EPHEMERAL), session))
+    assert result.stat[EPHEMERAL_OWNER] == session.to_bytes(8, signed=True)
+    server.execute(request(OpCode.CLOSE_SESSION, b"", session))
+    assert "/e" not in server.database.tree.nodes
+
+
+@pytest.mark.parametrize("enabled", [False, True])
+def test_ttl_marker_is_recognized_only_with_extended_types(*, enabled: bool) -> None:
+    server = Server(extended_types_enabled=enabled)
+    body = encode_body(
+        OpCode.CREATE_TTL, CreateTxn("/t", b"", OPEN_ACL_UNSAFE, False, 1, time_to_live=0x1388)
+    )
+    server.prepared.append(TxnEntry(SESSION, 1, 0, OpCode.CREATE_TTL, body))
+    assert server.apply().stat[EPHEMERAL_OWNER].hex() == ("0" * 16 if enabled else "ff00000000001388")
+    code = server.execute(request(OpCode.CREATE, create("/t/child"))).code
+    assert code == (ErrorCode.OK if enabled else ErrorCode.NO_CHILDREN_FOR_EPHEMERALS)
+
+
+def test_counters_overflow_as_in_java(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a")))
+    node, highest = server.database.tree.nodes["/a"], 2**31 - 1
+    node.stat = node.stat._replace(version=highest, cversion=highest, aversion=highest)
+    server.execute(request(OpCode.SET_DATA, set_data("/a", b"", highest)))
+    sequential = request(OpCode.CREATE, create("/a/n", flags=CreateMode.PERSISTENT_SEQUENTIAL))
+    server.prepare(sequential)
+    server.execute(sequential)
+    # ``DataTree.createNode`` never lowers the stored cversion.
+    assert (node.stat.version, node.stat.cversion) == (-(2**31), highest)
+    assert node.children == {"n2147483647", "n-2147483648"}
+    server.database.tree.create("/a/old", b"", OPEN_ACL_UNSAFE, 0, -1, 9, 9)
+    assert node.stat.cversion == highest
 
 
 def test_closing_session_is_refused_before_close_is_applied(server: Server) -> None:

@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.implementation.client_requests import create, multi, opening, request, set_acl, set_data, versioned
+from tests.java_values import make_session_id
 from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.formats.jute import JuteReader
 from zabcheck.implementation.clients.database import Database
@@ -20,7 +21,8 @@ if TYPE_CHECKING:
     from zabcheck.implementation.replication import Request, TxnEntry
 
 PATHS = st.sampled_from(["/a", "/b", "/a/a", "/a/b", "/a/a/a", "/b/n-"])
-SESSIONS = st.sampled_from([1, 2, -3])
+OPEN_SESSIONS = (make_session_id(255), make_session_id(128))
+SESSIONS = st.sampled_from([*OPEN_SESSIONS, make_session_id(0)])
 VERSIONS = st.sampled_from([-1, -1, 0, 1])
 ACLS = st.sampled_from([OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE, READ_ACL_UNSAFE])
 DATA = st.sampled_from([None, b"", b"x"])
@@ -96,7 +98,7 @@ def execute(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry],
             failed = entry.type == OpCode.ERROR or any(part.code for part in results[-1].multi_results)
             assert bool(results[-1].code) == failed
 
-    for client_request, count in [(opening(1), 0), (opening(2), 0), *steps]:
+    for client_request, count in [*((opening(session), 0) for session in OPEN_SESSIONS), *steps]:
         waiting.append(database.prepare(client_request))
         apply(count)
         snapshots.append((database.last_zxid, b"".join(database.serialize())))

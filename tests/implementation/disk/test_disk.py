@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import os
 from contextlib import closing
 from typing import TYPE_CHECKING
@@ -10,8 +11,10 @@ import pytest
 
 from tests.implementation.client_requests import create, opening, request, set_data
 from tests.implementation.group import ensemble
+from tests.traces.zookeeper_files import compress_with_snappy
 from zabcheck.checker import UsageError
 from zabcheck.formats.disk.snapshot import SnapshotReader
+from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.clients.database import Database
@@ -26,7 +29,7 @@ from zabcheck.implementation.disk.snapshot_files import (
     purge_old_files,
     write_snapshot,
 )
-from zabcheck.implementation.disk.storage import Storage
+from zabcheck.implementation.disk.storage import Storage, read_epoch_files
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn
@@ -43,7 +46,7 @@ def make_entry(number: int, session: int = -7) -> TxnEntry:
 
 
 def txn(zxid: int) -> Txn:
-    return Txn(unpack_zxid(zxid), make_entry(zxid))
+    return Txn(unpack_zxid(zxid), make_entry(zxid % 2**16))
 
 
 def write_log(folder: Path, zxids: range, preallocation: int = 2**16) -> TransactionLog:
@@ -60,6 +63,20 @@ def read_zxids(log: TransactionLog, after: int = -1) -> list[int]:
 
 def test_transaction_round_trips() -> None:
     assert entries.decode_entry(entries.encode_entry(txn(5))) == txn(5)
+
+
+def test_epoch_beyond_java_int_is_rejected(tmp_path: Path) -> None:
+    with closing(write_log(tmp_path, range(2**63 - 1, 2**63 + 1))) as log:
+        records = log.read()
+        assert next(records) == txn(2**63 - 1)
+        with pytest.raises(UsageError, match="zxid 0x8000000000000000"):
+            next(records)
+    with pytest.raises(DecodeError, match="zxid 0x8000000000000000"):
+        entries.decode_entry(entries.encode_entry(txn(2**63)))
+    (tmp_path / "acceptedEpoch").write_text(str(2**31 - 1))
+    (tmp_path / "currentEpoch").write_text(str(2**31))
+    with pytest.raises(UsageError, match="currentEpoch"):
+        read_epoch_files(tmp_path)
 
 
 def test_committed_records_are_readable_by_validator(tmp_path: Path) -> None:
@@ -175,6 +192,46 @@ def test_corrupt_snapshot_is_skipped(tmp_path: Path) -> None:
         assert load_newest_snapshot(tmp_path, Database()) == 2
     path.write_bytes(content[:-1])
     assert load_newest_snapshot(tmp_path, Database()) == 2
+
+
+with_each_compression = pytest.mark.parametrize("suffix", [".gz", ".snappy"])
+
+
+def write_compressed_snapshot(folder: Path, zxid: int, suffix: str) -> Path:
+    plain = write_snapshot(folder, zxid, make_database().serialize())
+    path = plain.rename(f"{plain}{suffix}")
+    path.write_bytes((gzip.compress if suffix == ".gz" else compress_with_snappy)(path.read_bytes()))
+    return path
+
+
+@with_each_compression
+def test_compressed_snapshot_is_loaded_unless_truncated(tmp_path: Path, suffix: str) -> None:
+    write_snapshot(tmp_path, 0, Database().serialize())
+    path = write_compressed_snapshot(tmp_path, 3, suffix)
+    database, _ = restore(tmp_path)
+    assert (database.last_zxid, "/a/b" in database.tree.nodes) == (3, True)
+    content = path.read_bytes()
+    for length in (0, 1, 17, len(content) // 2, len(content) - 1):
+        path.write_bytes(content[:length])
+        database, _ = restore(tmp_path)
+        assert (database.last_zxid, "/a" in database.tree.nodes) == (0, False)
+
+
+@with_each_compression
+def test_new_snapshot_replaces_compressed_one_of_same_zxid(tmp_path: Path, suffix: str) -> None:
+    write_compressed_snapshot(tmp_path, 3, suffix)
+    path = write_snapshot(tmp_path, 3, Database().serialize())
+    assert list_snapshots(tmp_path) == [(3, path)]
+
+
+@with_each_compression
+def test_compressed_snapshots_are_purged_and_truncated(tmp_path: Path, suffix: str) -> None:
+    paths = [write_compressed_snapshot(tmp_path, zxid, suffix) for zxid in (1, 2, 3, 4)]
+    assert purge_old_files(tmp_path, tmp_path, 3) == paths[:1]
+    configuration = PeerConfiguration(1, tmp_path, tmp_path, ensemble(1), {})
+    with closing(Storage(configuration, uses_epoch_marker=False)) as storage:
+        storage.truncate(3, snapshots=True)
+    assert list_snapshots(tmp_path) == [(3, paths[2]), (2, paths[1])]
 
 
 def test_failed_snapshot_leaves_no_snapshot_file(tmp_path: Path) -> None:

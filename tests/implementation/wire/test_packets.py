@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from struct import pack
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.java_values import counters, epochs, ints, server_ids, session_ids
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.election_messages import (
     ElectionDecoder,
@@ -58,7 +61,7 @@ FROM_LEARNER: list[QuorumMessage] = [
     Request(-3, 17, 1, b"body", (("ip", "127.0.0.1"), ("digest", "a:b"))),
     RevalidateRequest(-3, 4000),
 ]
-zxids = st.builds(Zxid, st.integers(0, 2**31 - 1), st.integers(0, 2**32 - 2))
+zxids = st.builds(Zxid, epochs, counters)
 
 
 def decode_in_chunks(data: bytes, size: int) -> list[QuorumPacket]:
@@ -83,6 +86,22 @@ def test_learner_messages_round_trip(size: int) -> None:
 def test_learner_info_round_trips(observer: bool) -> None:  # noqa: FBT001 - test parameter
     (raw,) = decode_in_chunks(encode_message(messages.FollowerInfo(4), sid=3, observer=observer), 100)
     assert decode_from_learner(raw) == LearnerInfo(3, observer, messages.FollowerInfo(4))
+
+
+@given(server_ids, session_ids, ints, zxids)
+def test_messages_round_trip_any_ids(sid: int, session: int, xid: int, zxid: Zxid) -> None:
+    txn = Txn(zxid, TxnEntry(session, xid, 0, 1, b"body"))
+    assert entries.encode_entry(txn)[:20] == pack(">qiII", session, xid, zxid.epoch, zxid.counter)
+    for decode, message in (
+        (decode_from_leader, messages.Proposal(txn)),
+        (decode_from_leader, messages.Inform(txn, designated=sid)),
+        (decode_from_leader, messages.Commit(zxid, designated=sid)),
+        (decode_from_learner, messages.AckEpoch(zxid.epoch, zxid, snapshot=zxid)),
+        (decode_from_learner, Ping(zxid, ((session, 4000),))),
+        (decode_from_learner, Request(session, xid, 1, b"body")),
+        (decode_from_learner, RevalidateRequest(session, 4000)),
+    ):
+        assert list(map(decode, decode_in_chunks(encode_message(message), 1000))) == [message]
 
 
 def test_capture_decoder_reads_every_message() -> None:
@@ -129,8 +148,8 @@ def test_arbitrary_bytes_decode_or_raise_decode_error(data: bytes) -> None:
 @given(
     st.builds(
         Notification,
-        st.builds(Vote, st.integers(0, 255), zxids, st.integers(0, 2**31 - 1)) | st.just(NULL_VOTE),
-        st.integers(0, 2**62),
+        st.builds(Vote, server_ids, zxids, epochs) | st.just(NULL_VOTE),
+        st.integers(-1, 2**63 - 1),
         st.sampled_from([Role.LOOKING, Role.FOLLOWING, Role.LEADING, Role.OBSERVING]),
     )
 )

@@ -6,13 +6,13 @@ import gzip
 from struct import pack
 from typing import TYPE_CHECKING
 
-import cramjam
 import pytest
 from hypothesis import given
 
 from tests.traces.zookeeper_files import (
     ACL,
     SESSION,
+    compress_with_snappy,
     cut,
     damaged,
     events,
@@ -39,8 +39,10 @@ def test_reads_nodes_and_sessions() -> None:
     nodes = SnapshotReader(
         source_from_bytes(NAME, snapshot(node("", b""), node("/a", None, 7, SESSION), last_zxid=11))
     )
-    assert list(nodes)[1] == SnapshotNode("/a", None, -1, StatPersisted(7, 8, 5, 6, 1, 2, 3, SESSION, 9))
-    assert nodes.sessions == {SESSION: 4000}
+    assert list(nodes)[1] == SnapshotNode(
+        "/a", None, -1, StatPersisted(7, 8, 5, 6, 1, 2, 3, SESSION - 2**64, 9)
+    )
+    assert nodes.sessions == {SESSION - 2**64: 4000}
     assert nodes.trailer == SnapshotTrailer(9, -77, 11)
     assert [result.data for result in SnapshotReader(source_from_bytes(NAME, snapshot()))] == [b"", b"value"]
 
@@ -96,9 +98,7 @@ def test_reads_gzip_and_snappy_snapshots(tmp_path: Path) -> None:
     (result,) = read_snapshot(source, Track("s"))
     assert isinstance(result, Snapshot)
     assert result.valid
-    block = bytes(cramjam.snappy.compress_raw(snapshot()))
-    packed = b"\x82SNAPPY\0" + pack(">iii", 1, 1, len(block)) + block
-    (unpacked,) = events(read_snapshot, "snapshot.5.snappy", packed)
+    (unpacked,) = events(read_snapshot, "snapshot.5.snappy", compress_with_snappy(snapshot()))
     assert isinstance(unpacked, Snapshot)
     assert unpacked.valid
     assert kinds(events(read_snapshot, "snapshot.5.snappy", b"")) == ["Snapshot", "Unrecognised"]

@@ -11,10 +11,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 import zabcheck
+from tests.java_values import SERVER_IDS, make_session_id
 from tests.traces.replica_files import Leader, Node, compute_digest, encode_snapshot, write_file
 from zabcheck.checker.exploration.problem import Limits, StopSearch
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.reports.text.replicas import build_replica_document, describe_divergence, list_replica_fields
+from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.readers import replica_tree
@@ -91,6 +93,38 @@ def test_healthy_servers_never_diverge(
             assert bool(replica.verified_digests) == has_digests, seed
         compared += len(result.replicas)
     assert compared > 70
+
+
+@with_and_without_digests
+def test_rebuilds_trees_with_extreme_ids_zxids_and_versions(tmp_path: Path, *, has_digests: bool) -> None:
+    for seed in range(25):
+        random, leader, folder = Random(seed), Leader(has_digests=has_digests), tmp_path / str(seed)
+        leader.start_at_extremes(random)
+        history = [leader.zxid, *leader.write_randomly(random, 40)]
+        # One server replays everything, and the other loads most of it from a snapshot.
+        servers = sorted(random.sample(SERVER_IDS, 2))
+        for server, start in zip(servers, (0, 25), strict=True):
+            leader.write_snapshot(folder / f"s{server}", history[start])
+            leader.write_log(folder / f"s{server}", history[start + 1 :])
+        result = compare(folder)
+        assert (result.is_diverged, result.agreeing_servers) == (False, tuple(servers)), seed
+        for replica in result.replicas:
+            assert replica.znode_count == len(leader.tree), seed
+            assert (replica.verified_digests >= 15) == has_digests, seed
+
+
+@pytest.mark.parametrize("server", SERVER_IDS)
+def test_closing_session_deletes_its_unlisted_znodes(tmp_path: Path, server: int) -> None:
+    leader, session = Leader(has_digests=False), make_session_id(server)
+    zxids = [leader.commit(leader.create(path, session=session), session) for path in ("/a", "/b")]
+    zxids.append(leader.commit(leader.close_session(session), session))
+    leader.write_snapshot(home := tmp_path / f"s{server}", zxids[0])
+    leader.write_log(home, zxids)
+    assert [replica.znode_count for replica in compare(tmp_path).replicas] == [len(leader.trees[0])]
+    events = open_recording([str(tmp_path)]).read_events()
+    assert {str(event.session) for event in events if isinstance(event, Record)} == {
+        hex(server % 256 << 56 | 0x3538740005)
+    }
 
 
 @with_and_without_digests

@@ -6,6 +6,7 @@ import re
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.traces.event import (
     Base,
     Hex,
@@ -110,7 +111,7 @@ def parse_hex(text: str) -> Hex:
 
 def parse_long_as_hex(text: str) -> Hex:
     """Parse a zxid or epoch that is logged as a decimal Java ``long``, as an unsigned value."""
-    return Hex(parse_long(text) % (1 << 64))
+    return Hex(to_unsigned64(parse_long(text)))
 
 
 def parse_zxid_epoch(text: str) -> Hex:

@@ -57,8 +57,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Hex, RoleName, SymptomName
     from zabcheck.traces.track import Track
 
-THREAD_MYID_PATTERN = re.compile(r"\[myid[=:](\d{1,18})\]")
-SYNC_THREAD_PATTERN = re.compile(r"SyncThread:(\d{1,18})$")
+THREAD_MYID_PATTERN = re.compile(r"\[myid[=:](\d{1,19})\]")
+SYNC_THREAD_PATTERN = re.compile(r"SyncThread:(\d{1,19})$")
 
 # An error is taken as the reason for an exit that follows within this time.
 EXIT_REASON_SECONDS = 5.0
@@ -93,7 +93,7 @@ def extract_server_id(line: LogLine) -> int | None:
     match = OWN_ID_PATTERN.match(line.text) or THREAD_MYID_PATTERN.search(line.thread)
     if match:
         return int(match[1])
-    return int(line.myid) if line.myid.isascii() and line.myid.isdigit() and len(line.myid) <= 18 else None
+    return int(line.myid) if line.myid.isascii() and line.myid.isdigit() and len(line.myid) <= 19 else None
 
 
 class ServerLogParser(EventEmitter):

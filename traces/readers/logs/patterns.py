@@ -393,7 +393,7 @@ KNOWN_MESSAGE_PATTERN = re.compile(
 # Messages in which a server states its own id.
 OWN_ID_PATTERN = re.compile(
     r"(?:Starting quorum peer, myid=|New election\. My id = {1,2}|About to leave FLE instance: .{1,60}, my id=|My id )"
-    r"(\d{1,18})(?!\d)"
+    r"(\d{1,19})(?!\d)"
 )
 
 # The names of ZooKeeper's server threads.

@@ -13,6 +13,7 @@ import struct
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, BinaryIO, Literal, TypeAlias
 
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.transactions import fingerprint_txn
 from zabcheck.formats.wire.election_messages import (
@@ -342,7 +343,7 @@ class _CaptureParser:
             state=vote.state,
             leader=vote.leader,
             zxid=Hex(vote.zxid),
-            epoch=Hex(vote.epoch % 2**64),
+            epoch=Hex(to_unsigned64(vote.epoch)),
             round=Hex(vote.round),
             to=other.sid,
         )

@@ -14,6 +14,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.java_compat import wrap_int32
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
 from zabcheck.traces.results.details.clients import (
     BarrierPassedEarly,
@@ -123,7 +124,7 @@ class RecipeSafetyRule(Rule):
             self._first_creates[event.path.rpartition("/")[0]].setdefault(event.client, event)
         elif event.ok and event.path and event.op == "set":
             latest = self._latest_writes.get(event.path)
-            if latest is None or (event.version or 0) > (latest.version or 0):
+            if latest is None or wrap_int32((event.version or 0) - (latest.version or 0)) > 0:
                 self._latest_writes[event.path] = event
 
     def _check_final_version(self, claim: Claim, end: Operation) -> None:

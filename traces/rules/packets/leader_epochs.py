@@ -468,7 +468,8 @@ class LeaderEpochRule(CaptureQuorumRule):
     ) -> None:
         """Check that the unrevoked ACKs for a committed transaction form a quorum with the leader."""
         acks, members = leadership.acks.get_acks(zxid), self.members.for_zxid(zxid)
-        holders = frozenset((leadership.leader, *(ack.sid for ack in acks if ack.sid and not ack.revoked_by)))
+        ackers = (ack.sid for ack in acks if ack.sid is not None and not ack.revoked_by)
+        holders = frozenset((leadership.leader, *ackers))
         violation = None
         if self._find_quorum_ack_position(leadership, zxid) is not None and not members.is_quorum(holders):
             violation = build_under_replicated_violation(members, zxid, holders, acks, event)
@@ -488,7 +489,8 @@ class LeaderEpochRule(CaptureQuorumRule):
         """Return the position of the ACK that completed a quorum, counting revoked ACKs like ``Leader.processAck``."""
         ackers = {leadership.leader}
         for ack in leadership.acks.get_acks(zxid):
-            ackers.add(ack.sid or 0)
+            if ack.sid is not None:
+                ackers.add(ack.sid)
             if self.members.for_zxid(zxid).is_quorum(frozenset(ackers)):
                 return ack.position
         return None

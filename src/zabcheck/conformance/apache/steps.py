@@ -421,7 +421,7 @@ class StepExecutor(ElectionSteps):
     def heal(self, one: int, other: int) -> None:
         self._ensemble.heal(one, other)
 
-    def _leave_role(self, server: DebuggedServer, leader: int = 0) -> None:
+    def _leave_role(self, server: DebuggedServer, leader: int | None = None) -> None:
         """Resume a server through the shutdown of its role, until it starts an election or takes its next role.
 
         Its log thread first drains its queue or, under ZOOKEEPER-4712, is orphaned. If ``leader`` is given, the
@@ -434,7 +434,7 @@ class StepExecutor(ElectionSteps):
             server.orphaned_threads.add(hit.thread)
 
         def try_leave() -> object:
-            if leader and not server.find_hit("leave"):
+            if leader is not None and not server.find_hit("leave"):
                 self._ensemble.reset(server.sid, leader)
             if hit := server.find_hit("restore"):
                 server.vm.skip_method(hit)  # the snapshot was lost with the connection

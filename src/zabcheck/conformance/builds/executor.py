@@ -77,7 +77,7 @@ class LenientExecutor(StepExecutor):
             hit = server.await_hit("send", learner)
             server.vm.resume(hit)
 
-    def _leave_role(self, server: DebuggedServer, leader: int = 0) -> None:
+    def _leave_role(self, server: DebuggedServer, leader: int | None = None) -> None:
         """Let a log thread that the model orphans finish, if the server waits for it (ZOOKEEPER-4712 is fixed)."""
         patience = self._ensemble.patience
         if server.find_hit("log", None, "queued"):

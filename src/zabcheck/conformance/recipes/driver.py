@@ -18,6 +18,7 @@ from kazoo.protocol.states import Callback
 
 from zabcheck.checker import UsageError
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
+from zabcheck.conformance.recipes.paths import format_session
 from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import clients
 
@@ -256,7 +257,7 @@ class RecipeDriver:
         """Execute one request of the recipe, locally or on the server, and return the response."""
         match request:
             case requests.MySession():
-                return f"{self._session:x}"
+                return format_session(self._session)
             case requests.Say(claim, token):
                 self._token = token
                 return self._record({"op": "say", "token": token, **self._describe_claim(claim)})
@@ -363,7 +364,11 @@ class RecipeDriver:
         """Add the client, session, last seen zxid and end time to a history entry, and emit it."""
         if client := self._client:
             self._last_zxid = client.last_zxid or self._last_zxid
-        context = {"client": str(self.name), "session": f"{self._session:#x}", "hdr_zxid": self._last_zxid}
+        context = {
+            "client": str(self.name),
+            "session": f"0x{format_session(self._session)}",
+            "hdr_zxid": self._last_zxid,
+        }
         self._on_history_entry({**context, **entry, "end": time.time()})
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
 
-from zabcheck.conformance.recipes.paths import format_path, parse_path
+from zabcheck.conformance.recipes.paths import format_path, format_session, parse_path
 from zabcheck.model.recipes import requests
 
 if TYPE_CHECKING:
@@ -124,7 +124,7 @@ class KazooAdapter:
         )
 
     def _convert_node(self, path: str, data: bytes, stat: ZnodeStat) -> requests.Node:
-        owner = f"{stat.ephemeralOwner:x}" if stat.ephemeralOwner else None
+        owner = format_session(stat.ephemeralOwner) if stat.ephemeralOwner else None
         text = data.decode()
         return requests.Node(self._decode_path(path), self._names.get(text, text), stat.version, owner)
 

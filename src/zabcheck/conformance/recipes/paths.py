@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.model.recipes.requests import Child, Numbered
 
 if TYPE_CHECKING:
@@ -14,6 +15,11 @@ if TYPE_CHECKING:
 
 # ``PrepRequestProcessor`` appends the sequence number as ``%010d``; it is negative after an overflow.
 SEQUENTIAL_NAME = re.compile(r"(.*)-(-?\d{10})")
+
+
+def format_session(session: int) -> str:
+    """Return a session id as it appears in znode names and data. It is unsigned, because dashes separate labels."""
+    return f"{to_unsigned64(session):x}"
 
 
 def format_path(path: Path) -> str:

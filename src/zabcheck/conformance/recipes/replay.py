@@ -15,7 +15,7 @@ from zabcheck.checker import Answer
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.conformance.recipes.driver import stop_client
 from zabcheck.conformance.recipes.lagging_servers import LaggingServers, wait_until
-from zabcheck.conformance.recipes.paths import format_path
+from zabcheck.conformance.recipes.paths import format_path, format_session
 from zabcheck.conformance.recipes.replay_plan import (
     SESSION_CLOSING_STEPS,
     hoist_connection_losses,
@@ -310,7 +310,7 @@ class _RecipeReplay:
             yield description + (f"; its session owns {', '.join(ephemerals)}" if ephemerals else "")
 
     def _find_session_owner(self, session: int) -> Id | None:
-        known = self._names.get(f"{session:x}")
+        known = self._names.get(format_session(session))
         return known and known.client
 
     def _walk_znodes(self, path: str) -> Iterator[tuple[str, int]]:

@@ -14,6 +14,7 @@ from zabcheck.checker import Answer, Process, Task
 from zabcheck.conformance.recipes.driver import REST_SECONDS, create_client, stop_client
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
 from zabcheck.conformance.recipes.lagging_servers import WAIT_TIMEOUT, wait_until
+from zabcheck.conformance.recipes.paths import format_session
 from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import Session
 
@@ -90,7 +91,7 @@ class SteppedClient:
         """Switch to the session of ``client`` and map its real id to the model's next session."""
         self._client = client
         self._session = Session(self.name, self._session.number + 1)
-        self._names |= dict.fromkeys((str(self._session), f"{client.client_id[0]:x}"), self._session)
+        self._names |= dict.fromkeys((str(self._session), format_session(client.client_id[0])), self._session)
         self._events, self._pending = queue.SimpleQueue(), None
 
     def send_request(self, request: Any = None) -> None:

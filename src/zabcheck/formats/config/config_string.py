@@ -15,6 +15,7 @@ from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.config.server_line import format_server_line
 from zabcheck.formats.config.zoo_cfg import MEMBERSHIP_PREFIXES, parse_ensemble
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.transactions import RECONFIG, decode_body
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
@@ -53,7 +54,9 @@ def to_model_configuration(ensemble: EnsembleConfig) -> Configuration:
         quorums = Hierarchical(
             quorums.voters, groups, frozenset(pair for pair in quorums.weights if pair[1] != 1)
         )
-    return Configuration(quorums, observers, unpack_zxid(ensemble.version % 2**64), tuple(sorted(lines)))
+    return Configuration(
+        quorums, observers, unpack_zxid(to_unsigned64(ensemble.version)), tuple(sorted(lines))
+    )
 
 
 @lru_cache(16)

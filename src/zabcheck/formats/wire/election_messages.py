@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError, IncrementalDecoder
 
 if TYPE_CHECKING:
@@ -77,7 +78,7 @@ def encode_initial_message(sid: int, host: str, port: int) -> bytes:
 def encode_vote(vote: VoteMessage) -> bytes:
     """Encode a length-prefixed notification (``FastLeaderElection.buildMsg``)."""
     state, config = SERVER_STATES.index(vote.state), vote.config.encode()
-    numbers = vote.leader, vote.zxid, vote.round % 2**64, vote.epoch
+    numbers = vote.leader, vote.zxid, to_unsigned64(vote.round), vote.epoch
     body = _NOTIFICATION_V2.pack(state, *numbers, _NOTIFICATION_VERSION, len(config)) + config
     return _INT.pack(len(body)) + body
 

@@ -12,6 +12,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats import jute
+from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError, IncrementalDecoder
 
 if TYPE_CHECKING:
@@ -99,7 +100,7 @@ def encode_packet(packet: QuorumPacket) -> bytes:
     length = -1 if data is None else len(data)
     return b"".join(
         [
-            _PACKET_HEADER.pack(TYPE_CODES[packet.type], packet.zxid % 2**64, length),
+            _PACKET_HEADER.pack(TYPE_CODES[packet.type], to_unsigned64(packet.zxid), length),
             data or b"",
             _INT.pack(len(identities)) if identities else jute.NULL,
             *[jute.encode_string(part) for identity in identities for part in identity],
