@@ -118,6 +118,6 @@ def __getattr__(name: str) -> object:
     """Import a public name on first use: loading the engines takes longer than many commands run."""
     if name in __all__:
         for module_name in _DEFINING_MODULES:
-            if hasattr(module := import_module(f"{__name__}.{module_name}"), name):
+            if name in vars(module := import_module(f"{__name__}.{module_name}")):
                 return getattr(module, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -15,7 +15,7 @@ SOURCE = Path(__file__).parents[1] / "src"
 # modules are in the layer "*". An `__init__` module may import every member of its package.
 LAYERS = {
     "zabcheck": (
-        "_old_names | _import_hook | format_versions atomic_write child_process input_limits | checker | model"
+        "_import_hook | format_versions atomic_write child_process input_limits | checker | model"
         " | formats | traces | implementation | conformance | reports | * | explorer | testing | cli | gate | __main__"
     ),
     "zabcheck.checker": (

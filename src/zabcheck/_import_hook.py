@@ -1,5 +1,12 @@
 """Keeps released module paths and top-level names importable after they were moved or renamed.
 
+``_old_names.json`` is read only when a module or a module's attribute is not found. It has two kinds of row:
+
+- ``modules`` maps an old path to a newer one. The module's names, and a package's submodules, follow it.
+- ``names`` maps, for each module, an old name to ``name`` in the same module, or to ``path:name``.
+
+Any path or name in a row may itself be old, so a later move adds a row and changes none.
+
 An old path resolves to the same module object as the new path, so classes, monkeypatches and pickles are shared and
 transitions are registered once. No warning is emitted, because warnings fail test suites that run with ``-W error``.
 Type checkers see only the current names.
@@ -8,58 +15,99 @@ Type checkers see only the current names.
 from __future__ import annotations
 
 import sys
-from functools import partial
+from functools import cache, partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-
-from zabcheck._old_names import OLD_NAMES
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from types import ModuleType
+    from typing import Any
 
 
 def find_compatible_spec(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
-    """Return a spec that redirects a moved module, or that adds old names to a module that stayed."""
-    if name not in OLD_NAMES:
+    """Return a spec that adds the lookup of old names to an existing module, or that redirects a moved one."""
+    parent = name.rpartition(".")[0]
+    # Below a moved package, `path` leads to files that must be loaded only under their current names.
+    has_moved_parent = getattr(sys.modules.get(parent), "__name__", parent) != parent
+    if not has_moved_parent and (spec := _find_file(name, path)):
+        if type(spec.loader) is SourceFileLoader:
+            spec.loader = _AliasingLoader(name, spec.loader.path)
+        return spec
+    if (current := resolve_path(name)) == name:
         return None
-    if OLD_NAMES[name][0] != name:
-        return ModuleSpec(name, _RedirectingLoader(name, ""))
+    package = import_module(current.rpartition(".")[0])
+    exists = _find_file(current, getattr(package, "__path__", ()))
+    return ModuleSpec(name, _RedirectingLoader(name, "")) if exists else None
+
+
+def _find_file(name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+    """Find a module, but not a bare directory: a moved package can leave its ``__pycache__`` behind."""
     spec = PathFinder.find_spec(name, path)
-    if spec and type(spec.loader) is SourceFileLoader:
-        spec.loader = _AliasingLoader(name, spec.loader.path)
-    return spec
+    return spec if spec and spec.has_location else None
 
 
-def parse_renamed_names(old_path: str) -> dict[str, str]:
-    """Return the current name, as ``name`` or ``path:name``, of each renamed top-level name of a listed module."""
-    return dict(pair.split("=") for pair in OLD_NAMES[old_path][1].split())
+@cache
+def read_table() -> dict[str, dict[str, Any]]:
+    """Return the content of ``_old_names.json``."""
+    import json  # noqa: PLC0415 - keeps the package's import cheap
+    from pathlib import Path  # noqa: PLC0415
+
+    table: dict[str, dict[str, Any]] = json.loads(Path(__file__).with_name("_old_names.json").read_bytes())
+    return table
+
+
+def resolve_path(path: str) -> str:
+    """Return the current path of a module, following every move of it and of its packages."""
+    if newer := read_table()["modules"].get(path):
+        return resolve_path(newer)
+    parent, _, child = path.rpartition(".")
+    if parent and (current := resolve_path(parent)) != parent:
+        return resolve_path(f"{current}.{child}")
+    return path
+
+
+@cache
+def _index_old_attributes() -> dict[tuple[str, str], tuple[str, str]]:
+    """Map a current module and an old attribute to a newer module and attribute; the latter is empty for a module."""
+    table, index = read_table(), {}
+    for old_path, path in table["modules"].items():
+        parent, _, child = old_path.rpartition(".")
+        index[resolve_path(parent), child] = path, ""
+    for path, names in table["names"].items():
+        current = resolve_path(path)
+        for old, newer in names.items():
+            other_path, _, name = newer.rpartition(":")
+            index[current, old] = other_path or current, name
+    return index
 
 
 class _RedirectingLoader(SourceFileLoader):
     def exec_module(self, _module: ModuleType) -> None:
-        current = sys.modules[self.name] = import_module(OLD_NAMES[self.name][0])
-        _add_aliases(current, self.name)
+        sys.modules[self.name] = import_module(resolve_path(self.name))
 
 
 class _AliasingLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        _add_aliases(module, self.name)
+        vars(module)["__getattr__"] = partial(_find_attribute, self.name, vars(module).get("__getattr__"))
 
 
-def _add_aliases(module: ModuleType, old_path: str) -> None:
-    vars(module)["__getattr__"] = partial(_resolve_alias, old_path, vars(module).get("__getattr__"))
-
-
-def _resolve_alias(old_path: str, fallback: Callable[[str], object] | None, name: str) -> object:
-    path, renamed = OLD_NAMES[old_path][0], parse_renamed_names(old_path)
-    if name in renamed:
-        other_path, _, new_name = renamed[name].rpartition(":")
-        return getattr(import_module(other_path or path), new_name)
-    if f"{old_path}.{name}" in OLD_NAMES:
-        return import_module(f"{old_path}.{name}")
-    if fallback:
-        return fallback(name)
+def _find_attribute(path: str, own_getattr: Callable[[str], object] | None, name: str) -> object:
+    """Act as the ``__getattr__`` of the module at ``path``."""
+    if own_getattr:
+        try:
+            return own_getattr(name)
+        except AttributeError:
+            pass
+    # The import system probes for names such as `__path__`, and for a submodule before it loads one.
+    if name.isidentifier() and not name.startswith("_"):
+        submodule = f"{path}.{name}"
+        if _find_file(submodule, getattr(sys.modules.get(path), "__path__", ())):
+            return import_module(submodule)
+        if newer := _index_old_attributes().get((path, name)):
+            newer_path, newer_name = newer
+            module = import_module(resolve_path(newer_path))
+            return getattr(module, newer_name) if newer_name else module
     raise AttributeError(f"module {path!r} has no attribute {name!r}")

@@ -40,8 +40,7 @@ def test_plugin_defers_its_imports(pytester: pytest.Pytester) -> None:
 
         def test_nothing_of_it_is_loaded():
             loaded = {name for name in sys.modules if name.startswith("zabcheck")}
-            import_hook = {"zabcheck._import_hook", "zabcheck._old_names"}
-            assert loaded == {"zabcheck", "zabcheck.testing", "zabcheck.testing.plugin"} | import_hook
+            assert loaded == {"zabcheck", "zabcheck.testing", "zabcheck.testing.plugin", "zabcheck._import_hook"}
         """
     )
     run(pytester).assert_outcomes(passed=1)

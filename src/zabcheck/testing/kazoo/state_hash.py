@@ -97,7 +97,7 @@ _VALUE_TYPES = (
     attrgetter,
 )
 
-# The attributes of a connected KazooClient that kazoo changes. Kept for `zabcheck._old_names`.
+# The attributes of a connected KazooClient that kazoo changes. Kept for a row of ``_old_names.json``.
 MUTABLE_CLIENT_ATTRIBUTES = (
     "_state",
     "state",
