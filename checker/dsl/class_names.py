@@ -1,15 +1,27 @@
-"""Class names that stay the same when a zabcheck module moves.
+"""Class names that stay the same when a zabcheck class moves.
 
-A state's fingerprint includes the class names of its values, and checkpoints store fingerprints.
-``released_classes.json`` lists the value classes of release 0.1.0 by module, and is frozen.
+A state's fingerprint includes the class names of its values, and checkpoints store fingerprints. Each row of
+``class_names.json`` has these keys:
+
+- ``classes``: qualified names of classes.
+- ``stored_under``: the prefix of their stored names, which never changes. For new classes, use their module.
+- ``modules``: the modules that have defined them, the current one last. Pickles name the module of their time.
 """
 
 from __future__ import annotations
 
 import json
-from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
+from typing import TypedDict
+
+
+class Row(TypedDict):
+    """A row of ``class_names.json``."""
+
+    modules: list[str]
+    stored_under: str
+    classes: list[str]
 
 
 def is_shipped_module(name: str) -> bool:
@@ -21,17 +33,19 @@ def is_shipped_module(name: str) -> bool:
 def find_stable_name(module: str, qualname: str) -> str:
     """Return the name that represents a class in fingerprints and stored values.
 
-    A released class keeps its released path; among classes with the same name, the most similar module path wins.
-    Newer zabcheck classes are named without their module, and users' classes with it.
+    A user's class is named with its module. A zabcheck class that has no row is named without it, unless a class in the
+    table has the same name.
     """
-    if is_shipped_module(module):
-        released = [name for name, classes in _read_released_classes().items() if qualname in classes]
-        if module not in released:
-            module = get_close_matches(module, released, 1, cutoff=0)[0] if released else "zabcheck"
-    return f"{module}.{qualname}"
+    if not is_shipped_module(module):
+        return f"{module}.{qualname}"
+    rows = [row for row in read_rows() if qualname in row["classes"]]
+    default = module if rows else "zabcheck"
+    prefix = next((row["stored_under"] for row in rows if module in row["modules"]), default)
+    return f"{prefix}.{qualname}"
 
 
 @cache
-def _read_released_classes() -> dict[str, list[str]]:
-    classes: dict[str, list[str]] = json.loads(Path(__file__).with_name("released_classes.json").read_bytes())
-    return classes
+def read_rows() -> list[Row]:
+    """Return the content of ``class_names.json``."""
+    rows: list[Row] = json.loads(Path(__file__).with_name("class_names.json").read_bytes())
+    return rows

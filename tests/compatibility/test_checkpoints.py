@@ -3,6 +3,7 @@
 import gzip
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -140,13 +141,21 @@ def test_a_checkpoint_of_zookeeper_version_1_is_explained_kept_and_recomputed(tm
 def test_checkpoints_survive_moved_modules(tmp_path):
     package = tmp_path / "zabcheck"
     shutil.copytree(Path(zabcheck.__file__).parent, package, ignore=shutil.ignore_patterns("__pycache__"))
-    for module in ("model.zab.messages", "model.transaction", "checker.native_engine.state_layout"):
-        file = package / f"{module.replace('.', '/')}.py"
+    moved = (
+        "zabcheck.model.zab.messages",
+        "zabcheck.model.transaction",
+        "zabcheck.checker.native_engine.state_layout",
+    )
+    rows = json.loads((package / "checker/dsl/class_names.json").read_bytes())
+    for row in rows:
+        row["modules"] += [f"{module}_moved" for module in moved if module == row["modules"][-1]]
+    (package / "checker/dsl/class_names.json").write_text(json.dumps(rows))
+    for module in moved:
+        file = tmp_path / f"{module.replace('.', '/')}.py"
         file.rename(file.with_stem(f"{file.stem}_moved"))
-        for source in package.rglob("*.py"):
-            source.write_bytes(
-                source.read_bytes().replace(f"{module} import".encode(), f"{module}_moved import".encode())
-            )
+    imports = re.compile(f"({'|'.join(moved)}) import".encode())
+    for source in package.rglob("*.py"):
+        source.write_bytes(imports.sub(rb"\1_moved import", source.read_bytes()))
     for name in ("a4ecc25-zab", "0.2.0-zab"):
         command = [sys.executable, "-m", "zabcheck", "check", "zab", "--servers", "2", "--json", "-"]
         environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
