@@ -1,6 +1,7 @@
 # The C extension of the native engine. csrc/core.h defines the terms; csrc/bindings/ implements these types.
 
 from collections.abc import Callable, Sequence
+from io import BufferedIOBase
 from mmap import mmap
 from typing import TypeAlias, TypedDict
 
@@ -167,10 +168,11 @@ class Core:
 
     def dump(self) -> Dump: ...
     def write_frontier(self, write: Callable[[bytes], object], /) -> None: ...
-    # Return a writable view of the visited set, valid until the search continues.
+    # Return a view of the visited set, valid until the search continues.
     def visited_memory(self) -> memoryview: ...
-    # Restore a dump and read its frontier. The caller then fills visited_memory().
-    def load(self, dump: Dump, read: Callable[[int], bytes], memory_limit: int, /) -> None: ...
+    # Restore a dump, and read its frontier and visited set. Raises LookupError if its rows do not fit the tables,
+    # and ValueError if it is inconsistent.
+    def load(self, dump: Dump, file: BufferedIOBase, memory_limit: int, /) -> None: ...
 
     # Exchange between MPI ranks.
 

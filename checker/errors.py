@@ -22,6 +22,17 @@ CHECKER_DIR = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer t
 ERROR_PREFIX = "zabcheck: error: "
 HINT_PREFIX = "hint: "
 
+# Raised by stored data of the wrong shape. A valid checksum rules out accidental damage, but not an edited file.
+SHAPE_ERRORS = (
+    TypeError,
+    ValueError,
+    LookupError,
+    AttributeError,
+    ArithmeticError,
+    RecursionError,
+    StopIteration,
+)
+
 
 class CheckerError(Exception):
     """The base class of all exceptions that the checker raises deliberately.

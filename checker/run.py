@@ -8,9 +8,10 @@ from functools import partial
 from itertools import chain, repeat
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
-from zabcheck.checker.errors import OtherQueryError, UsageError
+from zabcheck.checker.errors import SHAPE_ERRORS, CheckpointError, ContractError, OtherQueryError, UsageError
 from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
@@ -171,8 +172,22 @@ def _run_once(
         return result
 
     search = partial(run_search, problem, engine, simulation)
-    with collect_sampled_dicts() as sampled:
-        result = search_within_limits(problem, engine, search, build_checked_result)
+    try:
+        with collect_sampled_dicts() as sampled:
+            result = search_within_limits(problem, engine, search, build_checked_result)
+    except (ContractError, ReplayError, *SHAPE_ERRORS) as error:
+        # Well-formed stored data can still contradict the model, which may show at any point of the search.
+        if problem.cache_entry:
+            with suppress(OSError):
+                problem.cache_entry.unlink()
+            uncached = replace(query, options=replace(query.options, cache=False))
+            return _run_once(uncached, engine, simulation, checkpoints)
+        if problem.resumed_checkpoint and not isinstance(error, ContractError):
+            raise CheckpointError(
+                f"the checkpoint {problem.resumed_checkpoint} contradicts the model",
+                hint="omit --resume to start over",
+            ) from error
+        raise
     order_remarks = () if result.counterexample else tuple(map(_describe_sampled_dict, sorted(sampled)))
     return replace(
         result,

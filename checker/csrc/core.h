@@ -441,6 +441,7 @@ size_t visited_bytes(const VisitedSet *set);
 bool visited_open(Core *core, size_t capacity);
 bool visited_open_for_states(Core *core, size_t states);
 void visited_close(Core *core, VisitedSet *set);
+bool visited_is_valid(const VisitedSet *set);
 bool visited_grow(Core *core);
 bool visited_reserve(Core *core, size_t more);
 bool visited_insert(const VisitedSet *set, const u64 *key);
@@ -458,6 +459,7 @@ static inline size_t prefix_count(const Core *core) {
 }
 void keys_choose_layout(Core *core);
 void keys_widen_if_needed(Core *core);
+bool keys_are_valid(const Core *core);
 bool keys_copy_exact(Core *core, const Core *source);
 void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *stabilizer_sizes);
 Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size);

@@ -98,9 +98,14 @@ def freeze_record(value: Any) -> Any:
 
 def _find_record_class(kind: str) -> type:
     """Return the class of a stored record. It is not registered if the record comes from an earlier run's tables."""
-    module, _, name = kind.partition(":")
-    cls: Any = _record_classes.get(kind) or reduce(getattr, name.split("."), sys.modules[module])
-    return cls  # type: ignore[no-any-return]
+    if kind not in _record_classes:
+        module, _, name = kind.partition(":")
+        # The name may come from an edited file, so the lookup runs no property and imports nothing.
+        cls: Any = reduce(lambda owner, part: vars(owner)[part], name.split("."), sys.modules[module])
+        if not isinstance(cls, type) or cls.__dataclass_params__.frozen:  # type: ignore[attr-defined]
+            raise TypeError(f"{kind} is not a class of records")
+        return cls
+    return _record_classes[kind]
 
 
 @lru_cache(256)

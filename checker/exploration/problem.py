@@ -167,6 +167,9 @@ class Problem:
         self.restart_reason = ""
         self.checkpoints = checkpoints or CheckpointLog()
         self._available_memory = read_available_memory()
+        # The stored data on which the search rests, and which is suspect if the search fails.
+        self.cache_entry: Path | None = None
+        self.resumed_checkpoint: Path | None = None
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)

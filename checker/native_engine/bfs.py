@@ -204,11 +204,10 @@ class NativeSearch:
                 return
             except StaleCheckpointError as error:
                 self._stale_checkpoint = options.resume
-                self._use_session(NativeSession(self.problem))  # the attempt may have reordered the instances
                 self._checkpoint_notes.append(
                     SearchNote(NoteKind.CHECKPOINT_STALE, path=str(options.resume), detail=str(error))
                 )
-        elif self._autosave_path and self._autosave_path.exists():
+        elif self._autosave_path and self._autosave_path.is_file():
             with suppress(CheckpointError):
                 self._resume(self._autosave_path)
                 states = sum(self.level_sizes)
@@ -243,7 +242,10 @@ class NativeSearch:
         with self._update_atomically():
             self._use_session(session)
             self.level_sizes, self.hits = progress["levels"], progress["hits"]
-            if path != self._autosave_path:
+            if path == self._autosave_path:
+                self.problem.cache_entry = path
+            else:
+                self.problem.resumed_checkpoint = path
                 states = self.core.statistics()["states"]
                 self._checkpoint_notes.append(
                     SearchNote(NoteKind.CHECKPOINT_RESUMED, str(path), states=states)

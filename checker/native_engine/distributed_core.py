@@ -73,7 +73,7 @@ class Shard(_core.Core):
         """Load the shard that `save` wrote with the same ``stamp``."""
         if self._comm.rank:
             shard = Checkpoint(self._shard_path(path, stamp))
-            if shard.read_progress()["key"] != stamp:
+            if shard.read_progress().get("key") != stamp:
                 raise CheckpointError(
                     f"the shard {shard.path} does not belong to the checkpoint {path}",
                     hint="restore the matching shard, or omit --resume to start over",

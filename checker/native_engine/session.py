@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker.errors import SHAPE_ERRORS, UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, require_symmetric_initial_states
 from zabcheck.checker.exploration.watchdog import raise_if_preempted
@@ -18,6 +19,8 @@ from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, D
 from zabcheck.checker.native_engine.journal_migration import migrate_journal
 from zabcheck.checker.native_engine.memory_budget import MemoryBudget
 from zabcheck.checker.native_engine.mpi import MpiWorld
+from zabcheck.checker.native_engine.persistence.cache import TABLES
+from zabcheck.checker.native_engine.persistence.journal_validation import get_layout, validate_records
 from zabcheck.checker.native_engine.persistence.tables import load_tables, make_table_key, store_tables
 from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
 from zabcheck.checker.native_engine.state_layout import Layout
@@ -133,12 +136,17 @@ class NativeSession:
     def load_cache(self) -> tuple[NativeSession, list[tuple[Any, ...]], int]:
         """Return a session with the cached layout, the cached journal and the state count of the cached run.
 
-        If nothing is cached, return this session, an empty journal and 0.
+        If nothing valid is cached, return this session, an empty journal and 0.
         """
         if not self.table_key:
             return self, [], 0
         journal, states = load_tables(self.problem, self.table_key)
-        return NativeSession(self.problem, journal[0][1]) if journal else self, journal, states
+        with suppress(UsageError, *SHAPE_ERRORS):
+            session = NativeSession(self.problem, get_layout(journal))
+            validate_records(journal, session.builder)
+            self.problem.cache_entry = TABLES.locate(self.table_key)
+            return session, journal, states
+        return self, [], 0
 
     def propose_blocks(self, level_sizes: list[int]) -> Layout | None:
         """Return a layout whose grouping into blocks is worth the change, or ``None``. Call between levels."""

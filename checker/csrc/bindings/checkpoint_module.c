@@ -1,13 +1,15 @@
 /* The methods of `Core` that save and restore a search between phases.
  *
  * A checkpoint has three parts: the tuple from dump, the frontier from write_frontier and the raw visited set from
- * visited_memory. Their layout is a file format (native_engine/persistence/checkpoint.py).
+ * visited_memory. Their layout is a file format (native_engine/persistence/checkpoint.py), so `load` trusts none of
+ * them.
  */
 #include "bindings/module.h"
 
 #include <stdlib.h>
 
 #define READ_BATCH_STATES 4096 /* frontier states per call of read() */
+#define MAX_CAPACITY ((u64)1 << 44) /* in buckets; the size of a visited set in bytes cannot overflow */
 
 /* Returns the value ids of a block's rows from `first` on, as bytes. */
 PyObject *rows_to_bytes(const Block *block, u32 first) {
@@ -70,13 +72,13 @@ PyObject *Core_write_frontier(CoreObject *self, PyObject *write) {
 
 /* Reads `count` states into the next level, each with all transitions in its mask. Returns false if the data is
  * invalid. */
-static bool read_states(Core *core, u64 count, PyObject *read) {
+static bool read_states(Core *core, u64 count, PyObject *file) {
     Worker *worker = &core->workers[0];
     bool valid = true;
     worker->new_states = count;
     for (u64 batch; valid && (batch = count < READ_BATCH_STATES ? count : READ_BATCH_STATES); count -= batch) {
         Py_ssize_t size = (Py_ssize_t)(batch * core->block_count * sizeof(u32));
-        PyObject *bytes = PyObject_CallFunction(read, "n", size);
+        PyObject *bytes = PyObject_CallMethod(file, "read", "n", size);
         valid = bytes && PyBytes_Size(bytes) == size;
         for (u64 i = 0; valid && i < batch; i++) {
             worker_load(worker, (const u32 *)(void *)PyBytes_AsString(bytes) + i * core->block_count);
@@ -88,10 +90,21 @@ static bool read_states(Core *core, u64 count, PyObject *read) {
     return valid;
 }
 
-/* Returns a writable view of the visited set's buckets, valid until the search continues. */
+static PyObject *view_buckets(const VisitedSet *set, int access) {
+    return PyMemoryView_FromMemory((char *)set->buckets, (Py_ssize_t)visited_bytes(set), access);
+}
+
+/* Returns a view of the visited set's buckets, valid until the search continues. */
 PyObject *Core_visited_memory(CoreObject *self, PyObject *Py_UNUSED(unused)) {
-    return PyMemoryView_FromMemory((char *)self->core.visited.buckets, (Py_ssize_t)visited_bytes(&self->core.visited),
-                                   PyBUF_WRITE);
+    return check_searching(&self->core) ? view_buckets(&self->core.visited, PyBUF_READ) : NULL;
+}
+
+/* Reads the buckets of the visited set. Returns false if they are incomplete or invalid. */
+static bool read_buckets(const Core *core, PyObject *file) {
+    PyObject *size = PyObject_CallMethod(file, "readinto", "N", view_buckets(&core->visited, PyBUF_WRITE));
+    bool is_complete = size && PyLong_AsSize_t(size) == visited_bytes(&core->visited);
+    Py_XDECREF(size);
+    return is_complete && visited_is_valid(&core->visited) && keys_are_valid(core);
 }
 
 /* Queues the misses of a checkpoint. Returns false if they are invalid. */
@@ -111,19 +124,24 @@ static bool restore_misses(Core *core, const Py_buffer *misses) {
 }
 
 /* Restores a dumped search into a core that already has the tables. Rows are interned in their original order, so
- * they keep their ids. The caller then fills the visited set through visited_memory. */
+ * they keep their ids. After an error the core has no search. */
 PyObject *Core_load(CoreObject *self, PyObject *args) {
-    PyObject *blocks, *layout, *fired, *read;
+    PyObject *blocks, *layout, *fired, *file;
     Py_buffer misses;
     unsigned long long current_count, next_count, memory_limit, states, capacity, generated, terminal, deadlocks,
         orbit_states, level_size;
     unsigned key_words;
     if (!PyArg_ParseTuple(args, "(OKKy*OIKKO(KKKKK))OK", &blocks, &current_count, &next_count, &misses, &layout,
                           &key_words, &states, &capacity, &fired, &generated, &terminal, &deadlocks, &orbit_states,
-                          &level_size, &read, &memory_limit))
+                          &level_size, &file, &memory_limit))
         return NULL;
     Core *core = &self->core;
-    bool valid = true;
+    bool valid = self->initial_count && !core->visited.buckets && states <= capacity && capacity < MAX_CAPACITY &&
+                 current_count <= level_size && level_size <= states && next_count <= states - level_size;
+    if (!valid) {
+        PyBuffer_Release(&misses);
+        return PyErr_Format(PyExc_ValueError, "inconsistent checkpoint");
+    }
     core->memory_limit = memory_limit;
     if (!core->roots_assigned) assign_tree_roots(core);
     for (u32 b = 0; b < core->block_count && valid; b++) {
@@ -141,12 +159,16 @@ PyObject *Core_load(CoreObject *self, PyObject *args) {
         }
         Py_XDECREF(bytes);
     }
+    if (!valid && !PyErr_Occurred()) PyErr_SetString(PyExc_LookupError, "the rows belong to other tables");
     core->key_words = key_words;
+    u64 bit = 0; /* the blocks have consecutive ranges of bits, 63 to a word */
     for (u32 b = 0; b < core->block_count && valid; b++) {
         PyObject *entry = PySequence_GetItem(layout, b);
-        valid = entry && PyArg_ParseTuple(entry, "III", &core->key_width[b], &core->key_word[b], &core->key_shift[b]) &&
-                core->key_width[b] < 32 && core->key_shift[b] < 63 &&
+        valid = entry && PyTuple_Check(entry) &&
+                PyArg_ParseTuple(entry, "III", &core->key_width[b], &core->key_word[b], &core->key_shift[b]) &&
+                core->key_width[b] < 32 && core->key_word[b] == bit / 63 && core->key_shift[b] == bit % 63 &&
                 core->key_word[b] + (core->key_shift[b] + core->key_width[b] > 63) < key_words;
+        bit += core->key_width[b];
         Py_XDECREF(entry);
     }
     valid = valid && key_words >= 2 && key_words <= (core->store == STORE_EXACT ? max_key_words(core) : 2);
@@ -163,15 +185,18 @@ PyObject *Core_load(CoreObject *self, PyObject *args) {
         worker->terminal = terminal;
         worker->deadlocks = deadlocks;
         worker->orbit_states = orbit_states;
-        valid = read_states(core, current_count, read);
+        valid = read_states(core, current_count, file);
         advance_level(core);
-        valid = valid && read_states(core, next_count, read);
+        valid = valid && read_states(core, next_count, file) && read_buckets(core, file);
         core->current_level_size = level_size;
         refresh_derived_tables(core);
     }
     free(counts);
     PyBuffer_Release(&misses);
     if (!valid) {
+        frontier_clear(core);
+        visited_close(core, &core->visited);
+        core->pending_misses.count = 0;
         if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "inconsistent checkpoint");
         return NULL;
     }

@@ -102,14 +102,6 @@ static PyObject *Graph_next_miss(GraphObject *self, PyObject *Py_UNUSED(unused))
     return build_miss_tuple(core, miss->instance + (miss->kind == MISS_PREDICATE) * core->transition_count, miss->rows);
 }
 
-/* Converts a sequence of indexes below `end` to a malloc'ed array. Returns NULL with an exception set on failure. */
-static u32 *parse_indexes(PyObject *sequence, Py_ssize_t *count, size_t end, const char *description) {
-    u32 *indexes = parse_u32_array(sequence, count);
-    for (Py_ssize_t i = 0; indexes && i < *count; i++)
-        if (!check_index(indexes[i], end, description)) free(indexes), indexes = NULL;
-    return indexes;
-}
-
 static bool are_valid_reads(const Core *core, const u32 *reads, Py_ssize_t words, u32 path_count) {
     bool valid = words % 3 == 0;
     for (Py_ssize_t i = 0; valid && i < words; i += 3) valid = reads[i] < path_count && reads[i + 1] < core->slot_count;

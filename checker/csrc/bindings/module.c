@@ -49,6 +49,29 @@ bool check_index(Py_ssize_t value, size_t end, const char *description) {
     return false;
 }
 
+u32 *parse_indexes(PyObject *sequence, Py_ssize_t *count, size_t end, const char *description) {
+    u32 *indexes = parse_u32_array(sequence, count);
+    for (Py_ssize_t i = 0; indexes && i < *count; i++)
+        if (!check_index(indexes[i], end, description)) free(indexes), indexes = NULL;
+    return indexes;
+}
+
+u32 *parse_value_ids(const Core *core, PyObject *sequence) {
+    Py_ssize_t count;
+    u32 *ids = parse_u32_array(sequence, &count);
+    bool valid = ids && check_index((Py_ssize_t)core->field_count - 1, (size_t)count, "field");
+    for (u32 f = 0; valid && f < core->field_count; f++)
+        valid = check_index(ids[f], core->fields[f].value_count, "value");
+    if (valid) return ids;
+    free(ids);
+    return NULL;
+}
+
+bool check_searching(const Core *core) {
+    if (!core->visited.buckets) PyErr_SetString(PyExc_ValueError, "start or load a search first");
+    return core->visited.buckets;
+}
+
 void list_append_steal(PyObject **list, PyObject *item) {
     if (!item || PyList_Append(*list, item)) Py_CLEAR(*list);
     Py_XDECREF(item);
@@ -120,9 +143,9 @@ static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
     Core *core = &self->core;
     core_destroy(core);
     Py_ssize_t field_count, predicates;
-    u32 *blocks = parse_u32_array(block_of, &field_count);
+    u32 *blocks = parse_indexes(block_of, &field_count, NO_ID, "block");
     u32 *kind = blocks ? parse_u32_array(kinds, &predicates) : NULL;
-    if (!kind ||
+    if (!kind || !check_index(failed, (size_t)field_count, "field") ||
         !check_capacity((size_t)predicates + transitions, MAX_INSTANCES, "instances of transitions and properties")) {
         free(blocks), free(kind);
         return -1;
@@ -162,7 +185,8 @@ static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
     bool fits = true;
     for (u32 b = 0; b < core->block_count; b++) {
         core->blocks[b].remote_rows = core_realloc_zeroed(core, NULL, 0, ranks * sizeof(Buffer));
-        fits = fits && check_capacity(core->blocks[b].field_count, MAX_FIELDS, "fields in one record");
+        fits = fits && check_capacity(core->blocks[b].field_count, MAX_FIELDS, "fields in one record") &&
+               check_index(b, core->blocks[b].field_count ? core->block_count : 0, "block");
     }
     core->failed_block = blocks[failed];
     core->trees = core_realloc_zeroed(core, NULL, 0, (transitions + core->predicate_count) * sizeof(Tree));
@@ -187,173 +211,11 @@ static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
     return fits ? 0 : -1;
 }
 
-/* ---- Table updates ---- */
-
-/* Registers a field's next value with its 16-byte hash under each permutation; returns the value id. */
-static PyObject *Core_add_value(CoreObject *self, PyObject *args) {
-    unsigned field;
-    Py_buffer hashes;
-    if (!PyArg_ParseTuple(args, "Iy*", &field, &hashes)) return NULL;
-    Core *core = &self->core;
-    bool valid = (size_t)hashes.len == core->permutation_count * sizeof(Hash) && field < core->field_count;
-    u32 id = valid ? core_add_value(core, field, hashes.buf) : 0;
-    PyBuffer_Release(&hashes);
-    if (!valid) return PyErr_Format(PyExc_ValueError, "bad field or hashes");
-    return PyLong_FromUnsignedLong(id);
-}
-
-/* Returns the slot and the lookup table of a new projection. */
-static PyObject *Core_add_projection(CoreObject *self, PyObject *args) {
-    unsigned field;
-    if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
-    u32 slot = core_add_slot(&self->core, field, true);
-    return Py_BuildValue("II", slot, self->core.map_count - 1);
-}
-
-/* Returns a new lookup table for use with WRITE_APPLY. */
-static PyObject *Core_add_effect(CoreObject *self, PyObject *args) {
-    unsigned field;
-    if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
-    return PyLong_FromUnsignedLong(core_add_map(&self->core, field));
-}
-
-/* Adds the entry before -> after to a lookup table. */
-static PyObject *Core_set_map(CoreObject *self, PyObject *args) {
-    unsigned map, from_id, to_id;
-    if (!PyArg_ParseTuple(args, "III", &map, &from_id, &to_id) || !check_index(map, self->core.map_count, "map"))
-        return NULL;
-    if (!check_index(from_id, self->core.fields[self->core.maps[map].field].value_count, "value")) return NULL;
-    map_set(&self->core, map, from_id, to_id);
-    Py_RETURN_NONE;
-}
-
-/* Registers flattened (field, kind, argument) writes to one block; returns the op id. */
-static PyObject *Core_add_op(CoreObject *self, PyObject *args) {
-    unsigned block;
-    PyObject *writes;
-    Py_ssize_t count;
-    if (!PyArg_ParseTuple(args, "IO", &block, &writes)) return NULL;
-    u32 *triples = parse_u32_array(writes, &count);
-    if (!triples) return NULL;
-    u32 op = core_add_op(&self->core, block, triples, (u32)(count / 3));
-    free(triples);
-    return PyLong_FromUnsignedLong(op);
-}
-
-/* Registers a sequence of ops as the writes of one step; returns the leaf id. */
-static PyObject *Core_add_leaf(CoreObject *self, PyObject *args) {
-    PyObject *sequence;
-    Py_ssize_t count;
-    if (!PyArg_ParseTuple(args, "O", &sequence)) return NULL;
-    u32 *ops = parse_u32_array(sequence, &count);
-    if (!ops) return NULL;
-    u32 leaf = core_add_leaf(&self->core, ops, (u32)count);
-    free(ops);
-    return PyLong_FromUnsignedLong(leaf);
-}
-
-/* Adds a path that ends in a leaf, -1 (false) or -2 (true); returns false if it contradicts an earlier path. */
-static PyObject *Core_add_path(CoreObject *self, PyObject *args) {
-    unsigned tree;
-    PyObject *sequence;
-    long outcome; /* -1: disabled or false; -2: true; otherwise the index of a leaf */
-    Py_ssize_t count;
-    if (!PyArg_ParseTuple(args, "IOl", &tree, &sequence, &outcome)) return NULL;
-    Core *core = &self->core;
-    if (!check_index(tree, core->transition_count + core->predicate_count, "tree")) return NULL;
-    int64_t *path = parse_int64_array(sequence, &count);
-    if (!path) return NULL;
-    TreeRef ref = outcome == -1 ? REF_FALSE : outcome == -2 ? REF_TRUE : REF_LEAF | (TreeRef)outcome;
-    int result = tree_add_path(core, tree, path, (size_t)count / 2, ref);
-    free(path);
-    return PyBool_FromLong(result == 0);
-}
-
-/* Returns the slot that a tree reads at the end of a path, or a PATH_* code. */
-static PyObject *Core_find_next_read(CoreObject *self, PyObject *args) {
-    unsigned tree;
-    PyObject *sequence;
-    Py_ssize_t count;
-    const Core *core = &self->core;
-    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence) ||
-        !check_index(tree, core->transition_count + core->predicate_count, "tree"))
-        return NULL;
-    int64_t *path = parse_int64_array(sequence, &count);
-    if (!path) return NULL;
-    int64_t slot = tree_find_next_read(core, tree, path, (size_t)count / 2);
-    free(path);
-    return PyLong_FromLongLong(slot);
-}
-
-/* Makes a change to any of the fields cause an evaluation of the tree. */
-static PyObject *Core_watch_fields(CoreObject *self, PyObject *args) {
-    unsigned tree;
-    PyObject *sequence;
-    Py_ssize_t count;
-    Core *core = &self->core;
-    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence) ||
-        !check_index(tree, core->transition_count + core->predicate_count, "tree"))
-        return NULL;
-    u32 *fields = parse_u32_array(sequence, &count);
-    for (Py_ssize_t i = 0; fields && i < count && check_index(fields[i], core->field_count, "field"); i++)
-        watch_slot(core, fields[i], core->trees[tree].bit);
-    free(fields);
-    return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
-}
-
-/* Evaluates a predicate's tree from `ref` on value ids. If the result is REF_UNKNOWN, appends the options taken on
- * the way to the missing edge to the list `*options`, last first. */
-static TreeRef trace_miss(const Core *core, TreeRef ref, const u32 *ids, PyObject **options) {
-    while (ref & REF_READ) {
-        const Node *node = &core->nodes[ref & REF_INDEX];
-        const Slot *slot = &core->slots[node->slot];
-        u32 id = ids[slot->field];
-        ref = node_lookup(node, slot->projection_mask ? slot->map_entries[id] : id + 1);
-    }
-    if (!(ref & REF_CHOICE)) return ref;
-    const Node *node = &core->nodes[ref & REF_INDEX];
-    for (u32 option = 0; option < node->slot; option++) {
-        TreeRef result = trace_miss(core, node_follow(node, option), ids, options);
-        if (result == REF_UNKNOWN && *options) list_append_steal(options, PyLong_FromUnsignedLong(option));
-        if (result != REF_TRUE) return result;
-    }
-    return REF_TRUE;
-}
-
-/* Returns None if a predicate's tree covers a state, and otherwise the options that lead to the missing edge. */
-static PyObject *Core_find_miss(CoreObject *self, PyObject *args) {
-    unsigned tree;
-    PyObject *sequence;
-    Py_ssize_t count;
-    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence)) return NULL;
-    const Core *core = &self->core;
-    if (!check_index((Py_ssize_t)tree - core->transition_count, core->predicate_count, "predicate")) return NULL;
-    u32 *ids = parse_u32_array(sequence, &count);
-    bool is_valid = ids && check_index((Py_ssize_t)core->field_count - 1, (size_t)count, "field");
-    for (u32 f = 0; is_valid && f < core->field_count; f++)
-        is_valid = check_index(ids[f], core->fields[f].value_count, "value");
-    PyObject *options = is_valid ? PyList_New(0) : NULL;
-    bool is_covered = options && trace_miss(core, core->trees[tree].root, ids, &options) != REF_UNKNOWN;
-    free(ids);
-    if (options && (is_covered || PyList_Reverse(options))) Py_CLEAR(options);
-    return is_covered ? Py_NewRef(Py_None) : options;
-}
-
-/* Returns whether a tree has a path. */
-static PyObject *Core_has_paths(CoreObject *self, PyObject *args) {
-    unsigned tree;
-    if (!PyArg_ParseTuple(args, "I", &tree) ||
-        !check_index(tree, self->core.transition_count + self->core.predicate_count, "tree"))
-        return NULL;
-    return PyBool_FromLong(self->core.trees[tree].root != REF_UNKNOWN);
-}
-
 /* ---- Breadth-first search ---- */
 
 /* Converts a sequence of value ids, one per field, to a malloc'ed array of row ids. Returns NULL on a Python error. */
 static u32 *intern_value_ids(Core *core, PyObject *sequence) {
-    Py_ssize_t count;
-    u32 *ids = parse_u32_array(sequence, &count);
+    u32 *ids = parse_value_ids(core, sequence);
     if (!ids) return NULL;
     u32 *rows = calloc(core->block_count, sizeof(u32)), *block_ids = calloc(core->field_count, sizeof(u32));
     for (u32 b = 0; b < core->block_count; b++) {
@@ -418,6 +280,7 @@ static PyObject *Core_start(CoreObject *self, PyObject *args) {
 /* Tests a loaded search by inserting the initial states. After a false result the core must be discarded. */
 static PyObject *Core_has_initial_states(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
+    if (!check_searching(core)) return NULL;
     Worker *worker = &core->workers[0];
     u64 states = core->visited.count, generated = worker->generated;
     worker->exclusive = true;
@@ -438,7 +301,7 @@ static PyObject *Core_next_level(CoreObject *self, PyObject *Py_UNUSED(unused)) 
 static PyObject *Core_run(CoreObject *self, PyObject *args) {
     double seconds;
     unsigned long long states, memory;
-    if (!PyArg_ParseTuple(args, "dKK", &seconds, &states, &memory)) return NULL;
+    if (!PyArg_ParseTuple(args, "dKK", &seconds, &states, &memory) || !check_searching(&self->core)) return NULL;
     self->core.fill_limit = states;
     self->core.memory_limit = memory;
     int outcome;
@@ -471,6 +334,7 @@ static u32 tree_of(Core *core, const Miss *miss) {
 
 /* Returns the tree and the state of the first miss that Python must still evaluate. */
 static PyObject *Core_next_miss(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+    if (!check_searching(&self->core)) return NULL;
     const Miss *miss = next_miss(&self->core);
     if (!miss) Py_RETURN_NONE;
     return build_miss_tuple(&self->core, tree_of(&self->core, miss), miss->rows);
@@ -702,7 +566,7 @@ static PyMethodDef methods[] = {
     {"dump", (PyCFunction)Core_dump, METH_NOARGS, "dump() -> the first argument of load"},
     {"write_frontier", (PyCFunction)Core_write_frontier, METH_O, "write_frontier(write)"},
     {"visited_memory", (PyCFunction)Core_visited_memory, METH_NOARGS, "visited_memory() -> memoryview"},
-    {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, read, memory_limit)"},
+    {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, file, memory_limit)"},
     {"sample_rows", (PyCFunction)Core_sample_rows, METH_VARARGS, "sample_rows(limit) -> rows of states, as bytes"},
     {"copy_search", (PyCFunction)Core_copy_search, METH_VARARGS, "copy_search(source, memory_limit) -> bool"},
     {"take_fingerprints", (PyCFunction)Core_take_fingerprints, METH_O, "take_fingerprints(source)"},

@@ -21,6 +21,11 @@ extern PyType_Spec graph_spec;
 /* Convert a sequence of integers to a malloc'ed array. On failure they return NULL with an exception set. */
 int64_t *parse_int64_array(PyObject *sequence, Py_ssize_t *count);
 u32 *parse_u32_array(PyObject *sequence, Py_ssize_t *count);
+/* Likewise, for indexes below `end`, and for a state, which has one value id per field. */
+u32 *parse_indexes(PyObject *sequence, Py_ssize_t *count, size_t end, const char *description);
+u32 *parse_value_ids(const Core *core, PyObject *sequence);
+/* Returns false with a ValueError set unless the core has a search, from start, load or copy_search. */
+bool check_searching(const Core *core);
 /* Returns false with a ValueError set unless 0 <= value < end. */
 bool check_index(Py_ssize_t value, size_t end, const char *description);
 /* Frees an instance of a heap type whose contents have been released. */
@@ -44,6 +49,9 @@ Counters sum_counters(const Core *core);
 
 typedef PyObject *CoreMethod(CoreObject *self, PyObject *args);
 CoreMethod Core_fire_counts;
+/* tables_module.c */
+CoreMethod Core_add_value, Core_add_projection, Core_add_effect, Core_set_map, Core_add_op, Core_add_leaf,
+    Core_add_path, Core_find_next_read, Core_watch_fields, Core_find_miss, Core_has_paths;
 /* checkpoint_module.c */
 CoreMethod Core_dump, Core_write_frontier, Core_visited_memory, Core_load;
 /* regroup_module.c */

@@ -212,6 +212,24 @@ static void key_unpack(const Core *core, u64 *key, u32 words, const u32 *width, 
     }
 }
 
+/* Returns whether every exact key of a loaded visited set consists of existing rows. */
+bool keys_are_valid(const Core *core) {
+    if (core->store != STORE_EXACT) return true;
+    const VisitedSet *set = &core->visited;
+    u32 *rows = alloc_isolated(core->block_count, sizeof(u32));
+    u64 *key = alloc_isolated(set->bucket_words, sizeof(u64));
+    bool valid = true;
+    for (size_t index = 0, end = visited_bucket_count(set); valid && index < end; index++) {
+        const u64 *bucket = set->buckets + index * set->bucket_words;
+        if (!bucket[0]) continue;
+        memcpy(key, bucket, set->bucket_words * sizeof(u64));
+        key_unpack(core, key, set->bucket_words, core->key_width, core->key_word, core->key_shift, rows);
+        for (u32 b = 0; b < core->block_count; b++) valid &= rows[b] < core->blocks[b].row_count;
+    }
+    free(rows), free(key);
+    return valid;
+}
+
 static u32 bits_for(u32 row_count) { return count_bits(row_count | 1); }
 
 /* Assigns consecutive bit ranges to the blocks; a range may span two words. Returns whether all fit in `words`. */

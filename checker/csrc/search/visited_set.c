@@ -13,6 +13,7 @@
 #define _GNU_SOURCE
 #include "core.h"
 
+#include <stdlib.h>
 #include <sys/mman.h>
 
 #define MAX_LOAD 0.85       /* load factor at which the table grows */
@@ -95,6 +96,33 @@ static inline u64 home_bucket(const VisitedSet *set, u64 word) {
     return (u64)(((unsigned __int128)word * set->capacity) >> 64);
 }
 
+/* Returns the first of the last MAX_DISPLACEMENT buckets. They stay empty, so probing ends within the table. */
+static inline const u64 *find_guard(const VisitedSet *set) {
+    return set->buckets + (set->capacity + MAX_DISPLACEMENT) * set->bucket_words;
+}
+
+/* Exits the process if a key was stored in the guard. That takes keys that are far from uniformly distributed, which
+ * only an edited checkpoint can arrange. */
+static inline void check_claimed(const u64 *bucket, const u64 *guard) {
+    if (!UNLIKELY(bucket >= guard)) return;
+    fputs("zabcheck: error: the visited set is corrupt\nhint: omit --resume, and pass --no-cache\n", stderr);
+    _Exit(2);
+}
+
+/* Returns whether loaded buckets have the properties on which insertion relies: the guard is empty, each key is
+ * completely published and not before its home bucket, and the count covers all keys. */
+bool visited_is_valid(const VisitedSet *set) {
+    size_t count = 0, words = set->bucket_words;
+    for (size_t index = 0, end = visited_bucket_count(set); index < end; index++) {
+        const u64 *bucket = set->buckets + index * words;
+        if (!bucket[0]) continue;
+        if (bucket >= find_guard(set) || !bucket[words - 1]) return false;
+        if (!set->quotient_bits && home_bucket(set, bucket[0]) > index) return false;
+        count++;
+    }
+    return count <= set->count;
+}
+
 /* Inserts a key into a table that stores whole keys, and returns whether it was new.
  *
  * The first and last words of a key are never 0. A compare-and-swap of the first word claims a bucket, and a release
@@ -109,6 +137,7 @@ static inline bool insert_full_key(const VisitedSet *set, const u64 *key) {
             if (__atomic_compare_exchange_n(&bucket[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
                 for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&bucket[i], key[i], __ATOMIC_RELAXED);
                 __atomic_store_n(&bucket[words - 1], key[words - 1], __ATOMIC_RELEASE);
+                check_claimed(bucket, find_guard(set));
                 return true;
             }
             first = empty;
@@ -144,15 +173,17 @@ static inline u64 claim_bucket(u64 *bucket, u64 word, bool exclusive) {
 }
 
 /* Inserts a word into a compact table, probing from `bucket` on, and returns whether it was new. */
-static inline bool insert_word(u64 *bucket, u64 word, bool exclusive) {
+static inline bool insert_word(const VisitedSet *set, size_t position, u64 word, bool exclusive) {
+    u64 *bucket = set->buckets + position;
     for (u64 found; (found = claim_bucket(bucket, word, exclusive)); bucket++)
         if (found == word) return false;
+    check_claimed(bucket, find_guard(set));
     return true;
 }
 
 static inline bool insert_key(const VisitedSet *set, const u64 *key, bool exclusive) {
     if (!set->quotient_bits) return insert_full_key(set, key);
-    return insert_word(set->buckets + home_bucket(set, key[0]), compact_key(set, key), exclusive);
+    return insert_word(set, home_bucket(set, key[0]), compact_key(set, key), exclusive);
 }
 
 /* Inserts a key and returns whether it was new. The caller updates the count. */
@@ -210,7 +241,7 @@ static void insert_compact_batch(const VisitedSet set, const u64 *keys, size_t c
             __builtin_prefetch(set.buckets + positions[remaining[k]] + LINE_BUCKETS, 1);
         }
         for (size_t k = 0; k < unequal_count; k++)
-            is_new[unequal[k]] = insert_word(set.buckets + positions[unequal[k]], words[unequal[k]], exclusive);
+            is_new[unequal[k]] = insert_word(&set, positions[unequal[k]], words[unequal[k]], exclusive);
         count = left;
     }
 }

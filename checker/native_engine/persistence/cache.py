@@ -78,7 +78,9 @@ class CacheSection:
     def load(self, key: str) -> bytes | None:
         """Return the content of an intact entry."""
         with suppress(OSError):
-            entry = self.locate(key).read_bytes().removeprefix(HEADER)
+            if not (path := self.locate(key)).is_file():  # reading a pipe or a device may never end
+                return None
+            entry = path.read_bytes().removeprefix(HEADER)
             checksum, content = entry[:CHECKSUM_BYTES], entry[CHECKSUM_BYTES:]
             if hashlib.sha256(content).digest() == checksum:
                 return content

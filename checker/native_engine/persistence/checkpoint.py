@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import zabcheck
 from zabcheck.atomic_write import open_replacement
-from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, TableMismatchError
+from zabcheck.checker.errors import SHAPE_ERRORS, CheckpointError, StaleCheckpointError, TableMismatchError
 from zabcheck.checker.native_engine.persistence.cache import CHECKSUM_BYTES
 from zabcheck.checker.native_engine.persistence.files import UNPICKLING_ERRORS, ValueUnpickler
 
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
 FORMAT_VERSION, HEADERLESS_FORMAT = 6, 5
 SIGNATURE = b"zabcheck checkpoint "
-# Raised by data of the wrong shape. A valid checksum rules out accidental damage, but not an edited file.
-SHAPE_ERRORS = (TypeError, ValueError, LookupError, AttributeError, ArithmeticError, RecursionError)
 # The smallest size of a bucket of the visited set.
 BUCKET_BYTES = 8
 
@@ -95,6 +93,8 @@ class Checkpoint:
                 file.seek(start)
                 if version != HEADERLESS_FORMAT:
                     self.header = json.loads(file.readline())
+                    if type(self.header) is not dict or not self.header:
+                        raise ValueError("no header")
                 self._offset = file.tell()
         except OSError as error:
             raise CheckpointError(f"cannot read the checkpoint {path}: {error.strerror}") from error
@@ -133,7 +133,7 @@ class Checkpoint:
             file.seek(self._offset)
             try:
                 progress: dict[str, Any] = ValueUnpickler(file, model).load()
-                self._core_state = progress.pop("core")
+                self._core_state = dict.pop(progress, "core")
             except MemoryError as error:
                 raise self._make_memory_error() from error
             except UNPICKLING_ERRORS as error:
@@ -149,11 +149,12 @@ class Checkpoint:
                 states, capacity = self._core_state[6:8]
                 if not 0 <= states <= capacity <= self.path.stat().st_size // BUCKET_BYTES:
                     raise self.make_corruption_error()
-                core.load(self._core_state, file.read, memory_limit)
-                buckets = core.visited_memory()
-                if file.readinto(buckets) != len(buckets) or file.read(1):
+                core.load(self._core_state, file, memory_limit)
+                if file.read(1):
                     raise self.make_corruption_error()
         except MemoryError as error:
             raise self._make_memory_error() from error
-        except ValueError as error:
+        except LookupError as error:
             raise TableMismatchError("the stored states do not match the model") from error
+        except SHAPE_ERRORS as error:
+            raise self.make_corruption_error() from error

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import pickle
+import struct
 import sys
-from contextlib import suppress
 from enum import Enum
 from typing import IO, TYPE_CHECKING, Any
 
@@ -13,25 +13,19 @@ from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 from zabcheck.checker.dsl.dict_of import Kept
 from zabcheck.checker.dsl.process import Answer, Task
 from zabcheck.checker.dsl.values import LEAF_TYPES, Exact, Id, get_stable_class_name
+from zabcheck.checker.errors import SHAPE_ERRORS
+from zabcheck.checker.native_engine.persistence.pickle_reader import PickleReader
 from zabcheck.checker.native_engine.source_dependencies import find_model_modules
 from zabcheck.checker.native_engine.state_layout import Layout
 
 if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
 
-UNPICKLING_ERRORS = (
-    pickle.UnpicklingError,
-    EOFError,
-    LookupError,
-    AttributeError,
-    ImportError,
-    ValueError,
-    TypeError,
-)
+UNPICKLING_ERRORS = (pickle.UnpicklingError, struct.error, *SHAPE_ERRORS)
 CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer)
 
 
-class ValueUnpickler(pickle.Unpickler):
+class ValueUnpickler(PickleReader):
     """An unpickler that instantiates only the value classes of one model, and imports nothing."""
 
     def __init__(self, file: IO[bytes], model: Model[Any] | None) -> None:
@@ -50,12 +44,16 @@ class ValueUnpickler(pickle.Unpickler):
         if (module, name) == ("builtins", "getattr"):
             return _get_enum_member
         if module in self._modules:
-            with suppress(AttributeError):
-                if _is_value_class(cls := super().find_class(module, name), module):
-                    return cls
+            cls: Any = sys.modules[module]
+            for part in name.split("."):
+                cls = getattr(cls, part, None)
+                if not isinstance(cls, type):
+                    break
+            if _is_value_class(cls, module):
+                return cls
         if moved := self._shipped.get(find_stable_name(module, name)):
             return moved
-        raise pickle.UnpicklingError(f"{module}.{name} is not a class of the model")
+        return super().find_class(module, name)
 
 
 def _find_modules(model: Model[Any]) -> set[str]:
@@ -80,5 +78,5 @@ def _is_value_class(cls: object, module: str) -> bool:
 def _get_enum_member(owner: Any, name: str) -> Any:
     """Stand in for ``getattr``, through which some Python versions pickle enum members."""
     if not (isinstance(owner, type) and issubclass(owner, Enum)):
-        raise pickle.UnpicklingError(f"{owner!r} is not an enum")
+        raise pickle.UnpicklingError("getattr is applied to a value that is not an enum")
     return owner[name]

@@ -4,13 +4,22 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
+import re
 import secrets
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import explain_invalid_value, render
-from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
-from zabcheck.checker.native_engine.persistence.checkpoint import SHAPE_ERRORS, Checkpoint, write_checkpoint
+from zabcheck.checker.errors import (
+    SHAPE_ERRORS,
+    CheckpointError,
+    ContractError,
+    OtherQueryError,
+    StaleCheckpointError,
+    TableMismatchError,
+)
+from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
+from zabcheck.checker.native_engine.persistence.journal_validation import get_layout, validate_records
 from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
 from zabcheck.checker.native_engine.session import NativeSession
@@ -59,7 +68,15 @@ def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, 
         StaleCheckpointError: The stored states are no longer valid, so the search must start again.
         CheckpointError: The file is unreadable or belongs to another query.
     """
-    checkpoint = Checkpoint(path)
+    checkpoint, selection = Checkpoint(path), problem.selection
+    try:
+        return _load_checkpoint(problem, checkpoint)
+    except CheckpointError:
+        problem.selection = problem.evaluator.selection = selection  # the checkpoint may have reordered it
+        raise
+
+
+def _load_checkpoint(problem: Problem, checkpoint: Checkpoint) -> tuple[NativeSession, dict[str, Any]]:
     try:
         _check_header(problem, checkpoint)
         progress = checkpoint.read_progress(problem.model)
@@ -67,7 +84,7 @@ def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, 
     except TableMismatchError as error:
         # Format 5 does not name its query. A shipped model of the same version can differ only by its options.
         if not checkpoint.header and hash_shipped_code(problem.model, problem.scope):
-            raise _make_query_error(path, str(error)) from error
+            raise _make_query_error(checkpoint.path, str(error)) from error
         raise
     except SHAPE_ERRORS as error:
         raise checkpoint.make_corruption_error() from error
@@ -98,11 +115,13 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     if not progress["hits"].keys() <= _describe_properties(problem).keys():
         raise TableMismatchError("the properties differ")
     problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
+    layout = get_layout(journal)
     try:
-        session = NativeSession(problem, journal[0][1])
+        session = NativeSession(problem, layout)
     except (IndexError, ValueError) as error:
         raise TableMismatchError("the state has different fields") from error
     distributed, builder = session.distributed, session.builder
+    validate_records(journal, builder)
     if progress["ranks"] != (distributed.ranks if distributed else 1):
         ranks = progress["ranks"]
         raise CheckpointError(
@@ -110,7 +129,10 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
             hint=f"resume it with `mpirun -n {ranks}`" if ranks > 1 else "resume it without mpirun",
         )
     if session.table_key and session.table_key == checkpoint.header.get("table_key"):
-        session.initialize_tables(journal)
+        try:
+            session.initialize_tables(journal)
+        except ContractError as error:  # the same code wrote the journal without an error
+            raise checkpoint.make_corruption_error() from error
     else:
         TableVerifier(builder, journal).verify()
         session.initialize_tables([])
@@ -122,6 +144,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     checkpoint.load_into(session.local_core, session.memory_limit)
     if distributed:
         distributed.call_all("restore", path, progress["stamp"], session.memory_limit)
+    if sum(progress["levels"]) > session.core.statistics()["states"]:
+        raise checkpoint.make_corruption_error()
     if not checkpoint.header:
         _check_headerless_search(session, path, progress["levels"][0])
     return session
@@ -132,12 +156,17 @@ def _has_valid_counters(session: NativeSession, progress: dict[str, Any]) -> boo
     levels, evaluations = progress["levels"], progress["evaluations"]
     counts = [*levels, *evaluations.values()]
     for depth, ids in progress["hits"].values():
-        counts += [depth, len(levels) + 1 - depth, *ids]
+        counts += [depth - 1, len(levels) + 1 - depth, *ids]
+        if type(ids) is not tuple or len(ids) != len(session.builder.schema.fields):
+            return False
         session.builder.decode_state(ids)
     return (
         type(levels) is list
         and type(evaluations) is type(session.builder.evaluations)
+        and all(type(name) is str for name in evaluations)
+        and bool(re.fullmatch("[0-9a-f]{8}", progress["stamp"]))  # part of the file names of shards
         and bool(levels)
+        and all(levels)
         and all(type(count) is int and 0 <= count < 2**63 for count in counts)
     )
 

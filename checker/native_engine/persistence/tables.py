@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
 Journal = list[tuple[Any, ...]]
 
+# The stored count sizes the visited set in advance, and nothing confirms it. A larger search grows the set as usual.
+MAX_EXPECTED_STATES = 1 << 26
+
 
 def make_table_key(problem: Problem) -> str | None:
     """Return the key of a query's tables, or ``None`` if they must not be reused without verification."""
@@ -29,11 +32,12 @@ def make_table_key(problem: Problem) -> str | None:
 
 
 def load_tables(problem: Problem, key: str) -> tuple[Journal, int]:
-    """Return the cached journal and the state count of its search; on a miss, an empty journal and 0."""
+    """Return the cached journal, not yet validated, and its search's state count; on a miss, ``[]`` and 0."""
     if content := TABLES.load(key):
         with suppress(*UNPICKLING_ERRORS):
             journal, states = ValueUnpickler(io.BytesIO(content), problem.model).load()
-            return journal, states
+            if type(states) is int and states >= 0:
+                return journal, min(states, MAX_EXPECTED_STATES)
     return [], 0
 
 

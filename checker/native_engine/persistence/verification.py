@@ -105,8 +105,6 @@ class TableVerifier:
         """Raise `StaleCheckpointError` unless the model agrees with every entry."""
         builder, stored = self._builder, self._stored
         selection, instances = builder.selection, builder.selection.instances
-        if len(stored.values) != len(builder.schema.fields):
-            raise TableMismatchError("the state has different fields")
         if {tree for tree, _, _ in stored.entries} != set(range(len(instances))):
             raise TableMismatchError("the transitions or properties differ")
         try:  # stored states refer to values by id, so the values are numbered as before
@@ -118,7 +116,10 @@ class TableVerifier:
         # Liveness is decided after the search, so no stored state depends on these predicates.
         predicates = enumerate(selection.predicates, len(selection.transitions))
         liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS_KINDS}
-        for tree, path, outcome in dict.fromkeys(stored.entries):
+        # Predicates come last, so that they see values that the transitions have produced in this process.
+        predicate_trees = range(len(selection.transitions), len(instances) - len(selection.step_properties))
+        entries = sorted(dict.fromkeys(stored.entries), key=lambda entry: entry[0] in predicate_trees)
+        for tree, path, outcome in entries:
             name = instances[tree].name
             try:
                 agrees = tree in liveness or self._verify_entry(tree, path, outcome)

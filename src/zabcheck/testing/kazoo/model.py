@@ -6,7 +6,6 @@ The names and docstrings of the properties in this module are shown to users.
 from __future__ import annotations
 
 import inspect
-import pickle
 from collections import Counter
 from functools import cache, partial
 from itertools import product
@@ -33,6 +32,7 @@ from zabcheck.testing.kazoo.exclusion import (
 from zabcheck.testing.kazoo.module_state import ModuleState
 from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
+from zabcheck.testing.kazoo.results import ReturningProcess, get_final_task
 from zabcheck.testing.kazoo.signatures import require_hook_signatures
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import (
@@ -111,7 +111,7 @@ def build_kazoo_model(
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, KazooBounds, MODEL_GLOSSARY)
     modules = ModuleState(work, before, after)
-    process = KazooProcess(work, modules)
+    process = ReturningProcess(work, modules)
     setup = before and KazooProcess(lambda client, _: before(client), modules)
 
     def set_up(tree: Tree) -> Tree:
@@ -161,13 +161,13 @@ def build_kazoo_model(
             """Once all clients have finished, the assertions in after() pass."""
             if not all(client.ended for client in s.clients.values()):
                 return True
-            ends = {c.name: _get_final_task(client.task).answers for c, client in s.clients.items()}
-            results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
-            final_check = KazooProcess(lambda client, _: after(client, results), modules)
+            ends = {c.name: get_final_task(client.task) for c, client in s.clients.items()}
+            results = {name: process.load_result(end) if end.answers else None for name, end in ends.items()}
+            final_check = ReturningProcess(lambda client, _: after(client, results), modules)
             for _, task in _list_isolated_runs(final_check, Id("c0"), s.leader.value):
                 if task.place != "returned":
                     return because(f"after() {_describe_stop(task)}")
-                if pickle.loads(task.answers[0].value) is False:  # noqa: S301 - our own
+                if final_check.load_result(task) is False:
                     return because("after() returned False")
             return True
 
@@ -221,11 +221,6 @@ def _describe_stop(task: Task) -> str:
     return describe_ending(task.place) if task.ended else f"blocks forever ({format_request(task.request)})"
 
 
-def _get_final_task(task: Any) -> Any:
-    """Return the task that says how a client's function ended, or ``None`` if the client has not finished."""
-    return task if task.ended else task.final
-
-
 def _resolve_choices(process: KazooProcess, me: Id, task: Task) -> Iterator[Task]:
     """Yield the task after each way to answer the choices that the client asks for next."""
     if not isinstance(task.request, Choice):
@@ -264,7 +259,7 @@ def _list_isolated_runs(process: KazooProcess, me: Id, tree: Tree) -> Iterator[t
             visits[key] += 1
             own_visits[key] += 1
         leader.end(Session(me))
-        yield leader.value, _get_final_task(task) or task
+        yield leader.value, get_final_task(task) or task
 
 
 def _answer_in_isolation(task: Any, leader: Leader, me: Id, turn: int) -> Answer | None:
@@ -287,7 +282,7 @@ def _answer_in_isolation(task: Any, leader: Leader, me: Id, turn: int) -> Answer
 
 def has_finished(s: KazooState, c: Id) -> bool:
     """Every client's function and non-daemon threads eventually end, with or without an error."""
-    return _get_final_task(s.clients[c].task) is not None
+    return get_final_task(s.clients[c].task) is not None
 
 
 def has_not_failed(s: KazooState, c: Id) -> bool | because:
