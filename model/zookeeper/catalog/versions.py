@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from functools import cache
 
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
@@ -49,11 +50,13 @@ def resolve_release(version: str) -> tuple[str, str]:
     return name, f"{version} is {'newer than the catalog and is ' if is_later else ''}treated as {name}"
 
 
+@cache
 def version_key(release: str) -> tuple[float, ...]:
     """Return a sort key for a release name. ``master`` sorts last."""
     return (math.inf,) if release == MASTER else tuple(int(part) for part in re.findall(r"\d+", release))
 
 
+@cache
 def is_in_ranges(release: str, ranges: str) -> bool:
     """Return whether ``release`` is in one of the comma-separated ``ranges``.
 
