@@ -31,7 +31,9 @@ def unpack(name, folder, source=CHECKPOINTS):
     return path
 
 
-@pytest.fixture(params=SEARCHES)
+@pytest.fixture(
+    params=[pytest.param(name, marks=[pytest.mark.slow] if name == "kazoo" else []) for name in SEARCHES]
+)
 def stored_search(request, tmp_path):
     """Unpack a checkpoint of 53db6445 as ``search``, and return its entry in the index."""
     if request.param in ("recipe", "kazoo") and sys.version_info[:2] != (3, 11):

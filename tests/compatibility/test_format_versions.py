@@ -80,8 +80,8 @@ def test_unreadable_version_is_an_input_error_and_the_file_is_kept(written, caps
     cases = [(name, b"2", "upgrade zabcheck") for name in READERS]
     for name in list(READERS)[:-1]:
         cases += [(name, version, "positive integer") for version in (b"0", b"true", b'"1"', b"1.5")]
+    shutil.copytree(written, ".", dirs_exist_ok=True)
     for name, version, message in cases:
-        shutil.copytree(written, ".", dirs_exist_ok=True)
         content = re.sub(rb"((?:format.version|schema)\W+)1", rb"\g<1>" + version, Path(name).read_bytes())
         # The version must be reported even if the rest of the file no longer fits.
         content = re.sub(rb"\b(model|voters)\b", b"renamed", content)
@@ -91,3 +91,4 @@ def test_unreadable_version_is_an_input_error_and_the_file_is_kept(written, caps
         assert message in error
         assert Path(name).parts[0] in error or Path(name).name in error
         assert Path(name).read_bytes() == content
+        shutil.copy(written / name, name)
