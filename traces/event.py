@@ -101,11 +101,15 @@ class Recording(Base, tag="recording"):
     variants: tuple[str, ...] = ()
     """The variants that were applied to the scope."""
     builtin: bool | None = None
-    """Whether the model is the built-in one of that name. Releases up to 0.2.0 do not say."""
+    """Whether the model is the built-in one of that name. Release 0.1.0 does not say."""
     file_options: tuple[str, ...] = ()
     """The scope options that were read from a file, and so are missing from ``bounds``."""
     initial: dict[str, str] = {}
     """The fields of the initial state as formatted values, by field path."""
+    model_version: int | None = None
+    """The version of the model that exported the steps. Releases up to 0.2.0 do not say."""
+    violates: str | None = None
+    """The safety property that the exported steps violate, if they are a counterexample."""
 
 
 class Unrecognised(Base, tag="unrecognised"):

@@ -33,6 +33,7 @@ from zabcheck.traces.readers.step_log import (
 from zabcheck.traces.step_matching.adapter import DEFAULT_MAX_STATES, validate_step_recording
 from zabcheck.traces.step_matching.log_outcome import build_log_outcome
 from zabcheck.traces.step_matching.log_validation import LogValidation
+from zabcheck.traces.step_matching.model_version import describe_version_change, validate_other_version
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -141,12 +142,18 @@ def merge_recorded_scope(
 
 def validate_step_log(query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> Outcome:
     """Validate a trace against the model, scope and limits of ``query``. ``poll`` may raise `StopSearch`."""
+    if log.unordered_events and options.unlogged:
+        raise UsageError(
+            "--unlogged does not apply to this event file",
+            hint="mark an unobserved step by skipping its sequence number",
+        )
+    if change := describe_version_change(log.header, query.model):
+        return validate_other_version(query, log, change, lambda each: _match_log(query, each, options, poll))
+    return _match_log(query, log, options, poll)
+
+
+def _match_log(query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> Outcome:
     if log.unordered_events:
-        if options.unlogged:
-            raise UsageError(
-                "--unlogged does not apply to this event file",
-                hint="mark an unobserved step by skipping its sequence number",
-            )
         limits = query.options.limits
         limits = replace(limits, states=limits.states or DEFAULT_MAX_STATES)
         # The query already has the recorded bounds, or the caller's.

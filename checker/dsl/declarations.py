@@ -38,6 +38,8 @@ class PropertyKind(Enum):
 
 # The kinds that are decided on the complete state graph, after the search.
 LIVENESS_KINDS = (PropertyKind.RECOVERY, PropertyKind.EVENTUALLY)
+# The kinds that a finite prefix of a run can violate.
+SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
 
 
 @dataclass(frozen=True)

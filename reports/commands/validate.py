@@ -36,6 +36,7 @@ from zabcheck.reports.text.status import (
     list_other_remarks,
     list_status_fields,
 )
+from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.console import (
     VERDICT_STYLES,
     print_heading,
@@ -44,6 +45,7 @@ from zabcheck.reports.tty.console import (
     print_wrapped,
 )
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_summary, print_verdict
+from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
 from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
@@ -62,6 +64,7 @@ _MAX_LISTED = 8  # notes, findings or anomalies on the terminal; the JSON report
 LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]+)", re.DOTALL)  # the formats of `Base.at`
 UNIT_BY_SEPARATOR = {":": "line", ", frame ": "frame", " at byte ": "byte"}
 _MAX_EVENTS_PER_FINDING = 12
+_MAX_REASON_CHARS = 400
 
 
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
@@ -74,6 +77,10 @@ def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
     if first := outcome.first:
         if not outcome.followed:
             details += (Field("Actual", first.observed), Field("Expected", first.allowed))
+            if isinstance(first.detail, StepRejected):  # the step may be among the expected ones
+                details += (
+                    Field("Reason", abbreviate(text, _MAX_REASON_CHARS)) for text in first.detail.reasons
+                )
         details.append(Field("Likely bug", describe_known_bug(first)))
     return Summary(
         get_first_word(outcome),

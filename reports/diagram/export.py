@@ -26,7 +26,7 @@ _MERMAID_UNSAFE = re.compile(r"[^\w .,:=()+*/⟨⟩→·…'?!\[\]-]")
 # ShiViz expects an uploaded log to start with the regular expression that parses it.
 SHIVIZ_PATTERN = r"(?<host>\S+) (?<clock>\{.*\})\n(?<event>.*)"
 # The fields of `Recording` that identify the model of an ITF trace.
-ITF_HEADER_KEYS = ("model", "bounds", "variants", "builtin", "file_options")
+ITF_HEADER_KEYS = ("model", "bounds", "variants", "builtin", "file_options", "model_version", "violates")
 
 
 def render_itf(diagram: Diagram, events: Iterable[Base] = ()) -> str:

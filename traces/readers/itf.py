@@ -72,6 +72,12 @@ def read_itf_log(text: bytes, name: str) -> StepLog:
         log.entries.append(entry)
     if not any(entry.state or entry.action for entry in log.entries):
         log.entries.clear()
+    if (
+        isinstance(trace.meta, dict)
+        and list(trace.meta) == ["format", "description"]
+        and trace.vars[:1] == ["action"]
+    ):
+        log.header = Recording(track="recording", seq=0, made_by="zabcheck")  # release 0.1.0 named no model
     return log
 
 

@@ -21,7 +21,7 @@ from zabcheck.traces.rules.base import declare_property
 from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Limits
@@ -75,6 +75,26 @@ def validate_step_recording(model: Model[Any], events: list[Base], limits: Limit
         ),
         seconds=result.seconds,
         shown=tuple(_select_context_steps(findings, steps)),
+    )
+
+
+def build_undecided_outcome(
+    model: Model[Any], reason: str, tracks: Mapping[str, int], seconds: float
+) -> Outcome:
+    """Return the outcome for steps that cannot be compared with ``model``. ``tracks`` counts them by source."""
+    steps = sum(tracks.values())
+    return Outcome(
+        verdict="inconclusive",
+        reason=reason,
+        inconclusive_reason=InconclusiveReason(InconclusiveCause.STEP_MATCHING, detail=reason),
+        properties=(PropertyOutcome(REFINEMENT_PROPERTY, "inconclusive", steps),),
+        findings=(),
+        anomalies=(),
+        events=steps,
+        kinds={get_kind_name(Step): steps},
+        tracks=dict(tracks),
+        coverage=ModelCoverage(seen=(), never=tuple(model.transitions), phases=(), never_in=()),
+        seconds=seconds,
     )
 
 

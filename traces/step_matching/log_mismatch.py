@@ -120,7 +120,7 @@ def _find_step_at_bound(
 
 
 def _explain_candidates(matcher: LogMatcher, ids: StateIds, bound: BoundEntry) -> Iterator[CandidateMismatch]:
-    """Yield the enabled step that differs in the fewest fields or, if none is enabled, the false guards."""
+    """Yield the enabled step that differs in the fewest fields or, if there is none, the false guards or choices."""
     evaluator = matcher.evaluator
     results = [
         (step, [*matcher.iter_differences(after, bound)])
@@ -129,7 +129,13 @@ def _explain_candidates(matcher: LogMatcher, ids: StateIds, bound: BoundEntry) -
     if not results:
         state = matcher.memoized.decode_state(ids)
         for instance in bound.candidates[:MAX_CANDIDATES]:
-            yield CandidateMismatch(format_instance(instance), find_false_guard(evaluator, state, instance))
+            if choices := [str(step.choices) for step, _ in matcher.iter_successors(ids, (instance,))]:
+                difference = ("choices", str(bound.entry.choices), " or ".join(choices[:MAX_CANDIDATES]))
+                yield CandidateMismatch(format_instance(instance), None, (difference,))
+            else:
+                yield CandidateMismatch(
+                    format_instance(instance), find_false_guard(evaluator, state, instance)
+                )
         return
     step, differences = min(results, key=lambda result: len(result[1]))
     for index, logged, value in differences:

@@ -12,7 +12,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.evaluator import Evaluator
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.log_search import Node
 
 STALLED_STATES_BEFORE_REDUCTION = 5000
-SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
 
 
 @dataclass(frozen=True)

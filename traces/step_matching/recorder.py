@@ -14,6 +14,7 @@ import msgspec
 
 from zabcheck.checker.counterexample.builder import render_named_values
 from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
@@ -54,7 +55,14 @@ class StepRecorder:
     def build_header(self, scope: Any, made_by: str | None = None) -> Recording:
         """Return the header event, which names the model and its scope."""
         bounds = {f.name: getattr(scope, f.name) for f in list_options(type(scope))}
-        return Recording(track="recording", seq=0, made_by=made_by, model=self._model.name, bounds=bounds)
+        return Recording(
+            track="recording",
+            seq=0,
+            made_by=made_by,
+            model=self._model.name,
+            bounds=bounds,
+            model_version=self._model.version,
+        )
 
     def record_step(
         self,
@@ -129,7 +137,12 @@ def export_run(query: Query, trace: Trace) -> list[Base]:
     """Return the events of ``--export``: a counterexample or witness of ``query``."""
     path = replay_trace(query.model, query.varied_scope, trace).path
     _, *steps = record_run(query.model, query.varied_scope, path, trace, "zabcheck")
-    header = msgspec.structs.replace(_build_query_header(query, "zabcheck"), initial=dict(trace.initial))
+    prop = query.model.properties.get(trace.property)
+    header = msgspec.structs.replace(
+        _build_query_header(query, "zabcheck"),
+        initial=dict(trace.initial),
+        violates=prop.name if prop and prop.kind in SAFETY_KINDS else None,
+    )
     return [header, *_number_steps(steps)]
 
 

@@ -194,7 +194,7 @@ FIELD_REDACTORS: dict[type[Base], dict[str, FieldRedactor]] = {
     events.Recording: {
         "release": Redactor.redact_release,
         "made_by": _keep_if_in(known_text.EVENT_WRITERS, "tool"),
-        "model": Redactor.redact_model_text,
+        **dict.fromkeys(("model", "violates"), Redactor.redact_model_text),
         **dict.fromkeys(("bounds", "variants", "file_options", "initial"), _redact_model_values),
     },
     events.Unrecognised: {"what": Redactor.redact_text},

@@ -1,0 +1,169 @@
+"""Validates a trace that another version of the model exported.
+
+Such a trace records the old model's states, so a mismatch is no evidence of a fault. Its steps are replayed instead,
+and the properties are checked on the resulting run. If a step is disabled, the result is inconclusive.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter, defaultdict, deque
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker import result as checking
+from zabcheck.checker.counterexample.builder import render_named_values, render_state
+from zabcheck.checker.counterexample.replay import replay_steps
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
+from zabcheck.checker.evaluation.evaluator import Evaluator
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.traces.event import Step
+from zabcheck.traces.log_entry import EntryKind, LogEntry, Rendered, StepLog
+from zabcheck.traces.results.details.steps import StepRejected
+from zabcheck.traces.step_matching.adapter import build_undecided_outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.traces.event import Recording
+    from zabcheck.traces.results.outcome import Outcome
+
+_EXPORTERS = ("zabcheck", "zabcheck simulate")
+# Release 0.2.0 did not record versions. Its other built-in models had version 1.
+_VERSIONS_IN_0_2_0 = {"zookeeper": 2, "failover": 2, "fle": 2, "collectors": 2}
+
+
+def describe_version_change(header: Recording | None, model: Model[Any]) -> str:
+    """Return a clause that names both versions if another version of ``model`` exported the trace, or else ``""``."""
+    if header is None or (header.model_version is None and header.made_by not in _EXPORTERS):
+        return ""
+    version = header.model_version
+    if version is None and header.builtin is False and model.version != 1:
+        return f"the trace may be of an earlier version of model {model.name}, which is now version {model.version}"
+    if version is None:  # `builtin` is absent in release 0.1.0, where every model had version 1
+        version = _VERSIONS_IN_0_2_0.get(model.name, 1) if header.builtin else 1
+    if version == model.version:
+        return ""
+    return f"the trace is of version {version} of model {model.name}, which is now version {model.version}"
+
+
+def validate_other_version(
+    query: Query, log: StepLog, change: str, validate: Callable[[StepLog], Outcome]
+) -> Outcome:
+    """Return ``validate(log)`` if the trace still matches. ``change`` is the result of `describe_version_change`."""
+    started = time.monotonic()
+    try:
+        outcome = validate(log)
+        mismatch = next((f.observed for f in outcome.findings if isinstance(f.detail, StepRejected)), "")
+        if not mismatch:
+            return replace(outcome, remarks=(*outcome.remarks, change))
+    except UsageError as error:  # such as a field or transition that the model no longer has
+        mismatch = error.message
+    entries = list(_iter_entries(log))
+    try:
+        replayed, is_last_state_equal = restart_on_dict_order(lambda: _replay(query, log, entries, mismatch))
+        outcome = validate(replayed)
+        doubt = _find_doubt(log.header, is_last_state_equal=is_last_state_equal)
+        if outcome.verdict != "conforms" or not doubt:
+            remark = f"{change}; its steps were replayed, and its recorded values were not compared"
+            return replace(outcome, remarks=(*outcome.remarks, remark))
+    except _NotReplayableError as error:
+        doubt = str(error)
+    tracks = Counter(entry.file for entry in entries if entry.kind is not EntryKind.OBSERVATION)
+    return build_undecided_outcome(query.model, f"{change}: {doubt}", tracks, time.monotonic() - started)
+
+
+class _NotReplayableError(Exception):
+    """The model cannot take the steps of a trace. The message is the reason."""
+
+
+def _find_doubt(header: Recording | None, *, is_last_state_equal: bool) -> str:
+    """Return why a replay without a violation may not be the recorded verdict, or ``""``."""
+    if header and header.model_version is not None:
+        return f"its steps no longer violate {header.violates}" if header.violates else ""
+    # An older export does not say whether it is a counterexample, whose violation is in its last state.
+    return "" if is_last_state_equal else "its steps now end in another state"
+
+
+def _iter_entries(log: StepLog) -> Iterator[LogEntry]:
+    """Yield the entries of an export. Without positions, its steps are still in the order of the run."""
+    yield from log.entries
+    for event in log.unordered_events:
+        at = event.at or f"{event.track}, event {event.seq}"
+        if isinstance(event, Step) and event.transition:
+            yield LogEntry(
+                event.track,
+                at,
+                EntryKind.STEP,
+                event.transition,
+                event.arguments,
+                event.seen,
+                choices=event.choices,
+            )
+        else:
+            yield LogEntry(event.track, at, EntryKind.UNNAMED_STEP)
+
+
+def _replay(query: Query, log: StepLog, entries: list[LogEntry], mismatch: str) -> tuple[StepLog, bool]:
+    """Return the log of the current model's run with these steps, and whether it ends with the recorded values.
+
+    Raises:
+        _NotReplayableError: a step is disabled, or the trace does not identify it. The latter reports ``mismatch``.
+    """
+    steps = [entry for entry in entries if entry.kind is not EntryKind.OBSERVATION]
+    if not steps or not all(isinstance(entry.arguments, dict) for entry in steps):
+        raise _NotReplayableError(mismatch)
+    evaluator = Evaluator(
+        query.model, query.varied_scope, build_selection(query.model, query.varied_scope, ())
+    )
+    initial = entries[0].state if entries[0].kind is EntryKind.OBSERVATION else {}
+    stored = tuple(checking.Step(e.action, dict(e.arguments or ()), (), e.choices or ()) for e in steps)
+    recorded = {label: value for entry in entries for label, value in entry.state.items()}
+    differences = {root: _count_differences(evaluator, root, initial) for root in evaluator.initial}
+    fewest = min(differences.values())
+    runs = (
+        replay_steps(evaluator, checking.Trace("", {}, "", (), render_state(evaluator, root), stored))
+        for root, count in differences.items()
+        if count == fewest
+    )
+    path, states, _, reason = min(
+        runs,
+        key=lambda run: (bool(run[3]), -len(run[0]), _count_differences(evaluator, run[1][-1], recorded)),
+    )
+    if reason:
+        raise _NotReplayableError(reason)
+    first = LogEntry(
+        steps[0].file,
+        entries[0].at,
+        EntryKind.OBSERVATION,
+        state={label: Rendered(text) for label, text in render_state(evaluator, states[0])},
+    )
+    replayed = StepLog([first, *_locate_steps(path, steps)], log.header, is_complete=True)
+    return replayed, not _count_differences(evaluator, states[-1], recorded)
+
+
+def _count_differences(evaluator: Evaluator, state: State, recorded: dict[str, Any]) -> int:
+    """Count the fields of ``state`` that have another recorded value."""
+    return sum(recorded.get(label, text) != text for label, text in render_state(evaluator, state))
+
+
+def _locate_steps(path: list[PathStep], steps: list[LogEntry]) -> Iterator[LogEntry]:
+    """Yield an entry for each step of ``path``, with the location of the recorded step, which replay may have moved."""
+    locations: dict[tuple[Any, ...], deque[str]] = defaultdict(deque)
+    for entry in steps:
+        locations[entry.action, frozenset(dict(entry.arguments or ()).items())].append(entry.at)
+    for step in path:
+        arguments = render_named_values(step.instance.named_arguments)
+        unused = locations[step.instance.name, frozenset(arguments.items())]
+        yield LogEntry(
+            steps[0].file,
+            unused.popleft() if unused else "an inserted step",
+            EntryKind.STEP,
+            step.instance.name,
+            {name: Rendered(text) for name, text in arguments.items()},
+            choices=step.choices,
+        )
