@@ -10,10 +10,11 @@ from unittest import mock
 
 import pytest
 
-from tests.fuzz.harness import fuzz, run_command
+from tests.fuzz.harness import bounded, fuzz, run_command
 from tests.fuzz.mutations import mutate_bytes, mutate_value
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.native_engine.persistence.cache import GATE_RESULTS
+from zabcheck.gate.cache import load_result
 from zabcheck.gate.inputs import describe_path
 from zabcheck.gate.runner import GateRunner
 
@@ -149,6 +150,21 @@ def test_an_invalid_value_is_a_miss(check, path, value):
 )
 def test_malformed_json_is_a_miss(check, content):
     assert not check.uses(content)
+
+
+@pytest.mark.parametrize("kind", ["huge", "link", "directory"])
+def test_an_entry_that_is_no_small_file_is_a_miss(tmp_path, monkeypatch, kind):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    GATE_RESULTS.store(KEY, b"{}")
+    path = GATE_RESULTS.locate(KEY)
+    os.truncate(path, 1 << 32)  # sparse
+    if kind == "link":
+        path.symlink_to(path.rename(tmp_path / "huge"))
+    elif kind == "directory":
+        path.unlink()
+        path.mkdir()
+    with bounded():
+        assert load_result(KEY, tmp_path) is None
 
 
 def test_a_kernel_file_is_not_read_as_an_input(check):

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from zabcheck.gate.inputs import Input
     from zabcheck.gate.matrix import GateCheck
 
+_MAX_ENTRY_BYTES = 64 << 20
 _MAX_NAMES = 1000  # of properties or bounds; a shipped model has fewer than 100
 _MAX_PATH_LENGTH = 4096
 _Name = Annotated[str, msgspec.Meta(min_length=1, max_length=MAX_NAME_LENGTH)]
@@ -88,8 +89,10 @@ def make_result_key(check: GateCheck, folder: Path) -> str | None:
 def load_result(key: str, folder: Path, command: str = "check") -> dict[str, Any] | None:
     """Return the cached result of a ``command`` if the entry is valid and all inputs of its run are unchanged."""
     try:
+        if GATE_RESULTS.locate(key).stat().st_size > _MAX_ENTRY_BYTES:
+            return None
         entry = _DECODERS[command].decode(GATE_RESULTS.load(key) or b"")
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except (OSError, msgspec.DecodeError, UnicodeDecodeError):
         return None
     result: dict[str, Any] = msgspec.to_builtins(entry.result)
     evidence = result["evidence"]
@@ -117,4 +120,6 @@ def _iter_strings(value: object) -> Iterator[str]:
 def store_result(key: str, result: dict[str, Any], inputs: list[Input]) -> None:
     """Cache a result together with the inputs of its run."""
     stored = {name: result[name] for name in STORED_KEYS if name in result}
-    GATE_RESULTS.store(key, json.dumps({"result": stored, "inputs": inputs}).encode())
+    content = json.dumps({"result": stored, "inputs": inputs}).encode()
+    if len(content) < _MAX_ENTRY_BYTES:
+        GATE_RESULTS.store(key, content)
