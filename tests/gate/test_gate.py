@@ -20,6 +20,7 @@ from zabcheck.cli.main import main
 from zabcheck.gate.expectation import parse_expectation
 
 TINY = 'model = "zab"\nservers = 2\ntimeouts = 0\ntransactions = 1\nepochs = 1\nrestarts = 0\n'
+SMALL = 'model = "two-phase-commit"\nrms = 2\nengine = "interpreted"\n'
 RECORDING = Path(__file__).parents[1] / "data" / "recordings" / "zxid-rollover.tar.gz"
 
 
@@ -39,15 +40,32 @@ def list_statuses(document: dict[str, Any]) -> list[str]:
     return [check["status"] for check in document["cells"]]
 
 
-def test_passes_when_every_check_meets_its_expectation(tmp_path: Path) -> None:
-    text = (
-        f'[[check]]\n{TINY}expect = "holds"\n'
-        f'[[check]]\n{TINY}expect = "reaches LeaderInBroadcast"\n'
-        '[[check]]\nmodel = "zookeeper"\nbug = "ZOOKEEPER-1419"\nexpect = "violated by VoteOrder"\n'
-        f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"\n'
-    )
-    status, document = run_gate(tmp_path, text)
-    assert (status, document["verdict"], list_statuses(document)) == (0, "passed", ["passed"] * 4)
+# Each check is a process, so the quick case has only the expectations that no other quick test meets.
+@pytest.mark.parametrize(
+    "tables",
+    [
+        pytest.param(
+            [
+                f'[[check]]\n{SMALL}expect = "holds"',
+                f'[[check]]\n{SMALL}variant = "hasty"\nexpect = "violated by consistent"',
+            ],
+            id="small",
+        ),
+        pytest.param(
+            [
+                f'[[check]]\n{TINY}expect = "holds"',
+                f'[[check]]\n{TINY}expect = "reaches LeaderInBroadcast"',
+                '[[check]]\nmodel = "zookeeper"\nbug = "ZOOKEEPER-1419"\nexpect = "violated by VoteOrder"',
+                f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"',
+            ],
+            id="zookeeper",
+            marks=pytest.mark.slow,
+        ),
+    ],
+)
+def test_passes_when_every_check_meets_its_expectation(tmp_path: Path, tables: list[str]) -> None:
+    status, document = run_gate(tmp_path, "\n".join(tables))
+    assert (status, document["verdict"], list_statuses(document)) == (0, "passed", ["passed"] * len(tables))
 
 
 def test_fails_when_expected_violation_is_not_found(tmp_path: Path) -> None:
@@ -57,8 +75,8 @@ def test_fails_when_expected_violation_is_not_found(tmp_path: Path) -> None:
 
 
 def test_inconclusive_check_never_passes(tmp_path: Path) -> None:
-    for expected in ("holds", "violated by P1s"):
-        status, document = run_gate(tmp_path, f'[[check]]\n{TINY}max-states = 2\nexpect = "{expected}"\n')
+    for expected in ("holds", "violated by consistent"):
+        status, document = run_gate(tmp_path, f'[[check]]\n{SMALL}max-states = 2\nexpect = "{expected}"\n')
         assert (status, list_statuses(document)) == (3, ["undecided"])
 
 
@@ -203,7 +221,9 @@ EVERY_STATUS = (
 )
 
 
-@pytest.mark.parametrize("options", [(), ("--verbose",)], ids=["summary", "verbose"])
+@pytest.mark.parametrize(
+    "options", [(), pytest.param(("--verbose",), marks=pytest.mark.slow)], ids=["summary", "verbose"]
+)
 def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkeypatch, golden, options):
     """CI services merge both streams into one pipe."""
     (tmp_path / "zabcheck.toml").write_text(EVERY_STATUS, encoding="utf-8")
