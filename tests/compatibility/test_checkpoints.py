@@ -1,8 +1,10 @@
 """Checkpoints that earlier releases wrote, with the options below and a limit on states or depth."""
 
 import gzip
+import io
 import json
 import os
+import pickle
 import re
 import shutil
 import subprocess
@@ -15,6 +17,7 @@ import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from tests.compatibility.command_surface import run_json
 from zabcheck.checker import CheckpointError, Limits, Options, check
+from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
@@ -166,3 +169,12 @@ def test_checkpoints_survive_moved_modules(tmp_path):
         )
         assert result["notes"][0].startswith("resumed")
         assert result["distinct_states"] == 677
+
+
+def test_an_old_name_in_a_checkpoint_imports_nothing(monkeypatch):
+    looked_up = []
+    unpickler = ValueUnpickler(io.BytesIO(), load_model("zab"))
+    monkeypatch.setattr("zabcheck.model.zab.messages.__getattr__", looked_up.append)
+    with pytest.raises(pickle.UnpicklingError):
+        unpickler.find_class("zabcheck.model.zab.messages", "Former")
+    assert looked_up == []

@@ -46,7 +46,7 @@ class ValueUnpickler(PickleReader):
         if module in self._modules:
             cls: Any = sys.modules[module]
             for part in name.split("."):
-                cls = getattr(cls, part, None)
+                cls = vars(cls).get(part)  # `getattr` on a module may import an old name
                 if not isinstance(cls, type):
                     break
             if _is_value_class(cls, module):
