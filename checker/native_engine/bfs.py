@@ -483,7 +483,7 @@ class NativeSearch:
             phase=self.phase or ("" if self.level_sizes else "evaluating the initial states"),
             remarks=(
                 *self._progress_notes,
-                *map(str, self._checkpoint_notes),
+                *map(str, () if self.stop_reason else self._checkpoint_notes),  # the result repeats them
                 *map(str, self.fallback_monitor.reported_notes),
             ),
         )

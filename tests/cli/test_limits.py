@@ -232,3 +232,12 @@ def test_slow_checkpoint_is_written_after_a_stop(zabcheck, model_file, monkeypat
     checkpoint = tmp_path / "search.ckpt"
     assert zabcheck("check", model_file(COUNTER + body), "--most", 9, "--checkpoint", checkpoint).status == 3
     assert checkpoint.exists()
+
+
+@pytest.mark.skipif(not native_available(), reason="the core was not built")
+@pytest.mark.parametrize("phase", ["import", "scope"])
+def test_says_that_nothing_is_saved_before_the_search_starts(zabcheck, model_file, tmp_path, phase):
+    model, path = model_file(HANGING_MODELS[phase]), tmp_path / "search.ckpt"
+    stopped = zabcheck("check", model, "--max-seconds", 0.05, "--checkpoint", path)
+    assert (stopped.status, path.exists()) == (3, False)
+    assert "no checkpoint was written" in stopped.out + stopped.err

@@ -40,18 +40,23 @@ class _SignalCounter:
     def __init__(self, *, merges_repeats: bool) -> None:
         self.count = 0
         # The monotonic time until which SIGTERM is ignored.
-        self.window_end = 0.0
+        self._window_end = 0.0
         self._merges_repeats = merges_repeats
 
     def add(self, signum: int) -> int:
         """Return the ordinal of the request that a signal makes, or 0 for a repeat."""
         if signum == signal.SIGTERM and self._merges_repeats:
-            if monotonic() < self.window_end:
+            if monotonic() < self._window_end:
                 return 0
             if not self.count:
-                self.window_end = monotonic() + REPEAT_WINDOW
+                self._window_end = monotonic() + REPEAT_WINDOW
         self.count += 1
         return self.count
+
+    def await_repeats(self) -> None:
+        """Sleep until any further signal is a new request."""
+        if (remaining := self._window_end - monotonic()) > 0:
+            sleep(remaining)
 
 
 def stop_loop_on_signal(stop: Callable[[], None], kill_children: Callable[[], None] = lambda: None) -> None:
@@ -97,6 +102,7 @@ class InterruptHandler:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self._signals.await_repeats()  # the previous handler may kill the process
         for signum, handler in self._previous_handlers.items():
             signal.signal(signum, handler)
         if self._abort_status is not None:  # the first `CommandExit` may have been caught or replaced
@@ -126,8 +132,7 @@ class InterruptHandler:
         def listener(progress: T) -> None:
             self._searching = True
             if self.signal_count:
-                # Any signal that arrives while the checkpoint is written is then a second request.
-                sleep(max(0, self._signals.window_end - monotonic()))
+                self._signals.await_repeats()  # so that any signal aborts the writing of a checkpoint
                 raise StopSearch
             report(progress)
 

@@ -94,21 +94,25 @@ def run(arguments: Sequence[str]) -> int:
     return _run_search(arguments)
 
 
-@with_limits
-def _run_search(arguments: Sequence[str]) -> int:
-    try:
-        model, args = build_parser().parse_and_load_model(arguments)
-    except (CommandStopped, KeyboardInterrupt):
-        if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
-            print_stderr("zabcheck: note: no checkpoint was written because the search had not started")
-        raise
+def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query]:
+    model, args = build_parser().parse_and_load_model(arguments)
     check_destination(args.checkpoint, "--checkpoint")
     if args.resume is not None:
         try:
             Path(args.resume).open("rb").close()
         except OSError as error:
             raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
-    query = build_query(model, args)
+    return args, build_query(model, args)
+
+
+@with_limits
+def _run_search(arguments: Sequence[str]) -> int:
+    try:
+        args, query = _prepare_search(arguments)
+    except (CommandStopped, KeyboardInterrupt):
+        if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
+            print_stderr("zabcheck: note: no checkpoint was written because the search had not started")
+        raise
     test_file = check_destination(args.write_test, "--write-test")
     if test_file is not None and test_file.is_standard_output:
         raise UsageError(
