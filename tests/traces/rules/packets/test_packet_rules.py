@@ -468,6 +468,17 @@ def test_lost_frame_leaves_check_undecided(kind: Any) -> None:
     assert AnomalyKind.UNDECIDED in {item.kind for item in context.anomalies}
 
 
+def test_ack_of_server_zero_counts_towards_quorum() -> None:
+    lines = make_discovery(1, 0, "DIFF", 0, 0) + make_activation(1, 0) + make_broadcast(E1 + 1, (1, 0))
+    context = ValidationContext(build_recorded_ensemble(frozenset({0, L}), frozenset()))
+    rule = LeaderEpochRule(context)
+    for item in events(lines):
+        rule.get_handlers()[type(item)](item)
+    rule.finish()
+    assert (context.findings, context.anomalies) == ([], [])
+    assert context.get_check_count("CommitSupport") == 1
+
+
 def test_unobserved_voter_leaves_quorum_undecided() -> None:
     lines = [line for line in make_legal_capture() if line.connection == 1]
     drop_packet(1, "ACK", E1 + 2)(lines)
