@@ -1,7 +1,7 @@
 /* The methods of `Core` that update and query the tables.
  *
- * Checkpoints and cache entries supply their arguments, and the search follows the stored indexes without bounds checks.
- * Every index is therefore checked here.
+ * Checkpoints and cache entries supply their arguments, and the search follows the stored indexes without bounds
+ * checks. Every index is therefore checked here.
  */
 #include "bindings/module.h"
 

@@ -9,9 +9,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.atomic_write import create_temporary_file, remove_orphans
-from zabcheck.checker.errors import CheckpointError
+from zabcheck.checker.errors import SHAPE_ERRORS, CheckpointError
 from zabcheck.checker.native_engine.persistence.cache import CHECKSUM_BYTES
-from zabcheck.checker.native_engine.persistence.checkpoint import SHAPE_ERRORS
 
 if TYPE_CHECKING:
     from pathlib import Path
