@@ -202,7 +202,20 @@ def replace_answers(value, pickled):
 def test_stored_result_of_kazoo_code_runs_no_code(tmp_path):
     source, path, marker, result = (tmp_path / name for name in ("work.py", "search", "marker", "result"))
     source.write_text(KAZOO_CODE)
-    check = ("check", source, "--losses", 0, "--expiries", 0, "--workers", 1, "--json", result)
+    check = (
+        "check",
+        source,
+        "--losses",
+        0,
+        "--expiries",
+        0,
+        "--request-timeouts",
+        0,
+        "--workers",
+        1,
+        "--json",
+        result,
+    )
     assert run_command(*check, "--checkpoint", path) == 0
     parts = split_checkpoint(path.read_bytes())
     assert run_command(*check, "--resume", path) == 0
