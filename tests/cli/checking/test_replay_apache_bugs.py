@@ -69,7 +69,7 @@ ROWS = [
         "--release 3.6.2 --property EpochFiles --write-failures 1",
         "3.6.2",
         "3.8.0",
-        "leader_process_ackepoch",
+        "learner_process_leaderinfo",  # the fixed server repeats the write that failed
     ),
     (
         "ZOOKEEPER-2354",
