@@ -6,6 +6,7 @@ import os
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from zabcheck.checker.exploration.cross_check import has_user_code
 from zabcheck.implementation.local.layout import DEFAULT_PORT_RANGE, PORTS_VARIABLE
@@ -32,6 +33,15 @@ def pytest_addoption(parser):
 def pytest_configure():
     """Fix the iteration order of sets in xdist's workers, which start later."""
     os.environ.setdefault("PYTHONHASHSEED", "0")
+
+
+def pytest_sessionstart():
+    """Keep seeded examples independent of the order of the tests.
+
+    Hypothesis also draws constants from the project's modules that are imported so far, and has no setting for that.
+    """
+    if settings().derandomize:
+        providers.is_local_module_file = lambda _: False
 
 
 def partition_ports(index, count):
