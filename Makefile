@@ -24,17 +24,23 @@ check: .venv/installed  ## both guarantees across a leader election; with SCOPE,
 
 SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10
-QUICK := $(SPREAD) -m "not (slow or servers or browser)"
+QUICK := $(SPREAD) --tier=quick
+# Each file stays in one worker, so that its shared servers start once.
+SERVERS := -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers
 
 test: .venv-dev/tests  ## the quick tests
 	$(DEV) -m pytest $(QUICK) $(ARGS)
 
-test-all: .venv-dev/installed test-servers  ## all tests
-	$(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS)
+# The server tests often wait, so the others run beside them at a lower priority, and print first.
+# pytest exits with 5 if it selects nothing, which is an error only if both runs do.
+test-all: .venv-dev/installed  ## all tests; with ARGS=tests/traces, all those of one package
+	@log=$$(mktemp); $(DEV) -m pytest $(SERVERS) $(ARGS) >"$$log" 2>&1 & \
+	nice $(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS); first=$$?; \
+	wait $$!; second=$$?; cat "$$log"; rm "$$log"; \
+	case $$first$$second in 00 | 05 | 50) ;; *) exit 1 ;; esac
 
-# Each file stays in one worker, so that its shared servers start once.
 test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
-	$(DEV) -m pytest -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers $(ARGS)
+	$(DEV) -m pytest $(SERVERS) $(ARGS)
 
 test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)

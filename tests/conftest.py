@@ -1,4 +1,4 @@
-"""Markers that follow from what a test uses, and a sample of the slow tests."""
+"""The plugins of the test suite, and the markers that follow from what a test uses."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 if TYPE_CHECKING:
     from types import ModuleType
 
-pytest_plugins = ["tests.browser", "tests.environment", "tests.golden"]
+pytest_plugins = ["tests.browser", "tests.durations", "tests.environment", "tests.golden", "tests.tiers"]
 
 
 def pytest_configure() -> None:
@@ -40,22 +40,12 @@ def pytest_runtest_call() -> None:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--sample", action="store_true", help="of each slow test, run the first case only")
     parser.addoption("--rewrite", action="store_true", help="update golden files and the outputs in the docs")
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    for item in items:
-        if "browser" in getattr(item, "fixturenames", ()):
-            item.add_marker(pytest.mark.browser)
-        if item.get_closest_marker(
-            "servers"
-        ):  # one that is killed, or broken on purpose, may leave a connection open
-            item.add_marker(pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"))
-    if config.getoption("sample"):
-        first: dict[str, pytest.Item] = {}
-        for item in items:
-            first.setdefault(
-                item.nodeid.split("[")[0] if item.get_closest_marker("slow") else item.nodeid, item
-            )
-        items[:] = first.values()
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if "browser" in getattr(item, "fixturenames", ()):
+        item.add_marker(pytest.mark.browser)
+    if item.get_closest_marker("servers"):
+        # A server that is killed, or broken on purpose, may leave a connection open.
+        item.add_marker(pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"))

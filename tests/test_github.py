@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
+import yaml
 
 ROOT = Path(__file__).parents[1]
 
@@ -35,3 +37,13 @@ def test_actions_are_pinned() -> None:
     uses = re.findall(r"uses: (.*)", text)
     assert uses
     assert [action for action in uses if not re.fullmatch(r"[\w/-]+@[0-9a-f]{40} # v[\d.]+", action)] == []
+
+
+def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> None:
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    supported = re.findall(r"Python :: (3\.\d+)", "\n".join(project["classifiers"]))
+    workflow = yaml.safe_load((ROOT / ".github/workflows/scheduled.yml").read_text(encoding="utf-8"))
+    assert workflow["jobs"]["long"]["strategy"]["matrix"] == {
+        "target": ["test-all", "fuzz"],
+        "python": [supported[0], supported[-1]],
+    }

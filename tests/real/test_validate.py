@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.servers,
+    pytest.mark.always,
     pytest.mark.filterwarnings("ignore"),
 ]
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-# One bug that Debian's release has, and one that it has fixed.
-QUICK = {"ZOOKEEPER-4685", "ZOOKEEPER-3642"}
 pytestmark = pytest.mark.servers
 # (bug, search options, affected releases, fixed release, diverging transition)
 ROWS = [
@@ -83,7 +81,7 @@ ROWS = [
 
 @pytest.mark.parametrize(
     ("bug", "options", "affected", "fixed", "diverging_step"),
-    [pytest.param(*row, id=row[0], marks=() if row[0] in QUICK else pytest.mark.slow) for row in ROWS],
+    [pytest.param(*row, id=row[0]) for row in ROWS],
 )
 def test_only_affected_releases_reproduce_the_bug(
     bug: str,

@@ -59,14 +59,8 @@ def stop_when_refuted(obligation: ObligationResult) -> None:
         raise StopSearch
 
 
-SLOW_MUTANTS = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
-
-
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "mutant",
-    [pytest.param(m, marks=[pytest.mark.slow] if m.name in SLOW_MUTANTS else [], id=m.name) for m in UNSAFE],
-)
+@pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
 def test_an_unsafe_mutant_is_refuted_and_its_run_violates_the_declared_property(mutant: Mutant) -> None:
     theory = mutant.apply(THEORY)
     result = prove(theory, list_changed_stages(mutant), SolverLimits(), stop_when_refuted, individuals)

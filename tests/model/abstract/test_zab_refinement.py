@@ -74,10 +74,7 @@ WRONG_LATE = (  # with counterexamples that take longer to find
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("variant", "bounds", "step"),
-    [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
-)
+@pytest.mark.parametrize(("variant", "bounds", "step"), WRONG + WRONG_LATE)
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(
     variant: str, bounds: tuple[int, ...], step: str, golden
 ) -> None:

@@ -157,10 +157,7 @@ WRONG_LATE = (  # with counterexamples that take longer to find
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("variant", "step"),
-    [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
-)
+@pytest.mark.parametrize(("variant", "step"), WRONG + WRONG_LATE)
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, golden) -> None:
     result = refine_counterexample(model, build_minimal_scope(variant), variant)
     assert result.misstep is not None

@@ -44,15 +44,18 @@ def without_ghosts(bounds: Bounds) -> Scope:
     return replace(Scope(*bounds), ghosts=0)
 
 
-def make_param(bounds: Bounds, states: int, limit: int) -> object:
-    """Return a test parameter, marked slow if ``states`` exceeds ``limit``."""
-    name = "-".join(map(str, bounds))
-    return pytest.param(bounds, id=name, marks=[pytest.mark.slow] if states > limit else [])
+def format_bounds(bounds: Bounds) -> str:
+    return "-".join(map(str, bounds))
 
 
 @pytest.mark.parametrize(
     "bounds",
-    [make_param(bounds, sum(levels), 1_000) for bounds, levels in TLC.items() if sum(levels) <= 50_000],
+    [
+        pytest.param(bounds, marks=[pytest.mark.slow] if sum(levels) > 1_000 else [])
+        for bounds, levels in TLC.items()
+        if sum(levels) <= 50_000
+    ],
+    ids=format_bounds,
 )
 def test_interpreted_engine_matches_tlc(bounds: Bounds) -> None:
     result = check(model, without_ghosts(bounds), Options(properties=("MessageLegal",)), engine="interpreted")
@@ -61,7 +64,7 @@ def test_interpreted_engine_matches_tlc(bounds: Bounds) -> None:
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("bounds", [make_param(bounds, sum(levels), 10**6) for bounds, levels in TLC.items()])
+@pytest.mark.parametrize("bounds", TLC, ids=format_bounds)
 def test_native_engine_matches_tlc_with_all_properties(bounds: Bounds) -> None:
     result = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
@@ -69,9 +72,7 @@ def test_native_engine_matches_tlc_with_all_properties(bounds: Bounds) -> None:
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize(
-    "bounds", [make_param(bounds, states, 2 * 10**6) for bounds, (states, _) in LARGE_SCOPE_COUNTS.items()]
-)
+@pytest.mark.parametrize("bounds", LARGE_SCOPE_COUNTS, ids=format_bounds)
 def test_large_scopes_match_the_independent_count(bounds: Bounds) -> None:
     result = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
     assert (result.verdict, (result.distinct_states, result.depth)) == ("holds", LARGE_SCOPE_COUNTS[bounds])

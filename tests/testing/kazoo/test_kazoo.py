@@ -48,7 +48,7 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("data_watch", 1, 0),
         ("children_watch", 0, 0),
         ("tree_cache", 0, 0),
-        pytest.param("tree_cache", 1, 0, marks=pytest.mark.slow),
+        ("tree_cache", 1, 0),
     ],
 )
 def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
@@ -78,7 +78,7 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
         # A thread that pauses through a reconnection marks the dropped watch as established.
         ("children_watch", 0, 1, "Deadlock", 9),
         # The client uses a lease of an expired session.
-        pytest.param("semaphore", 0, 1, "MutualExclusion", 32, marks=pytest.mark.slow),
+        ("semaphore", 0, 1, "MutualExclusion", 32),
         # A new session loses its first connection, and the next server still lists the node of the expired session.
         ("lock_with_sync", 1, 1, "MutualExclusion", 15),
     ],

@@ -15,20 +15,9 @@ from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, Bug
 if TYPE_CHECKING:
     from pathlib import Path
 
-QUICK = {
-    "ZOOKEEPER-1277",
-    "ZOOKEEPER-1419",
-    "ZOOKEEPER-1514",
-    "ZOOKEEPER-3642",
-    "ZOOKEEPER-3769",
-    "ZOOKEEPER-4646",
-}
-
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", [pytest.param(bug.name, marks=[] if bug.name in QUICK else [pytest.mark.slow]) for bug in BUGS]
-)
+@pytest.mark.parametrize("name", [bug.name for bug in BUGS])
 def test_the_printed_command_finds_the_bug(
     name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:

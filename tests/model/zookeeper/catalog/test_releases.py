@@ -149,13 +149,13 @@ def test_bug_disappears_in_the_releases_that_fix_it(
 @pytest.mark.parametrize(
     "bounds",
     [
-        pytest.param({"write_failures": 1}, marks=pytest.mark.slow),
+        {"write_failures": 1},
         {"write_failures": 1, "grain": "coarse"},
         {"observers": 1, "grain": "coarse"},
         {"election": "fine", "phases": "election", "rounds": 2, "resets": 1, "crashes": 0},
         {"storage": "fine"},
         {"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse"},
-        pytest.param({"storage": "fine", "crashes": 2, "grain": "coarse"}, marks=pytest.mark.slow),
+        {"storage": "fine", "crashes": 2, "grain": "coarse"},
     ],
 )
 def test_fixed_release_is_safe_under_other_faults(bounds: dict[str, Any]) -> None:

@@ -1,0 +1,64 @@
+# Sourced after common.sh. Installs the system tools and the locked packages.
+step "System tools"
+missing=()
+command -v make >/dev/null || missing+=(make)
+command -v gcc >/dev/null || missing+=(gcc libc6-dev)
+command -v "$PYTHON" >/dev/null || missing+=(python3)
+"$PYTHON" -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
+"$PYTHON" -c 'import os, sysconfig; os.stat(sysconfig.get_path("include") + "/Python.h")' 2>/dev/null ||
+    missing+=(python3-dev)
+if [ ${#missing[@]} -gt 0 ]; then
+    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || fail "please install: ${missing[*]}"
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y "${missing[@]}"
+fi
+"$PYTHON" -c 'import sys; sys.exit(sys.version_info < (3, 11))' || fail "$PYTHON is older than Python 3.11"
+"$PYTHON" --version
+gcc --version | head -n 1
+make -s clean
+
+# Tests that need these tools are skipped, and say so, where the tools cannot be installed.
+real=/usr/share/java/zookeeper.jar
+install_optional_tools() {
+    local groups=() group
+    { command -v javac && ls $real /usr/share/java/curator-recipes.jar /usr/include/zookeeper/zookeeper.h; } &>/dev/null ||
+        groups+=("default-jdk-headless zookeeper libcurator-recipes-java libzookeeper-mt-dev")
+    command -v chromium >/dev/null || groups+=(chromium)
+    command -v mpirun >/dev/null || groups+=(openmpi-bin)
+    [ ${#groups[@]} -gt 0 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
+    apt-get update -qq || true
+    for group in "${groups[@]}"; do
+        DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends $group || true
+    done
+}
+# apt and pip each use one core, so they run concurrently.
+install_optional_tools >"$work/apt.log" 2>&1 &
+apt=$!
+
+step "Locked packages"
+# From here on pip installs these, whatever it is asked for, and no others.
+"$PYTHON" -m venv "$work/pip"
+for list in dev docs; do
+    "$work/pip/bin/pip" download -q --require-hashes -r requirements/$list.txt -d "$work/packages"
+done
+export PIP_NO_INDEX=1 PIP_FIND_LINKS="$work/packages"
+make .venv-dev/tests
+
+step "Optional tools"
+wait $apt
+cat "$work/apt.log"
+if [ -e $real ] && command -v java >/dev/null; then
+    export ZABCHECK_ZOOKEEPER=required
+else
+    echo "ci: ZooKeeper is not there and could not be installed: the tests against real servers are skipped"
+fi
+if command -v chromium >/dev/null; then
+    export ZABCHECK_BROWSER=required
+else
+    echo "ci: Chromium is not there and could not be installed: the tests of pages are skipped"
+fi
+if command -v mpirun >/dev/null; then
+    export ZABCHECK_MPI=required
+else
+    echo "ci: Open MPI is not there and could not be installed: the tests of several ranks are skipped"
+fi
