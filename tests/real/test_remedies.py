@@ -18,7 +18,7 @@ from kazoo.client import KazooClient
 
 from tests.real.ensemble import TIMEOUT, Ensemble, installed
 from zabcheck import validate
-from zabcheck.implementation.local.apache import build_java_command
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_java_command
 from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
 
 SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
@@ -241,6 +241,8 @@ def repair_missing_jaas_file(ensemble):
 
 
 def repair_empty_trust_store(ensemble):
+    # Debian's manifest omits this jar, without which the election listener dies at its first TLS connection.
+    ensemble.jars = [*ensemble.jars, DEBIAN_JAR_DIR / "netty-codec.jar"]
     for options in (
         "-genkeypair -keyalg RSA -dname CN=zk -ext san=ip:127.0.0.1 -keystore keyStore.p12",
         "-exportcert -file zk.crt -keystore keyStore.p12",
