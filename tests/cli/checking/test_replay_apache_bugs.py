@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 pytestmark = pytest.mark.servers
-# (bug, search options, affected releases, fixed release, diverging transition)
+# (bug, search options, affected releases, fixed release, pattern of the diverging transition)
 ROWS = [
     ("trunc-of-committed", "--property P1s --crashes 2", "3.8.0, 3.9.4, 3.9.5", None, None),
     ("ZOOKEEPER-1549", "--property P2 --crashes 2", "3.8.0, 3.9.4", None, None),
@@ -67,7 +68,9 @@ ROWS = [
         "--release 3.6.2 --property EpochFiles --write-failures 1",
         "3.6.2",
         "3.8.0",
-        "learner_process_leaderinfo",  # the fixed server repeats the write that failed
+        # The fixed server repeats the failed write on LEADERINFO. That step changes nothing visible in the model, so
+        # the comparison after it can precede the write, which is complete when ACKEPOCH arrives.
+        r"(learner_process_leaderinfo|leader_process_ackepoch)(?=.*acceptedEpoch is 2, but the model has 1)",
     ),
     (
         "ZOOKEEPER-2354",
@@ -105,6 +108,6 @@ def test_only_affected_releases_reproduce_the_bug(
         servers = json.loads(outcome.out)["servers"]
         if release == fixed:
             assert outcome.status == 3
-            assert f", {diverging_step}(" in servers["difference"]
+            assert re.search(rf", {diverging_step}\(", servers["difference"])
         else:
             assert servers["agree"] is True, servers["difference"]
