@@ -69,8 +69,6 @@ def build_peer_configuration(
         raise ServerError(
             f"{myid_path} does not exist", hint="create the file with this server's id as its content"
         )
-    if sid < 0:
-        raise ServerError(f"{myid_path}: the server id {sid} is negative", hint="use an id from 1 to 255")
     if configuration.extended_types_enabled and sid > MAX_EXTENDED_SERVER_ID:
         raise ServerError(
             f"{myid_path}: the server id is {sid}, but extendedTypesEnabled allows at most {MAX_EXTENDED_SERVER_ID}",

@@ -37,7 +37,7 @@ SUPPORTED_KEYS = frozenset(
         "tickTime",
     }
 )
-# Settings that are not read, each with the value that matches the reference server's behavior.
+# Settings that are not fully implemented, each with the value that matches the reference server's behavior.
 FIXED_VALUES = {
     "admin.enableServer": "false",
     "electionAlg": "3",

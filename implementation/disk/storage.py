@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.zxids import MAX_EPOCH, pack_zxid, unpack_zxid
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.disk import snapshot_files
 from zabcheck.implementation.disk.directory import fsync_directory, lock_directory, replace_file
 from zabcheck.implementation.disk.log_files import TransactionLog
@@ -33,9 +33,6 @@ def read_epoch_files(directory: Path) -> tuple[int | None, int | None]:
     """Return the accepted and current epochs, each ``None`` if its file does not exist."""
     accepted = epoch_files.read_long_if_exists(directory / epoch_files.ACCEPTED_EPOCH)
     current = epoch_files.read_long_if_exists(directory / epoch_files.CURRENT_EPOCH)
-    for name, epoch in ((epoch_files.ACCEPTED_EPOCH, accepted), (epoch_files.CURRENT_EPOCH, current)):
-        if epoch is not None and epoch > MAX_EPOCH:
-            raise ServerError(f"{directory / name}: the epoch {epoch} exceeds {MAX_EPOCH}")
     return accepted, current
 
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import MAX_EPOCH
 from zabcheck.implementation.disk.storage import Storage, read_epoch_files
+from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.quorum.histories import AppliedHistory, CommittedWindow, FileBackedHistory
 from zabcheck.implementation.quorum.queues import MutableQueue, ProposalsByZxid
 from zabcheck.implementation.tracing.trace_file import TraceWriter
@@ -60,6 +62,8 @@ class PersistentServer:
     def read_epochs(self) -> None:
         """Load the epochs into ``me``. A missing file defaults to the epoch of the last zxid on disk."""
         accepted, current = self._written_epochs = read_epoch_files(self.disk.storage.snap_dir)
+        if (highest := max(accepted or 0, current or 0)) > MAX_EPOCH:
+            raise ServerError(f"{self.disk.storage.snap_dir}: the epoch {highest} exceeds {MAX_EPOCH}")
         log_epoch = self.me.disk.zxid.epoch
         self.me.accepted_epoch = log_epoch if accepted is None else accepted
         self.me.current_epoch = log_epoch if current is None else current

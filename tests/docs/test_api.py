@@ -7,7 +7,6 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -23,9 +22,12 @@ def test_the_examples_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.chdir(tmp_path)
     assert main(["demo", "lost-write", "--quiet"]) == 0
-    names: dict[str, Any] = {}
-    for block in EXAMPLES:
-        exec(compile(block, "docs/reference/python.md", "exec"), names)  # noqa: S102
+    # In a new process, because an example limits the memory of the whole process, which earlier tests have filled.
+    Path("examples.py").write_text("\n".join(EXAMPLES), encoding="utf-8")
+    done = subprocess.run(
+        [sys.executable, "-W", "error", "examples.py"], capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
     assert len(EXAMPLES) > 3
 
 

@@ -62,20 +62,17 @@ def test_unusable_address_or_directory_fails_with_one_line(
     assert reason in get_startup_error(tmp_path, capsys, lines)
 
 
-@pytest.mark.parametrize(
-    ("sid", "setting", "reason"),
-    [(255, "extendedTypesEnabled=true", "allows at most 254"), (-2, "", "is negative")],
-)
-def test_unusable_server_id_is_rejected(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], sid: int, setting: str, reason: str
+def test_server_255_is_rejected_with_extended_types(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    sid, setting = 255, "extendedTypesEnabled=true"
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "myid").write_text(str(sid))
     servers = f"server.1=127.0.0.1:2:3\nserver.{sid}=127.0.0.1:4:5"
     path = tmp_path / "zoo.cfg"
     path.write_text(f"dataDir={tmp_path}/data\nclientPort=1\ninitLimit=5\nsyncLimit=5\n{servers}\n{setting}")
     assert main(["server", str(path)]) == 2
-    assert reason in capsys.readouterr().err
+    assert "allows at most 254" in capsys.readouterr().err
 
 
 def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str) -> str:
@@ -112,7 +109,8 @@ def test_supported_keys_match_keys_read_by_source() -> None:
     }
     text = "".join(source for path, source in sources.items() if path.name != "unsupported_settings.py")
     assert [key for key in SUPPORTED_KEYS if f'"{key}"' not in text] == []
-    assert set(re.findall(r'settings\.\w+\(\s*"([^"]+)"', text)) <= SUPPORTED_KEYS
+    # This setting is read to recognize TTL znodes. It keeps its warning, because they do not expire.
+    assert set(re.findall(r'settings\.\w+\(\s*"([^"]+)"', text)) - SUPPORTED_KEYS == {"extendedTypesEnabled"}
 
 
 def test_missing_configuration_file_fails(tmp_path: Path, capsys: pytest.CaptureFixture[str], golden) -> None:

@@ -35,7 +35,10 @@ def drop_file(folder: Path, random: Random) -> None:
 
 
 def drop_server(folder: Path, random: Random) -> None:
-    shutil.rmtree(random.choice(sorted(path for path in folder.iterdir() if path.is_dir())))
+    """Remove a server with its earlier disk images, of which `validate` would refuse to choose one."""
+    server = random.choice(sorted(path for path in folder.iterdir() if path.is_dir()))
+    for path in (*folder.glob(f"disk-images/*/{server.name}"), server):
+        shutil.rmtree(path)
 
 
 def drop_configuration(folder: Path, _random: Random) -> None:

@@ -125,6 +125,7 @@ def test_oracle_overrides_groups(cfg: Path, golden) -> None:
         "server.1=a:1:x",
         "server.1=a:1:2 ",
         "server.1=a:1:70000",
+        "server.1=a:1:2;:",
         "server.1=a:1:2;b:3:4",
         "server.1=a:1:2;b:x",
         "server.1=[::1:1:2",

@@ -20,7 +20,7 @@ from zabcheck.traces.results.details.doubts import (
     PossibleRotationGap,
 )
 from zabcheck.traces.results.details.kinds import FindingKind
-from zabcheck.traces.results.details.logs import ActivationWithoutQuorum
+from zabcheck.traces.results.details.logs import ActivationWithoutQuorum, UnknownLearnerZxid, UnmatchedSync
 from zabcheck.traces.results.details.packets import PacketWithoutQuorum
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.logs.missing_files import MissingFileDetector
@@ -101,11 +101,16 @@ class MissingEvidenceRule(Rule):
             return finding.doubt_reason
         if finding.kind is FindingKind.RECORD_OF_UNACTIVATED_EPOCH:
             return self._find_unlogged_leader()
+        omissions = self._logs.omissions
+        if isinstance(finding.detail, UnknownLearnerZxid):  # the absent line is the learner's
+            return omissions.get(finding.detail.learner)
+        if isinstance(finding.detail, UnmatchedSync):  # the absent line is that of any possible leader
+            return next((doubt for sid, doubt in omissions.items() if sid != finding.detail.learner), None)
         last = finding.events[-1]
         segment = self._logs.find_segment(last)
         if segment is None or finding.kind not in CONTIGUITY_FINDINGS:
             return None
-        if omission := self._logs.omissions.get(last.server or 0):
+        if omission := omissions.get(last.server or 0):
             return omission
         if finding.kind in ELECTION_FINDINGS:
             is_first_election = segment.second_election_seq is None or last.seq < segment.second_election_seq

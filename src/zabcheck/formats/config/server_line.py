@@ -81,7 +81,7 @@ def _parse_client_address(line: JavaProperty, text: str) -> tuple[str, int] | No
     """Parse ``[host:]port``; return ``None`` for an empty string."""
     if not text:
         return None
-    *host, port = _split_address(line, text)
+    *host, port = _split_address(line, text) or [""]
     if len(host) > 1:
         raise line.make_error(f"invalid client address {text!r}", hint="use PORT or HOST:PORT")
     return "".join(host), _parse_port(line, port)
