@@ -227,6 +227,8 @@ class SynchronizationRule(Rule):
         is_known = reported in election_zxids
         if self.members.config_history and learner in self._took_role_without_election and not is_known:
             return  # a reconfiguration can assign a new role without an election
+        if not election_zxids and not self.context.explain_outside_log(learner, inputs):
+            return  # the learner's log omits its elections, so it has no zxid to compare
         self.check(
             SYNC_AGREEMENT,
             is_known or reported >= UNSET,
