@@ -13,11 +13,13 @@ import pytest
 
 from tests.durations import get_key, read_durations
 
-MAX_QUICK_SECONDS = 0.2
+MAX_QUICK_SECONDS = 0.1
 ROTATE_ABOVE_SECONDS = {"servers": 2.0, "slow": 0.5}
 """Cases with one of these markers rotate, except for the cheap ones."""
 MIN_SLOT_SECONDS = 600
 """CPU seconds of each slot, not counting server tests."""
+START_FIRST_SECONDS = 60
+"""Longer cases start first, so that no worker is left alone with one at the end."""
 CODE_FOLDERS = ("model", "checker", "traces", "implementation", "reports", "src/zabcheck", "tests")
 CODE_SUFFIXES = (".py", ".c", ".h")
 
@@ -124,7 +126,7 @@ def pytest_collection_modifyitems(config, items):
         case _:
             return
     config.stash[SUMMARY] = getattr(config, "workeroutput", {})["tier"] = summary
-    pairs = list(zip(items, cases, strict=True))
+    pairs = sorted(zip(items, cases, strict=True), key=lambda pair: pair[1].seconds < START_FIRST_SECONDS)
     config.hook.pytest_deselected(items=[item for item, case in pairs if case not in selected])
     items[:] = [item for item, case in pairs if case in selected]
 
