@@ -75,6 +75,18 @@ def test_server_255_is_rejected_with_extended_types(
     assert "allows at most 254" in capsys.readouterr().err
 
 
+def test_epoch_file_beyond_java_int_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (files := tmp_path / "data" / "version-2").mkdir(parents=True)
+    (files.parent / "myid").write_text("1")
+    (files / "acceptedEpoch").write_text(str(2**31))
+    (files / "currentEpoch").write_text("0")
+    servers = "server.1=127.0.0.1:2:3\nserver.2=127.0.0.1:4:5"
+    path = tmp_path / "zoo.cfg"
+    path.write_text(f"dataDir={files.parent}\nclientPort=1\ninitLimit=5\nsyncLimit=5\n{servers}")
+    assert main(["server", str(path)]) == 2
+    assert f"the epoch {2**31} exceeds {2**31 - 1}" in capsys.readouterr().err
+
+
 def get_startup_error(tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str) -> str:
     """Return the one-line error with which the server rejects a zoo.cfg that consists of ``lines``."""
     path = tmp_path / "zoo.cfg"

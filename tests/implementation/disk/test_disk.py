@@ -29,7 +29,7 @@ from zabcheck.implementation.disk.snapshot_files import (
     purge_old_files,
     write_snapshot,
 )
-from zabcheck.implementation.disk.storage import Storage, read_epoch_files
+from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn
@@ -73,10 +73,6 @@ def test_epoch_beyond_java_int_is_rejected(tmp_path: Path) -> None:
             next(records)
     with pytest.raises(DecodeError, match="zxid 0x8000000000000000"):
         entries.decode_entry(entries.encode_entry(txn(2**63)))
-    (tmp_path / "acceptedEpoch").write_text(str(2**31 - 1))
-    (tmp_path / "currentEpoch").write_text(str(2**31))
-    with pytest.raises(UsageError, match="currentEpoch"):
-        read_epoch_files(tmp_path)
 
 
 def test_committed_records_are_readable_by_validator(tmp_path: Path) -> None:
