@@ -80,7 +80,8 @@ sanitize: sanitize-address sanitize-thread
 
 sanitize-address: FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-wrapv
 sanitize-address: RUN = LD_PRELOAD=$$(gcc -print-file-name=libasan.so) ASAN_OPTIONS=detect_leaks=0 PYTHONMALLOC=malloc
-sanitize-address: MORE_TESTS = tests/fuzz/test_edited_checkpoints.py
+# kazoo code runs in greenlets, whose C++ exceptions abort a preloaded ASan.
+sanitize-address: MORE_TESTS = tests/fuzz/test_edited_checkpoints.py -k 'not kazoo'
 sanitize-thread: FLAGS = -fsanitize=thread
 sanitize-thread: RUN = $(FIXED_ADDRESSES) LD_PRELOAD=$$(gcc -print-file-name=libtsan.so)
 

@@ -107,17 +107,17 @@ def run_client(ensemble: MixedEnsemble, client: list[str]) -> list[str]:
     return lines
 
 
-@pytest.mark.parametrize(
-    "client",
-    [pytest.param(name, marks=[pytest.mark.slow] if name == "Spark" else []) for name in INSTALL_MARKERS],
-)
+def make_param(client: str) -> object:
+    """Skip a missing client before the ensembles start, because unused servers leave no recording to validate."""
+    reason = f"there is no {INSTALL_MARKERS[client]}; docs/development/testing.md says how to install it"
+    skip = pytest.mark.skipif(not INSTALL_MARKERS[client].exists(), reason=reason)
+    return pytest.param(client, marks=[skip, pytest.mark.slow] if client == "Spark" else [skip])
+
+
+@pytest.mark.parametrize("client", [make_param(client) for client in INSTALL_MARKERS])
 def test_client_output_matches_apache_zookeeper(
     client: str, ensembles: list[MixedEnsemble], tmp_path: Path
 ) -> None:
-    if not INSTALL_MARKERS[client].exists():
-        pytest.skip(
-            f"there is no {INSTALL_MARKERS[client]}; docs/development/testing.md says how to install it"
-        )
     program = build_command(client, tmp_path)
     with ThreadPoolExecutor() as pool:
         ours, apache = pool.map(lambda ensemble: run_client(ensemble, program), ensembles)
