@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import signal
 import sys
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -49,3 +50,13 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     if item.get_closest_marker("servers"):
         # A server that is killed, or broken on purpose, may leave a connection open.
         item.add_marker(pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"))
+
+
+@pytest.fixture
+def follow_clock(monkeypatch):
+    """Advance the clock only while ``validate --follow`` waits, so that it reads all input before its time limit."""
+    pauses = []
+    clock = SimpleNamespace(monotonic=lambda: sum(pauses), sleep=pauses.append)
+    monkeypatch.setattr("zabcheck.cli.validation.follow.time", clock)
+    monkeypatch.setattr("zabcheck.traces.validate.time", clock)
+    monkeypatch.setattr("zabcheck.checker.exploration.watchdog.monotonic", clock.monotonic)

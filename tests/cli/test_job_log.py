@@ -69,7 +69,7 @@ def inputs(in_tmp_path):
     Path("zabcheck.toml").write_text(table, encoding="utf-8")
 
 
-@pytest.mark.usefixtures("inputs")
+@pytest.mark.usefixtures("inputs", "follow_clock")
 @pytest.mark.parametrize(
     "command",
     [

@@ -10,7 +10,7 @@ from tests.traces import outages
 from zabcheck.cli.commands import COMMANDS
 from zabcheck.reports.file_kind import FileKind, classify_file
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = pytest.mark.usefixtures("in_tmp_path", "follow_clock")
 
 MODEL = (TWO_PHASE_COMMIT, "--rms", "1")
 MODES = [

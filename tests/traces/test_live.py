@@ -111,12 +111,9 @@ def test_following_reports_same_incident_as_validation(name: str, tmp_path: Path
     assert incident == expected
 
 
-def test_following_stops_at_time_limit(logs, tmp_path, capsys, monkeypatch):
+@pytest.mark.usefixtures("follow_clock")
+def test_following_stops_at_time_limit(logs, tmp_path, capsys):
     """With ``--json -``, standard output contains only the JSON report."""
-    pauses = []  # the clock advances only while the command waits for more input
-    clock = SimpleNamespace(monotonic=lambda: sum(pauses), sleep=pauses.append)
-    monkeypatch.setattr("zabcheck.cli.validation.follow.time", clock)
-    monkeypatch.setattr("zabcheck.traces.validate.time", clock)
     path = tmp_path / "zookeeper.log"
     path.write_bytes(b"".join(logs[1]))
     assert main(["validate", "--follow", str(path), "--max-seconds", "0.5", "--json", "-"]) == 0

@@ -191,6 +191,7 @@ def test_no_output_contains_a_marker(
     assert exported == zabcheck("validate", "plain.jsonl").status
 
 
+@pytest.mark.usefixtures("follow_clock")
 def test_follow_redacts_the_logs(tmp_path: Path, zabcheck: Callable[..., Any]) -> None:
     marker = MARKERS[0]
     write_files(tmp_path, {f"{marker}/{marker}.log": format_log(marker, ["{0}"])})
