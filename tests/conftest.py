@@ -53,7 +53,13 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 
 
 @pytest.fixture
-def follow_clock(monkeypatch):
+def without_preemption(monkeypatch):
+    """Let code that polls its limits stop by itself, however long a busy machine takes to reach the next poll."""
+    monkeypatch.setattr("zabcheck.checker.exploration.watchdog._Watchdog.start", lambda _: None)
+
+
+@pytest.fixture
+def follow_clock(monkeypatch, without_preemption):
     """Advance the clock only while ``validate --follow`` waits, so that it reads all input before its time limit."""
     pauses = []
     clock = SimpleNamespace(monotonic=lambda: sum(pauses), sleep=pauses.append)

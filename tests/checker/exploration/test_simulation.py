@@ -197,6 +197,7 @@ def test_enabled_steps_are_equally_likely(engine: str) -> None:
     assert 450 < fired(result)["switch_off"] < 550  # one in four
 
 
+@pytest.mark.usefixtures("without_preemption")
 @pytest.mark.parametrize("engine", ENGINES)
 def test_time_limit_stops_the_simulation(engine: str) -> None:
     walks = Simulation(0, 10**9, 100)

@@ -55,9 +55,8 @@ def make_grid(on_step=lambda _: None):
 
 
 @pytest.fixture(autouse=True)
-def _without_clocks(monkeypatch):
+def _without_clocks(monkeypatch, without_preemption):
     force_layout_changes(monkeypatch)
-    monkeypatch.setattr(watchdog._Watchdog, "start", lambda _: None)
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # the cross-check is timed
     monkeypatch.setattr(f"{ENGINE}.table_builder.ALWAYS_RECHECK_COUNT", 3)
     monkeypatch.setattr(f"{ENGINE}.bfs.gc.collect", lambda: 0)

@@ -52,6 +52,7 @@ def test_a_counterexample_of_either_part_is_labelled_and_replays(zabcheck, varia
     assert (replayed.status, f"({name})" in replayed.out) == (1, True)
 
 
+@pytest.mark.usefixtures("without_preemption")
 def test_the_time_limit_makes_the_check_inconclusive(zabcheck):
     outcome = zabcheck(*COMPOSE, "--servers", "5", "--max-seconds", "1")
     assert outcome.status == 3

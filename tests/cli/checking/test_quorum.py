@@ -104,6 +104,7 @@ def test_truncates_the_list_of_fatal_failures(zabcheck, cfg: Path, golden) -> No
     assert max(map(len, outcome.out.splitlines())) <= 80
 
 
+@pytest.mark.usefixtures("without_preemption")
 def test_time_limit_makes_verdict_incomplete(zabcheck, cfg: Path, golden_output) -> None:
     cfg.write_text(server_lines(3))
     outcome = zabcheck("quorum", cfg, "--max-seconds", "0.000000001")

@@ -49,6 +49,7 @@ def test_seed_determines_the_walks(zabcheck: Callable[..., Any]) -> None:
     assert len({json.dumps(find_counterexample(seed)) for seed in range(5)}) > 1
 
 
+@pytest.mark.usefixtures("without_preemption")
 def test_stops_at_time_limit(zabcheck, golden) -> None:
     outcome = zabcheck("simulate", TWO_PHASE_COMMIT, "--walks", 10**9, "--max-seconds", 0.5, "--quiet")
     assert outcome.status == 3
