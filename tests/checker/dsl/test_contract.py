@@ -463,6 +463,7 @@ def test_error_has_message_line_and_remedy(golden: Any, fault: str, engine: str)
         assert fragment in str(error)
     else:
         message = str(error).removeprefix(f"{error.where}: ")
+        message = message.replace(" and no __dict__ for setting new attributes", "")  # added in Python 3.13
         golden(message.replace("integer division or modulo by", "division by"))  # as Python 3.14 words it
     lines, first = inspect.getsourcelines(add_error)
     marked = {number for number, line in enumerate(lines, first) if "# here" in line}

@@ -385,6 +385,18 @@ def test_truncated_gzip_error_names_the_file(tmp_path: Path, golden) -> None:
         list_names(tmp_path / "b.tar.gz")
 
 
+@pytest.mark.parametrize("size", [30, 3000], ids=["in the first header", "in a member"])
+def test_truncated_archive_is_closed(tmp_path, monkeypatch, size):
+    opened, open_file = [], module._open_regular_file  # noqa: SLF001 - only this call shows the file
+    monkeypatch.setattr(
+        module, "_open_regular_file", lambda *args: opened.append(open_file(*args)) or opened[-1]
+    )
+    (tmp_path / "a.tar.gz").write_bytes(make_tar({"x": Random(0).randbytes(5000)}, "w:gz")[:size])
+    with pytest.raises(UnreadableError) as raised:  # its traceback keeps the files from being collected
+        list(walk_sources(tmp_path))
+    assert {file.closed for file in opened} == {True}, raised.value
+
+
 def test_declared_member_size_is_not_allocated(tmp_path: Path) -> None:
     data = bytearray(make_zip({"x": bytes(100)}, zipfile.ZIP_STORED))
     at = data.index(b"PK\1\2")

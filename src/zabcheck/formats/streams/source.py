@@ -13,7 +13,7 @@ import stat
 import tarfile
 import zipfile
 import zlib
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, cast
@@ -221,7 +221,7 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
 
     sources = []
     try:
-        with _open_tar(name, path, size, index) as tar:
+        with closing(_open_tar(name, path, size, index)) as tar:  # TarFile.__exit__ skips close on errors
             for count, info in enumerate(_iter_tar_members(name, tar), 1):
                 if count > ARCHIVE_MEMBERS.maximum:
                     raise _ArchiveLimitError(name, ARCHIVE_MEMBERS)
@@ -287,13 +287,15 @@ def _open_tar(name: str, path: Path, size: int, index: GzipIndex | None) -> _Own
     stream = _open_regular_file(name, path)
     if index is not None:
         stream = _open_gzip(name, stream, size, index)
-    try:
-        tar = _OwningTarFile.open(fileobj=stream, mode="r:", tarinfo=_BoundedTarInfo)
-        tar.owned_stream = stream
-        return tar
-    except (tarfile.TarError, *CORRUPTION_ERRORS) as error:
-        stream.close()
-        raise _make_unreadable_error(name, None, error) from error
+    with ExitStack() as on_error:
+        on_error.enter_context(stream)
+        try:
+            tar = _OwningTarFile.open(fileobj=stream, mode="r:", tarinfo=_BoundedTarInfo)
+        except (tarfile.TarError, *CORRUPTION_ERRORS) as error:
+            raise _make_unreadable_error(name, None, error) from error
+        on_error.pop_all()
+    tar.owned_stream = stream
+    return tar
 
 
 def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInfo]:
