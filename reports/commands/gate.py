@@ -164,8 +164,11 @@ def _describe_counts(counts: Mapping[str, int]) -> str:
     total = format_count(sum(counts.values()), "check")
     return ", ".join(
         (
-            f"{counts[worst]} of {total} {STATUS_DESCRIPTIONS[worst]}",
-            *(f"{counts[status]} {'inconclusive' if status == 'undecided' else status}" for status in others),
+            f"{counts[worst]:,} of {total} {STATUS_DESCRIPTIONS[worst]}",
+            *(
+                f"{counts[status]:,} {'inconclusive' if status == 'undecided' else status}"
+                for status in others
+            ),
         )
     )
 

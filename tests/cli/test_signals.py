@@ -149,6 +149,28 @@ def test_signal_during_model_import_aborts(
     assert not (tmp_path / "result.json").exists()
 
 
+@needs_core
+@pytest.mark.parametrize("signum", signals.SIGNALS)
+@pytest.mark.parametrize(
+    "source", ["{0}", "@model.initial\ndef initial(scope):\n    {0}"], ids=["import", "initial"]
+)
+def test_signal_before_the_search_says_that_nothing_was_saved(zabcheck, model_file, tmp_path, source, signum):
+    model = model_file(
+        source.format(f"__import__('signal').raise_signal({signum:d})")
+        + "\nmodel.transition(name='t')(lambda s: None)"
+    )
+    outcome = zabcheck("check", model, "--checkpoint", tmp_path / "search")
+    assert (outcome.status, (tmp_path / "search").exists()) == (3, False)
+    assert outcome.err.count("no checkpoint was written") == 1
+
+
+def test_sigterm_before_the_first_check_of_a_gate_is_inconclusive(zabcheck, monkeypatch, tmp_path):
+    monkeypatch.setattr("zabcheck.gate.command.expand_tables", lambda *_: signal.raise_signal(signal.SIGTERM))
+    (tmp_path / "gate.toml").write_text('[[check]]\nmodel = "zab"\nexpect = "holds"\n')
+    outcome = zabcheck("gate", tmp_path / "gate.toml")
+    assert (outcome.status, outcome.err) == (3, "zabcheck: interrupted\n")
+
+
 def test_second_signal_aborts(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
 ) -> None:

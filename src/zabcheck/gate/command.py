@@ -98,7 +98,8 @@ def run(arguments: Sequence[str]) -> int:
         gate_file = read_gate_file(path)
         if gate_file.evidence and not parsed.evidence:
             evidence = OutputDirectory(str(path.parent / gate_file.evidence))
-        checks = expand_tables(gate_file.tables, pool.memory)
+        with InterruptHandler(merges_repeats=True):
+            checks = expand_tables(gate_file.tables, pool.memory)
     except UsageError:
         evidence.remove()  # stale evidence must not outlive a failed run
         raise

@@ -16,6 +16,7 @@ from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.search_runner import (
+    UNSTARTED_NOTE,
     add_output_options,
     benefits_from_composition,
     find_trace_query,
@@ -26,6 +27,7 @@ from zabcheck.cli.exit_status import STATUS_BY_VERDICT, CommandStopped, print_st
 from zabcheck.cli.limits import build_optional, with_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
 from zabcheck.cli.output import check_destination, defer_error, write_file
+from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
     import argparse
@@ -108,10 +110,11 @@ def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query
 @with_limits
 def _run_search(arguments: Sequence[str]) -> int:
     try:
-        args, query = _prepare_search(arguments)
+        with InterruptHandler(merges_repeats=True):
+            args, query = _prepare_search(arguments)
     except (CommandStopped, KeyboardInterrupt):
         if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
-            print_stderr("zabcheck: note: no checkpoint was written because the search had not started")
+            print_stderr(UNSTARTED_NOTE)
         raise
     test_file = check_destination(args.write_test, "--write-test")
     if test_file is not None and test_file.is_standard_output:

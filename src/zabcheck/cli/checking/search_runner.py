@@ -12,6 +12,7 @@ from zabcheck.api import run_and_explain
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option, format_command
+from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.limits import build_optional
 from zabcheck.cli.output import check_destination
 from zabcheck.cli.report_writer import (
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
     from zabcheck.reports.files.atomic_file import OutputFile
     from zabcheck.traces.event import Base
 
+UNSTARTED_NOTE = "zabcheck: note: no checkpoint was written because the search had not started"
+
 
 def add_output_options(parser: CommandParser) -> argparse._ArgumentGroup:
     """Add the report, diagram and verbosity options of a search, and return their group."""
@@ -58,7 +61,12 @@ def show_progress(query: Query, *, quiet: bool) -> Iterator[Callable[[Progress],
         InterruptHandler(quiet=quiet, merges_repeats=query.options.checkpoint is not None) as interrupts,
         create_reporter(sys.stderr, query.title, quiet=quiet) as reporter,
     ):
-        yield interrupts.wrap_listener(reporter)
+        try:
+            yield interrupts.wrap_listener(reporter)
+        except KeyboardInterrupt:  # the handler raises it only before the search has started
+            if query.options.checkpoint and interrupts.signal_count:
+                print_stderr(UNSTARTED_NOTE)
+            raise
 
 
 def search_and_report(
