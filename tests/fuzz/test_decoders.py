@@ -103,7 +103,8 @@ def test_inferred_layout_splits_any_line(data):
         data.draw(st.sampled_from(list(layouts.FRONTS))),
     )
     original = layouts.relaid([entry], layout, front)[0].encode()
-    lines = [original, *data.draw(mutate_line(original)).split(b"\n")]
+    # Without repeats, because the loops below pair every line with every other.
+    lines = list(dict.fromkeys([original, *data.draw(mutate_line(original)).split(b"\n")]))
     with bounded():
         inferred = [infer_json_layout(line) or infer_layout(line) or DEFAULT_LAYOUT for line in lines]
         for candidate in inferred:

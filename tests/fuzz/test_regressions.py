@@ -7,7 +7,7 @@ import json
 import pytest
 
 from tests.fuzz import seeds
-from tests.fuzz.harness import bounded, validate_files
+from tests.fuzz.harness import bounded, run_command, validate_files, write_files
 from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import LineFields, extract_origin, infer_layout
@@ -57,6 +57,12 @@ def test_many_continuation_lines():
     with bounded():
         properties = parse_properties("key=" + "\\\\\\\n" * LONG + "end", "zoo.cfg")
     assert properties["key"].value == "\\" * LONG + "end"
+
+
+@pytest.mark.parametrize("blank", [b"\n", b" "], ids=["lines", "spaces"])
+def test_invalid_gate_file_with_much_white_space(blank):
+    with write_files({"gate.toml": blank * (LONG // 2) + b"\nevidnce = 1\n"}) as folder:
+        assert run_command("gate", folder / "gate.toml", "--list") == 2
 
 
 def test_znode_name_with_many_hyphens():

@@ -37,7 +37,8 @@ def read_result() -> dict:
 @fuzz(5)
 def test_result(data):
     with write_files({"result.json": json.dumps(data.draw(mutate_value(read_result()))).encode()}) as folder:
-        run_command("replay", folder / "result.json")
+        # The file gives the bounds of the model, so a valid one can ask for any amount of work.
+        run_command("replay", folder / "result.json", "--max-seconds", 1)
 
 
 @fuzz(8)

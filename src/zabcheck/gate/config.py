@@ -194,7 +194,7 @@ def _is_too_deep(value: object, depth: int = 0) -> bool:
 
 def _find_line(name: str, text: str) -> int:
     """Return the number of the first line that starts with the key or table ``name``, or 1."""
-    pattern = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
+    pattern = re.compile(rf"\s*+\[*\s*[\"']?{re.escape(name)}\b")
     return next((number for number, line in enumerate(text.splitlines(), 1) if pattern.match(line)), 1)
 
 

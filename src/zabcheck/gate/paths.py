@@ -66,4 +66,4 @@ def _guess_inputs(file: Path) -> list[str]:
         text = file.read_text(encoding="utf-8-sig", errors="replace")
     except OSError:
         return []
-    return re.findall(r"""["']([^"'\n]+)["']""", re.sub(r"(?m)^\s*(?:#|evidence\b).*", "", text))
+    return re.findall(r"""["']([^"'\n]+)["']""", re.sub(r"(?m)^[ \t]*(?:#|evidence\b).*", "", text))
