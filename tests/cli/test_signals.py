@@ -165,7 +165,9 @@ def test_signal_before_the_search_says_that_nothing_was_saved(zabcheck, model_fi
 
 
 def test_sigterm_before_the_first_check_of_a_gate_is_inconclusive(zabcheck, monkeypatch, tmp_path):
-    monkeypatch.setattr("zabcheck.gate.command.expand_tables", lambda *_: signal.raise_signal(signal.SIGTERM))
+    monkeypatch.setattr(
+        "zabcheck.gate.command.expand_tables", lambda *_, **__: signal.raise_signal(signal.SIGTERM)
+    )
     (tmp_path / "gate.toml").write_text('[[check]]\nmodel = "zab"\nexpect = "holds"\n')
     outcome = zabcheck("gate", tmp_path / "gate.toml")
     assert (outcome.status, outcome.err) == (3, "zabcheck: interrupted\n")

@@ -74,6 +74,22 @@ def test_fails_when_expected_violation_is_not_found(tmp_path: Path) -> None:
     assert document["cells"][0]["reason"] == "P1s holds"
 
 
+@pytest.mark.parametrize(
+    ("setting", "statuses"),
+    [("", ["passed", "passed"]), ("fail-on-vacuous = true\n", ["failed", "passed"])],
+    ids=["default", "fail-on-vacuous"],
+)
+def test_vacuous_pass_fails_only_with_the_setting(tmp_path, setting, statuses):
+    """One epoch cannot exercise P1s."""
+    text = (
+        f'{setting}[[check]]\n{TINY}property = "P1s"\nexpect = "holds"\n[[check]]\n{SMALL}expect = "holds"\n'
+    )
+    for _ in ("computed", "cached"):
+        status, document = run_gate(tmp_path, text)
+        assert (status, list_statuses(document)) == (int("failed" in statuses), statuses)
+        assert [check["vacuous"] for check in document["cells"]] == [["P1s"], []]
+
+
 def test_inconclusive_check_never_passes(tmp_path: Path) -> None:
     for expected in ("holds", "violated by consistent"):
         status, document = run_gate(tmp_path, f'[[check]]\n{SMALL}max-states = 2\nexpect = "{expected}"\n')
@@ -124,6 +140,8 @@ INVALID_FILES = {
     "unclosed string": (f'{ZAB}expect = """holds\n', "3: "),
     "unknown top-level key": ("\nevidnce = 1\n[[check]]\n", "2: "),
     "empty file": ("", "1: "),
+    "string for a setting": (f'\nfail-on-vacuous = "yes"\n{ZAB}{HOLDS}', "2: fail-on-vacuous: "),
+    "setting inside a table": (f"{ZAB}fail-on-vacuous = true\n{HOLDS}", "3: fail-on-vacuous: "),
 }
 
 

@@ -45,6 +45,7 @@ class Expectation:
 
     form: str  # a key of `EXPECTATION_PATTERNS[command]`
     name: str = ""  # the property or goal, if the form has one
+    fails_on_vacuous: bool = False  # applies to the form "holds"
 
     def __str__(self) -> str:
         return f"{self.form.rpartition(' ')[0]} {self.name}" if self.name else self.form
@@ -54,7 +55,9 @@ class Expectation:
         """The expectation as a clause, in the wording that `evaluate` uses for actual results."""
         if self.name:
             return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
-        return _DESCRIPTIONS[self.form]
+        return _DESCRIPTIONS[self.form] + ", none vacuously" * (
+            self.fails_on_vacuous and self.form == "holds"
+        )
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -74,6 +77,8 @@ class Expectation:
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
         properties = {name: status for name, status in result["properties"].items() if name not in aliases}
         named_status = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
+        if verdict == self.form and self.fails_on_vacuous and result["vacuous"]:
+            return "failed", str(verdict)
         if verdict == self.form or (named_status in ("violated", "unreached") and self._expects_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {named_status}"
         if self.form == "reaches GOAL" and named_status == "reached":
@@ -125,6 +130,6 @@ def parse_expectation(command: str, text: object) -> Expectation:
     """Parse the ``expect`` value of a ``command`` table."""
     for form, pattern in EXPECTATION_PATTERNS[command].items():
         if isinstance(text, str) and (match := re.fullmatch(pattern, text)):
-            return Expectation(form, *match.groups())
+            return Expectation(form, match[1] if match.groups() else "")
     *forms, last = (f'"{form}"' for form in EXPECTATION_PATTERNS[command])
     raise UsageError(f"invalid value {text!r}", hint=f"use {', '.join(forms)} or {last}")

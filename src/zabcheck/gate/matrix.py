@@ -17,6 +17,7 @@ from zabcheck.cli.checking import check
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
 from zabcheck.gate.build_table import list_build_commands
+from zabcheck.gate.config import VACUOUS_KEY
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, Expectation, parse_expectation
 from zabcheck.gate.options import (
     JSON_TYPES,
@@ -68,14 +69,23 @@ class GateCheck:
         return workers if self.memory else (*workers, "--max-memory", str(allocation.memory))
 
 
-def expand_tables(tables: Iterable[GateTable], memory: int) -> list[GateCheck]:
+def expand_tables(
+    tables: Iterable[GateTable], memory: int, *, fails_on_vacuous: bool = False
+) -> list[GateCheck]:
     """Return all checks in file order. Raise `UsageError` for invalid options or a limit above ``memory`` bytes."""
     tables = list(tables)
     _require_bounded_matrix(tables)
     checks = [check for table in tables for check in _expand_table(table, memory)]
     redacted = dict.fromkeys(check.command[1] for check in checks if "--redact" in check.command)
     aliases = {recording: f"recording-{number}" for number, recording in enumerate(redacted, 1)}
-    return [replace(check, alias=aliases.get(check.command[1], "")) for check in checks]
+    return [
+        replace(
+            check,
+            alias=aliases.get(check.command[1], ""),
+            expected=replace(check.expected, fails_on_vacuous=fails_on_vacuous),
+        )
+        for check in checks
+    ]
 
 
 def _require_bounded_matrix(tables: Iterable[GateTable]) -> None:
@@ -197,6 +207,8 @@ def _expand_option(
     table: GateTable, key: str, options: dict[str, argparse.Action]
 ) -> Iterator[tuple[str, ...]]:
     """Yield the command-line arguments for each matrix value of ``key``. A nested list repeats the option."""
+    if key == VACUOUS_KEY:
+        raise table.make_error(key, "this key applies to the whole file", "move it above the first table")
     if key.replace("-", "_") in RESERVED_OPTIONS:
         raise table.make_error(
             key,

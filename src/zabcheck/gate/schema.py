@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
+from zabcheck.gate.config import VACUOUS_KEY
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS
 from zabcheck.gate.options import (
     RESERVED_OPTIONS,
@@ -48,6 +49,11 @@ def build_gate_schema() -> Schema:
         "type": "string",
         "minLength": 1,
         "default": "zabcheck-evidence",
+    }
+    tables[VACUOUS_KEY] = {
+        "description": 'fail a check that expects "holds" if it reports vacuous properties',
+        "type": "boolean",
+        "default": False,
     }
     tables[FORMAT_KEY] = {
         "description": "the version of this file's format",
