@@ -249,6 +249,10 @@ PROPERTIES = {
         source="FastLeaderElection.checkLeader; ZOOKEEPER-1514",
         fault="elect a leader with votes from an earlier round",
     ),
+    "ElectionKeepsHistory": Entry(
+        "No step of an election changes a server's epochs, disk or data tree.",
+        fault="change a server's history during an election",
+    ),
     "VoteAllowed": Entry(
         "A server sends no vote that is worse than its vote for itself, or that its candidate never cast.",
         source="FastLeaderElection.totalOrderPredicate",

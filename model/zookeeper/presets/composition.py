@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.presets.failover import FailoverScope
 
 # The assertions of the election part on which the Zab part relies.
-INTERFACE_PROPERTIES = ("VoteAllowed", "LeaderEligible")
+INTERFACE_PROPERTIES = ("VoteAllowed", "LeaderEligible", "ElectionKeepsHistory")
 # The properties that neither part decides.
 UNPRESERVED_PROPERTIES = (
     *(name for name, prop in failover.model.properties.items() if prop.kind in LIVENESS_KINDS),
@@ -34,7 +34,7 @@ UNPRESERVED_PROPERTIES = (
 SKIPPED_PROPERTIES = frozenset({*UNPRESERVED_PROPERTIES, *voter.model.properties})
 
 ASSUMPTIONS = (
-    "an election affects Zab only through each server's choice of a leader",
+    "an election affects Zab only through each server's choice of a leader (checked for epochs, disk and tree)",
     "Zab changes neither that choice nor a LOOKING server's history",
     "the election only compares epochs and zxids, so two values of each represent all orderings",
     "a recorded vote counts only toward its own candidate",

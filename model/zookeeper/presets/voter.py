@@ -21,7 +21,7 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import Cell, Model, UsageError, choose, narrate, override_default, require
+from zabcheck.checker import Cell, Model, UsageError, because, choose, narrate, override_default, require
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
@@ -36,6 +36,7 @@ from zabcheck.model.zookeeper.transitions.narration import describe_election_sta
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from zabcheck.model.broadcast_properties import Verdict
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.server import Server
@@ -190,6 +191,9 @@ def start_election(state: State, server: int) -> None:
     me.role, me.round, me.current_epoch = Role.LOOKING, choose(range(state.scope.rounds)), own.epoch
     me.tree.set_zxid(own.zxid)
     election.start_round(me, CheckingOutbox(state, server))
+    vote_allowed.check(
+        me.vote == own, lambda: f"server {server} changes its vote for itself from {own} to {me.vote}"
+    )
     narrate(lambda: f"server {server} starts round {me.round} with zxid {own.zxid} and epoch {own.epoch}")
 
 
@@ -253,6 +257,33 @@ def finalize_election(state: State, server: int) -> None:
     narrate(lambda: f"server {server} ends its election {describe_election_state(me)}")
 
 
+@model.step_property(name="ElectionKeepsHistory", over=voter)
+def keeps_history(before: State, after: State, server: int) -> Verdict:
+    """Check that a step changes no epoch, disk or tree, except in `become_leader`, which the Zab part runs too."""
+    old, new = _read_history(before.servers[server]), _read_history(me := after.servers[server])
+    changed = [name for name in old if old[name] != new[name]]
+    if (
+        changed and before.servers[server].role is Role.DOWN
+    ):  # `start_election` chooses these, and checks them
+        changed = [name for name in changed if name not in ("currentEpoch", "last zxid")]
+    if changed and me.is_leading:
+        if me.is_quorum(frozenset({server})):  # it has established an epoch by itself
+            return True
+        if after.scope.switches.leader_zxid_early and me.tree.zxid == Zxid(me.epoch, 0):
+            changed = [name for name in changed if name != "last zxid"]
+    return not changed or because(f"the election changes the {changed[0]} of server {server}")
+
+
+def _read_history(me: Server) -> dict[str, object]:
+    return {
+        "acceptedEpoch": me.promised_epoch,
+        "currentEpoch": me.current_epoch,
+        "disk": me.disk.value,
+        "tree": me.tree.log,
+        "last zxid": me.tree.zxid,
+    }
+
+
 def _deliver(state: State, receiver: int, notifications: dict[int, Notification]) -> None:
     """Handle one notification from each of the given senders. Not enabled unless all are allowed."""
     me = state.servers[receiver]
@@ -293,3 +324,7 @@ def _check_decision(state: State, me: Server) -> None:
         lambda: f"server {me.sid} chooses server {leader}, but every quorum has a server with a better vote",
     )
     CheckingOutbox(state, me.sid).notify(leader, election.make_notification(me))
+    request = Notification(election.NULL_VOTE, me.round, Role.LOOKING)
+    for sender in me.voters:
+        if sender != me.sid:
+            election.on_notification(me, sender, request, CheckingOutbox(state, me.sid))

@@ -239,6 +239,49 @@ def test_the_election_part_catches_a_decision_without_a_quorum(monkeypatch):
     assert compose({"rounds": 1}, properties=("P1s",)).counterexample.property == "LeaderEligible"
 
 
+HISTORY_CHANGES = {
+    "last zxid": lambda me: me.tree.set_zxid(Zxid(1, 2)),
+    "disk": lambda me: me.disk.set_zxid(Zxid(1, 2)),
+    "currentEpoch": lambda me: setattr(me, "current_epoch", 1),
+    "acceptedEpoch": lambda me: me.set_accepted_epoch(3),
+}
+
+
+@pytest.mark.parametrize(
+    ("function", "part", "caught_by"),
+    [
+        ("leave_election", "last zxid", "ElectionKeepsHistory"),
+        ("start_round", "disk", "ElectionKeepsHistory"),
+        ("start_round", "last zxid", "VoteAllowed"),
+        ("resend_vote", "currentEpoch", "ElectionKeepsHistory"),
+        ("count_vote", "acceptedEpoch", "ElectionKeepsHistory"),
+    ],
+)
+def test_the_election_part_catches_a_change_of_the_history(monkeypatch, function, part, caught_by):
+    original = getattr(election, function)
+
+    def change_history(me, *arguments):
+        original(me, *arguments)
+        HISTORY_CHANGES[part](me)
+
+    monkeypatch.setattr(election, function, change_history)
+    result = compose({"servers": 2, "rounds": 1}, properties=("P2",), cache=False)
+    assert result.counterexample.property == caught_by
+
+
+def test_the_election_part_catches_a_change_by_a_server_that_has_a_leader(monkeypatch):
+    original = election.on_notification
+
+    def answer_and_change(me, *arguments):
+        if me.role is not Role.LOOKING:
+            me.set_accepted_epoch(3)
+        original(me, *arguments)
+
+    monkeypatch.setattr(election, "on_notification", answer_and_change)
+    result = compose({"servers": 2, "rounds": 1}, properties=("P2",), cache=False)
+    assert result.counterexample.property == "ElectionKeepsHistory"
+
+
 ZAB_VARIANTS = [name for name in failover.CAUGHT_VARIANTS if name not in ("vote-by-sid", "ZOOKEEPER-975")]
 
 
