@@ -45,7 +45,7 @@ def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
 def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any], golden) -> None:
     for command in ("variants", "models"):
         listed = zabcheck(command, "zookeeper").out
-        for name in ("recency-unchecked", "checks-recency=no"):
+        for name in ("commit-in-any-order", "checks-recency=no"):
             # An entry is the line with its name and the following lines that are indented further.
             entry = re.search(rf"^( *){name}\s.*\n(\1 .*\n)*", listed, re.MULTILINE)
             assert entry, name
@@ -55,7 +55,7 @@ def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any
 def test_json_includes_variant_labels(zabcheck: Callable[..., Any]) -> None:
     variants = {v["name"]: v for v in json.loads(zabcheck("variants", "zookeeper", "--json", "-").out)}
     harmless = {name: v["harmless"] for name, v in variants.items() if v["harmless"]}
-    assert list(harmless) == ["commit-in-any-order", "recency-unchecked"]
+    assert list(harmless) == ["commit-in-any-order"]
     assert json.loads(zabcheck("models", "zookeeper", "--json", "-").out)["harmless_variants"] == harmless
     assert all(v["switch"] == ("=" in name) for name, v in variants.items())
     assert variants["epoch-marker=no"]["used_by"] == ["ZOOKEEPER-1653", "ZOOKEEPER-2354"]

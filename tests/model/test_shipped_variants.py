@@ -8,6 +8,7 @@ import pytest
 
 from zabcheck import check
 from zabcheck.checker import Model, Options, native_available, option, require
+from zabcheck.cli.main import main
 from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, shipped
 from zabcheck.model.zookeeper.catalog.bugs import MUTANTS
 from zabcheck.model.zookeeper.variants import SWITCH_USERS
@@ -15,7 +16,7 @@ from zabcheck.reports.commands.check_summary import describe_verdict
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
-HARMLESS = [("zookeeper", "commit-in-any-order"), ("zookeeper", "recency-unchecked")]
+HARMLESS = [("zookeeper", "commit-in-any-order")]
 
 # zookeeper/catalog/test_bugs.py and recipes/test_recipes.py run the same check for ZooKeeper's bugs and the recipes.
 HARMFUL = [
@@ -71,6 +72,15 @@ def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str, go
     reason = shipped(name).variants[variant].harmless
     (remark,) = (remark for remark in result.remarks if remark.endswith(reason))
     golden(remark.replace(reason, "<reason>"))
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "variant"), HARMLESS)
+def test_harmless_variant_is_safe_within_the_bounds_that_it_states(name, variant):
+    bounds = shipped(name).variants[variant].harmless.partition("was checked with ")[2]
+    assert "--crashes 2 --timeouts 1" in bounds
+    assert main(["check", name, "--variant", variant, "--no-liveness", *bounds.split()]) == 0
 
 
 @needs_core

@@ -83,13 +83,17 @@ MUTANTS = (
         sentence="A proposal is committed as soon as it has a quorum, even if an earlier one is outstanding.",
         switches={"commit_order": CommitOrder.ANY_ORDER},
         reason="with a fixed set of voters, proposals reach a quorum in zxid order, because each follower "
-        "acknowledges them in that order",
+        "acknowledges them in that order; safety was checked with --transactions 2 --crashes 2 --timeouts 1 "
+        "--grain coarse --discovery coarse",
+        needs={"transactions": 2, "grain": "coarse"},
     ),
-    HarmlessMutant(
+    Defect(
         name="recency-unchecked",
-        sentence="A leader accepts followers whose history is more recent than its own.",
+        sentence="A leader accepts followers whose history is more recent than its own. A delayed vote can elect such "
+        "a leader.",
         switches={"checks_recency": False},
-        reason="the check is redundant if the election picks the most recent log of a quorum",
+        needs={"election": "abstract", "timeouts": 1, "grain": "coarse"},
+        caught_by=("ProcessConsistency", "P1s"),
     ),
     Defect(
         name="zxid-without-epoch",
