@@ -42,6 +42,7 @@ class StopCause(Enum):
     VACUOUS = auto()  # the property in properties declares `idle` and was never exercised; detail
     SYMMETRY = auto()  # symmetry reduction cannot decide the liveness properties in properties
     IGNORED_FIELD = auto()  # the liveness property in properties depends on the ignored field in detail
+    BOUND = auto()  # `require_bound` cut off runs before the liveness goal in properties became true; detail
     OTHER = auto()  # detail: free text from a listener that raised StopSearch
 
 
@@ -88,6 +89,8 @@ class StopReason:
                 noun, verb = ("constraint", "cuts") if len(self.constraints) == 1 else ("constraints", "cut")
                 names = " and ".join(self.constraints)
                 return f"the {noun} {names} {verb} off paths on which {self.properties[0]} is still false"
+            case StopCause.BOUND:
+                return f"{self.detail or 'a bound disables a step'} while {self.properties[0]} is still false"
             case StopCause.IGNORED_FIELD:
                 return (
                     f"{self.properties[0]} depends on whether a step changes the ignored field {self.detail} "

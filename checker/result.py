@@ -375,6 +375,13 @@ class CheckResult:
     """For a pass, the conditions on which it depends; ``remarks`` includes them."""
     composition: tuple[PartResult, ...] = ()
     """The parts of a compositional check. The traces and state counts are those of the last part that ran."""
+    undecided_run: Trace | None = None
+    """For an ``incomplete`` result, a run on which a bound keeps a liveness property from becoming true."""
+
+    @property
+    def trace(self) -> Trace | None:
+        """The run that a report shows: the counterexample, else the witness, else the undecided run."""
+        return self.counterexample or self.witness or self.undecided_run
 
     @property
     def title(self) -> str:

@@ -75,7 +75,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
         ),
     )
     search = ReportTable("Search statistics", ("statistic", "value"), list_search_statistics(result))
-    trace, diagram = result.counterexample or result.witness, None
+    trace, diagram = result.trace, None
     if trace:
         diagram = build_trace_diagram(
             trace, result.properties[trace.property].sentence, describe_trace_ending(trace, result)

@@ -42,6 +42,7 @@ def serialize_check_result(result: CheckResult, simulation: dict[str, int] | Non
         "property_aliases": aliases,
         "counterexample": serialize_trace(result.counterexample),
         "witness": serialize_trace(result.witness),
+        "undecided_run": serialize_trace(result.undecided_run),
         "other_violations": [serialize_trace(trace) for trace in result.other_violations],
     }
 

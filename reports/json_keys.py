@@ -97,7 +97,7 @@ CHECK_RESULT: Keys = (
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
     *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
-    JsonKey("composition", PART_RESULT),
+    *(JsonKey("composition", PART_RESULT), "undecided_run"),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")

@@ -36,6 +36,7 @@ class LivenessViolation:
     cycle_from: int | None = None  # for "eventually": the number of steps before the cycle
     # Weakly fair steps that are enabled somewhere in the cycle and never taken; strong fairness would exclude the run.
     starved_steps: tuple[str, ...] = ()
+    depends_on_bound: bool = False  # the path explains an inconclusive result, and is no counterexample
 
 
 class ReplayError(CheckerError):

@@ -30,19 +30,20 @@ class LivenessGraph(Protocol):
     # True if the trigger of the instance last queried holds in some state.
     is_triggered: bool
 
-    def has_violation(self, liveness: LivenessInstance) -> bool:
-        """Return whether `find_violation` would find a state without ``exempt_bounds``; this may take less time."""
-
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
 
         The state satisfies the trigger. For recovery, no goal is reachable from it; for "eventually", a fair run from
         it avoids all goals. `can_avoid_goal` and `get_fair_component` refer to the latest call.
-        With ``exempt_bounds``, the states that `mark_bounds` found count as goals.
+        With ``exempt_bounds``, the violation does not depend on a bound: no state at a bound is reachable from it
+        (recovery), or lies on the run's cycle ("eventually").
         """
 
-    def mark_bounds(self) -> bool:
-        """Mark the states in which a bound disables a step; return whether any may exist."""
+    def has_bounds(self) -> bool:
+        """Return false if no state is at a bound."""
+
+    def is_at_bound(self, state: int) -> bool:
+        """Return whether `require_bound` disables a step in ``state``, other than a fault."""
 
     def add_possible_loops(self) -> tuple[LivenessGraph, str] | None:
         """Return a copy with self-loops for steps that may change only ignored fields, and one of those fields.
@@ -104,31 +105,32 @@ class Lasso:
     cycle_from: int
 
 
+def find_path(
+    graph: LivenessGraph, start: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]
+) -> GraphPath:
+    """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
+    parents: dict[int, tuple[int, int]] = {}
+    frontier = [start]
+    while frontier:
+        next_frontier = []
+        for source in frontier:
+            for instance, target in graph.list_edges(source):
+                if not allowed(target):
+                    continue
+                if wanted(instance, target):
+                    return [*_trace_back(parents, start, source), (instance, target)]
+                if target not in parents and target != start:
+                    parents[target] = (source, instance)
+                    next_frontier.append(target)
+        frontier = next_frontier
+    raise AssertionError("the liveness graph lacks a path that its verdict implies")
+
+
 def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Lasso:
     """Return a short fair lasso from ``start`` that avoids the goal of the graph's last `find_violation` call.
 
     The cycle is built greedily: walk to the nearest witness for a starved instance until none is left, then return.
     """
-
-    def find_path(
-        state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]
-    ) -> GraphPath:
-        """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
-        parents: dict[int, tuple[int, int]] = {}
-        frontier = [state]
-        while frontier:
-            next_frontier = []
-            for source in frontier:
-                for instance, target in graph.list_edges(source):
-                    if not allowed(target):
-                        continue
-                    if wanted(instance, target):
-                        return [*_trace_back(parents, state, source), (instance, target)]
-                    if target not in parents and target != state:
-                        parents[target] = (source, instance)
-                        next_frontier.append(target)
-            frontier = next_frontier
-        raise AssertionError("no fair cycle exists in a component that is marked as fair")
 
     def list_enabled(state: int) -> set[int]:
         return {instance for instance, _ in graph.list_edges(state)} & fairness.fair
@@ -145,7 +147,7 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
     entry = start
     if graph.get_fair_component(start) is None:
         steps = find_path(
-            start, graph.can_avoid_goal, lambda _, state: graph.get_fair_component(state) is not None
+            graph, start, graph.can_avoid_goal, lambda _, state: graph.get_fair_component(state) is not None
         )
         entry = steps[-1][1]
     component = graph.get_fair_component(entry)
@@ -156,7 +158,7 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
         )
     ) or current != entry:
         wanted = make_witness_test(starved) if starved else lambda _, state: state == entry
-        cycle += find_path(current, in_component, wanted)
+        cycle += find_path(graph, current, in_component, wanted)
         current = cycle[-1][1]
         if not list_enabled(current):  # stopping here is a simpler counterexample than a cycle
             return Lasso(steps + cycle, len(steps) + len(cycle))
@@ -183,8 +185,9 @@ def explain_invalid_lasso(
         return f"its condition is false after step {since}"
     if any(evaluator.evaluate(state, *predicates[liveness.goal]) for state in states[since:]):
         return "the property becomes true"
-    if any(map(evaluator.is_at_bound, states[since:])):
-        return "the path reaches a bound"
+    ending = states[since if violation.cycle_from is None else violation.cycle_from :]
+    if not violation.depends_on_bound and any(map(evaluator.find_bound, ending)):
+        return "the path ends at a bound"
     if liveness.prop.kind is PropertyKind.RECOVERY:
         return ""
     transitions = evaluator.model.transitions

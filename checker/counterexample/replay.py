@@ -191,6 +191,8 @@ def _check_violation(
         for _ in evaluator.successors(states[-1], instance)
     ):
         return None, "a step is enabled in the last state, so there is no deadlock"
+    if prop.kind is PropertyKind.FINAL and evaluator.find_bound(states[-1]):
+        return None, "only a bound disables a step in the last state, so there is no deadlock"
     return trace, ""
 
 

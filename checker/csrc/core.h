@@ -156,6 +156,11 @@ typedef struct {
     size_t capacity; /* in bytes */
 } Buffer;
 
+/* A read on a decision-tree path that ended in require_bound. */
+typedef struct {
+    u32 path, slot, value;
+} BoundRead;
+
 /* Partitions the rows of one block into classes: two rows are equivalent if they agree on all of `slots`. */
 typedef struct RowClassifier {
     u16 *row_classes; /* class id by row; 0 until the row is classified */
@@ -391,6 +396,10 @@ typedef struct Core {
     u64 fill_limit;        /* on entry to expand_level, the state limit; then the state count that ends a phase */
     bool near_state_limit; /* one worker expands one state at a time, to limit the overshoot */
     double deadline;
+
+    /* A state is at a bound if it agrees with all reads of one of these paths. */
+    Buffer bound_reads; /* of BoundRead, ordered by path */
+    u32 bound_path_count;
 
     Worker *workers;
     Buffer pending_misses;

@@ -139,7 +139,8 @@ class Property(Declaration):
     exercised_by: str = ""  # the coverage goal; the property is vacuous if no state reaches that goal
     # For a goal: bounds that are known to reach it.
     reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-    opt_in: bool = False  # checked only if selected by name
+    opt_in: bool | Callable[[Any], bool] = False  # see `PropertyOptions`
+    spare_bounds: Callable[[Any], Any] | None = None  # see `Model.recoverable`
 
     @property
     def label(self) -> str:
@@ -219,5 +220,6 @@ class PropertyOptions(TypedDict, Generic[C], total=False):
     """The name of the coverage goal. If no state reaches that goal, the property is reported as vacuous."""
     reached_with: Mapping[str, int | str]
     """For a goal, bounds that reach it. Selecting a property that the goal exercises raises unset bounds to these."""
-    opt_in: bool
-    """If true, the property is checked only when it is selected by name."""
+    opt_in: bool | Callable[[C], bool]
+    """If true, the property is checked only when it is selected by name. With a function of the scope, a result lists
+    the property as not checked where that function is true."""

@@ -233,6 +233,7 @@ class Model(Generic[C]):
         self,
         kind: PropertyKind,
         when: Callable[..., Any] | None = None,
+        spare_bounds: Callable[[Any], Any] | None = None,
         /,
         **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
@@ -254,7 +255,8 @@ class Model(Generic[C]):
                 idle=about.get("idle") or "",
                 exercised_by=about.get("exercised_by") or "",
                 reached_with=about.get("reached_with") or {},
-                opt_in=bool(about.get("opt_in")),
+                opt_in=about.get("opt_in") or False,
+                spare_bounds=spare_bounds,
             )
             self._register(self.properties, declared)
             return function
@@ -277,22 +279,34 @@ class Model(Generic[C]):
         return self._declare_property(PropertyKind.GOAL, **about)
 
     def recoverable(
-        self, *, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
+        self,
+        *,
+        when: Callable[..., Any] | None = None,
+        spare_bounds: Callable[[Any], Any] | None = None,
+        **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
         """Register a predicate that can become true from every reachable state, by steps that are not faults.
 
         ``when``, a predicate with the same parameters, restricts the states from which this is required.
+
+        ``spare_bounds``, a predicate of the state, says that the bounds leave room to reach the goal. The property is
+        required only from such states, if there are any. A violation that depends on no bound is reported from any.
         """
-        return self._declare_property(PropertyKind.RECOVERY, when, **about)
+        return self._declare_property(PropertyKind.RECOVERY, when, spare_bounds, **about)
 
     def eventually(
-        self, *, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
+        self,
+        *,
+        when: Callable[..., Any] | None = None,
+        spare_bounds: Callable[[Any], Any] | None = None,
+        **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
         """Register a predicate that becomes true on every fair run without faults, from every reachable state.
 
         ``when``, a predicate with the same parameters, restricts the states from which that is required (`leads_to`).
+        ``spare_bounds`` is as for `recoverable`.
         """
-        return self._declare_property(PropertyKind.EVENTUALLY, when, **about)
+        return self._declare_property(PropertyKind.EVENTUALLY, when, spare_bounds, **about)
 
     def leads_to(
         self, condition: Callable[..., Any], goal: Callable[..., Any], **about: Unpack[PropertyOptions[C]]

@@ -110,15 +110,16 @@ def require(condition: object) -> None:
             raise NotEnabled
 
 
-def require_bound(condition: object) -> None:
-    """State a guard that exists only to keep the state space finite, such as a limit on rounds.
+def require_bound(condition: object, name: str = "") -> None:
+    """State a guard that exists only to keep the state space finite, after the transition's other guards.
 
-    A run on which this guard disables a step is no liveness violation. State it after the transition's other guards.
+    A step that only this guard disables is no deadlock, and a liveness verdict that depends on the guard is
+    inconclusive. That result calls the bound ``name``, such as ``"--rounds"``, or else gives the line of this call.
     """
     if not isinstance(condition, bool):
         check_argument(condition, "require_bound")
     if not condition:
-        raise BoundReached
+        raise BoundReached(name)
 
 
 def choose(options: Iterable[T]) -> T:

@@ -85,7 +85,7 @@ def get_default_name(function: object) -> str:
 
 def require_property_keywords(given: Iterable[str], *, is_liveness: bool) -> None:
     """Raise `ContractError` for a keyword that a property decorator does not take."""
-    known = [*PropertyOptions.__annotations__, *(["when"] if is_liveness else [])]
+    known = [*PropertyOptions.__annotations__, *(["when", "spare_bounds"] if is_liveness else [])]
     for keyword in given:
         if keyword not in known:
             raise ContractError(

@@ -344,7 +344,7 @@ class Evaluator:
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._accessor))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._before_accessor))
         self._choices = ChoiceEnumerator(poll)
-        self._bound_hits = 0
+        self._last_bound: BoundReached | None = None
 
     @cached_property
     def initial(self) -> list[State]:
@@ -392,20 +392,23 @@ class Evaluator:
                     with attribute_errors_to(transition):
                         self._check_step_properties(state)
             except NotEnabled as disabled:
-                self._bound_hits += isinstance(disabled, BoundReached)
+                if isinstance(disabled, BoundReached):
+                    self._last_bound = disabled
                 continue
             finally:
                 set_step_context(previous)
             self.checked_assertions |= checked_assertions
             yield self._choices.taken, State(accessor.values)
 
-    def is_at_bound(self, state: State) -> bool:
-        """Return whether `require_bound` disables a step in ``state``, other than a fault."""
-        hits = self._bound_hits
+    def find_bound(self, state: State) -> tuple[Instance, BoundReached] | None:
+        """Return a step, other than a fault, that `require_bound` disables in ``state``, and that call's exception."""
         for instance in self.selection.transitions:
             if not self.model.transitions[instance.name].fault:
+                self._last_bound = None
                 list(self.successors(state, instance))
-        return self._bound_hits > hits
+                if self._last_bound is not None:
+                    return instance, self._last_bound
+        return None
 
     def take_step(self, state: State, step: PathStep) -> State | None:
         """Return the successor of ``state`` under ``step``, or ``None`` if the step is disabled."""

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model
 
+OPT_IN_HERE = "opt-in within these bounds"
+
 
 @dataclass(frozen=True)
 class LivenessInstance:
@@ -37,7 +39,9 @@ class LivenessInstance:
     goal: int
     when: int | None  # the trigger; None if the goal is required from every state
     # With constraints, `goal` is also true wherever one is false, as the goal may lie beyond. This is the plain goal.
-    strict_goal: int | None = None
+    strict_goal: int
+    # True where both the trigger and `Property.spare_bounds` are; None if the property has no `spare_bounds`.
+    spare_when: int | None = None
 
 
 @dataclass(frozen=True)
@@ -72,17 +76,28 @@ class Selection:
         """All instances: transitions, then predicates, then step properties."""
         return (*self.transitions, *(instance for _, instance in self.predicates + self.step_properties))
 
+    @property
+    def liveness_trees(self) -> range:
+        """The positions of the liveness predicates in `instances`."""
+        safety = sum(prop.kind not in LIVENESS_KINDS for prop, _ in self.predicates)
+        return range(len(self.transitions) + safety, len(self.transitions) + len(self.predicates))
+
     def list_labels(self) -> list[str]:
         """Return a label for each instance that is the same in every process."""
         return [_format_label(instance) for instance in self.instances]
 
     def reorder(self, labels: list[str]) -> Selection:
-        """Order the instances like ``labels``: a domain that iterates over a set varies with the hash seed."""
-        if sorted(labels) != sorted(self.list_labels()):
+        """Order the instances like ``labels``: a domain that iterates over a set varies with the hash seed.
+
+        ``labels`` omits the liveness predicates. They keep their positions, by which liveness instances refer to them.
+        """
+        liveness = self.liveness_trees
+        if sorted(labels) != sorted(
+            label for tree, label in enumerate(self.list_labels()) if tree not in liveness
+        ):
             return self
         position = {label: number for number, label in enumerate(labels)}
-        # Liveness instances refer to their predicates, which come last, by position.
-        safety = sum(prop.kind not in LIVENESS_KINDS for prop, _ in self.predicates)
+        safety = liveness.start - len(self.transitions)
         predicates = sorted(self.predicates[:safety], key=lambda pair: position[_format_label(pair[1])])
         return dataclasses.replace(
             self,
@@ -121,8 +136,17 @@ def build_selection(
     names = tuple(map(model.property_name, names))
     for name in names:
         require_known(name, model.properties, "property", f"model '{model.name}'")
-    wanted = [p for p in model.properties.values() if (p.name in names if names else not p.opt_in)]
-    unchecked = {p.name: reason for p in wanted if (reason := _describe_unmet_needs(p, scope) or excluded(p))}
+    wanted = [
+        p
+        for p in model.properties.values()
+        if (p.name in names if names else callable(p.opt_in) or not p.opt_in)
+    ]
+
+    def explain_unchecked(prop: Property) -> str:
+        is_opt_in = not names and callable(prop.opt_in) and prop.opt_in(scope)
+        return _describe_unmet_needs(prop, scope) or excluded(prop) or (OPT_IN_HERE if is_opt_in else "")
+
+    unchecked = {p.name: reason for p in wanted if (reason := explain_unchecked(p))}
     for prop in wanted:
         if prop.name in names and (reason := excluded(prop)):
             raise UsageError(
@@ -145,24 +169,24 @@ def build_selection(
     predicates = list(instantiate_properties(PropertyKind.INVARIANT, PropertyKind.GOAL, PropertyKind.FINAL))
     liveness_instances = []
     constraints = tuple(t for t in model.transitions.values() if t.is_constraint)
-    weakened_goals: dict[str, Callable[..., Any]] = {}
+
+    def add_predicate(prop: Property, instance: Instance, function: Callable[..., Any]) -> int:
+        changed = dataclasses.replace(prop, function=function)
+        predicates.append((changed, Instance(prop.name, function, instance.arguments)))
+        return len(predicates) - 1
+
+    weaken_goal = functools.cache(functools.partial(_weaken_goal, constraints))
     for prop, instance in instantiate_properties(*LIVENESS_KINDS):
-        goal, when, strict_goal = len(predicates), None, None
+        strict_goal = len(predicates)
         predicates.append((prop, instance))
-        if constraints:
-            goal, strict_goal = goal + 1, goal
-            weakened = weakened_goals.setdefault(prop.name, _weaken_goal(constraints, prop.function))
-            predicates.append(
-                (
-                    dataclasses.replace(prop, function=weakened),
-                    Instance(prop.name, weakened, instance.arguments),
-                )
-            )
-        if prop.when is not None:
-            when = len(predicates)
-            condition = dataclasses.replace(prop, function=prop.when)
-            predicates.append((condition, Instance(prop.name, prop.when, instance.arguments)))
-        liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal))
+        goal = add_predicate(prop, instance, weaken_goal(prop.function)) if constraints else strict_goal
+        when = add_predicate(prop, instance, prop.when) if prop.when else None
+        spare_when = (
+            add_predicate(prop, instance, _narrow_trigger(prop, prop.spare_bounds))
+            if prop.spare_bounds
+            else None
+        )
+        liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal, spare_when))
     return Selection(
         transitions=tuple(i for t in list(model.transitions.values()) for i in instantiate(t)),
         predicates=tuple(predicates),
@@ -184,6 +208,16 @@ def _weaken_goal(constraints: tuple[Transition, ...], goal: Callable[..., Any]) 
         return find_false_constraint(constraints, state) is not None or goal(state, *arguments)
 
     return weakened
+
+
+def _narrow_trigger(prop: Property, spare_bounds: Callable[[Any], Any]) -> Callable[..., Any]:
+    """Return a predicate that is true if ``spare_bounds`` and the trigger of ``prop`` are."""
+
+    @functools.wraps(prop.function)
+    def narrowed(state: Any, *arguments: Any) -> Any:
+        return spare_bounds(state) and (prop.when is None or prop.when(state, *arguments))
+
+    return narrowed
 
 
 def _describe_unmet_needs(prop: Property, scope: object) -> str:

@@ -187,7 +187,8 @@ def _build_result_within_limits(
             if name not in paths and (name == witness or properties[name].kind is not PropertyKind.GOAL)
         ]
         hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
-        result = build_result(problem, replace(stats, hits=hits, stop_reason=stats.stop_reason or reason))
+        stopped = replace(stats, hits=hits, undecided_run=None, stop_reason=stats.stop_reason or reason)
+        result = build_result(problem, stopped)
         if not dropped:
             return result
         text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"

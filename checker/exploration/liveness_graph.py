@@ -75,10 +75,6 @@ class InterpretedGraph:
         graph._edges, graph._last_query = edges, None  # noqa: SLF001 - same class
         return graph, next(iter(self._possible_loops.values()))
 
-    def has_violation(self, liveness: LivenessInstance) -> bool:
-        """Return whether any state violates ``liveness``, without an exemption at the bounds."""
-        return self.find_violation(liveness) is not None
-
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return the first state that violates ``liveness``, or ``None``; see `LivenessGraph.find_violation`."""
         if self._last_query != (liveness, exempt_bounds):
@@ -87,9 +83,8 @@ class InterpretedGraph:
         return self._last_violation
 
     def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> int | None:
-        goals = self._find_satisfying_states(liveness.goal).union(
-            self._states_at_bound if exempt_bounds else ()
-        )
+        goals = self._find_satisfying_states(liveness.goal)
+        exempt = self._states_at_bound if exempt_bounds else set()
         triggered = (
             set(range(len(self._states)))
             if liveness.when is None
@@ -102,12 +97,13 @@ class InterpretedGraph:
             (source, target) for source in range(len(self._edges)) for _, target in self.list_edges(source)
         )
         if liveness.prop.kind is PropertyKind.RECOVERY:
-            graph.add_edges_from((goal, SINK) for goal in goals)
+            graph.add_edges_from((goal, SINK) for goal in goals | exempt)
             return self._pick_first(triggered - nx.ancestors(graph, SINK))
         graph.remove_nodes_from([*goals, SINK])
+        unbounded = graph.subgraph(graph.nodes - exempt).copy() if exempt else graph
         components = {
             state: number
-            for number, members in enumerate(self._find_fair_components(graph))
+            for number, members in enumerate(self._find_fair_components(unbounded))
             for state in members
         }
         graph.add_node(SINK)
@@ -116,15 +112,17 @@ class InterpretedGraph:
         self.can_avoid_goal, self.get_fair_component = avoiding.__contains__, components.get
         return self._pick_first(triggered & avoiding)
 
-    def mark_bounds(self) -> bool:
-        """Find the states in which a bound disables a step, once; return whether there are any."""
+    def has_bounds(self) -> bool:
         return bool(self._states_at_bound)
 
+    def is_at_bound(self, state: int) -> bool:
+        return state in self._states_at_bound
+
     @cached_property
-    def _states_at_bound(self) -> list[int]:
+    def _states_at_bound(self) -> set[int]:
         """The states in which `require_bound` disables a step."""
-        is_at_bound = self._problem.evaluator.is_at_bound
-        return [number for number, state in enumerate(self._states) if is_at_bound(state)]
+        find_bound = self._problem.evaluator.find_bound
+        return {number for number, state in enumerate(self._states) if find_bound(state)}
 
     def _find_satisfying_states(self, predicate: int) -> set[int]:
         """Return the states that satisfy the predicate with this index in the selection."""

@@ -212,13 +212,15 @@ class Problem:
     ) -> Iterator[str]:
         """Yield the names of the goals that ``state`` reaches and the properties that it violates, skipping ``known``.
 
-        With ``at_end``, for a state without successors, evaluate only the deadlock check.
+        With ``at_end``, for a state without successors, evaluate only the deadlock check, which a bound excuses.
         """
         for prop, instance in self._state_predicates[at_end]:
             if prop.name not in known:
                 self.poll()
                 holds = bool(self.evaluator.evaluate(state, prop, instance))
-                if holds == (prop.kind is PropertyKind.GOAL):
+                if holds == (prop.kind is PropertyKind.GOAL) and not (
+                    at_end and self.evaluator.find_bound(state)
+                ):
                     yield prop.name
         if not at_end:
             yield from state[self.schema.failed_index]
@@ -228,8 +230,15 @@ class Problem:
         return any(self.model.properties[name].kind is not PropertyKind.GOAL for name in decided)
 
     def should_stop(self, decided: Iterable[str]) -> bool:
-        """Return whether the search should end: at the first violation, unless ``all_violations`` is set."""
-        return not self.options.all_violations and self.has_violation(decided)
+        """Return whether the search should end.
+
+        It ends at the first violation, unless ``all_violations`` is set. If the caller selected goals alone, it ends
+        once all are reached.
+        """
+        decided = set(decided)
+        if self.has_violation(decided):
+            return not self.options.all_violations
+        return bool(self.options.properties) and all(p.name in decided for p in self.selection.checked)
 
     def count_constraint_hits(self, fired: Mapping[str, int]) -> dict[str, int]:
         """Return how often each constraint cut off the search or a walk, omitting those that never did."""
@@ -310,8 +319,10 @@ class SearchStats:
     checked_assertions: set[str] = field(default_factory=set)
     # Liveness properties whose trigger is true in some state.
     triggered: set[str] = field(default_factory=set)
-    # Liveness properties that some runs fail to satisfy only because they reach a bound.
+    # Liveness properties that a bound leaves undecided in states from which `spare_bounds` does not require them.
     bounded: set[str] = field(default_factory=set)
+    # A run on which a bound leaves a liveness property undecided.
+    undecided_run: PropertyHit | None = None
 
     def record_hit(self, name: str, hit: PropertyHit) -> None:
         """Keep ``hit`` if it precedes the property's current hit, by level and then by fingerprint."""

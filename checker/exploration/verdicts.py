@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.counterexample.builder import build_counterexample
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
-EXEMPT_AT_BOUND = "liveness is not checked on paths that reach a bound"
+EXEMPT_AT_BOUND = "required only from states with spare bounds"
 
 
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
@@ -62,6 +63,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     witness = None
     if (name := problem.options.witness) is not None and name in hits:
         witness = _build_hit_trace(problem, problem.model.properties[name], hits[name])
+    undecided_run = _build_undecided_run(problem, stats) if verdict == "incomplete" else None
     violation = (
         build_violation_context(problem.model, counterexample, problem.variants) if counterexample else None
     )
@@ -112,6 +114,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         counterexample=counterexample,
         witness=witness,
         other_violations=traces[1:],
+        undecided_run=undecided_run,
         terminal_states=stats.terminal,
         deadlocks=stats.deadlocks,
         seconds=problem.seconds,
@@ -260,6 +263,14 @@ def _describe_starvation(hits: Iterable[PropertyHit]) -> tuple[str, ...]:
         return ()
     names = abbreviate_names(steps)
     return (f'enabled infinitely often but never taken: {names} (fair="strongly" excludes this cycle)',)
+
+
+def _build_undecided_run(problem: Problem, stats: SearchStats) -> Trace | None:
+    """Replay the run on which a bound leaves a property undecided. It has no cycle if it ends at the bound."""
+    if not ((hit := stats.undecided_run) and hit.liveness_violation):
+        return None
+    trace = _build_hit_trace(problem, hit.liveness_violation.liveness.prop, hit)
+    return replace(trace, cycle_from=None) if trace.cycle_from == len(trace.steps) else trace
 
 
 def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:

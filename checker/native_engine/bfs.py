@@ -168,6 +168,7 @@ class NativeSearch:
         names = [liveness.prop.name for liveness in instances]
         stats.hits |= {name: hit for name, hit in reference.hits.items() if name in names}
         stats.triggered, stats.bounded = reference.triggered, reference.bounded
+        stats.undecided_run = reference.undecided_run
         stop_reason = reference.stop_reason
         stats.undecided_reasons = (
             dict.fromkeys(names, stop_reason) if stop_reason else reference.undecided_reasons

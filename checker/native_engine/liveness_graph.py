@@ -14,7 +14,7 @@ from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
 from zabcheck.checker.native_engine.state_storage import StateStorage
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
@@ -33,14 +33,6 @@ def is_triggered(session: NativeSession, liveness: LivenessInstance) -> bool:
     return liveness.when is None or transitions + liveness.when in session.builder.satisfied_trees
 
 
-def _flatten_reads(paths: Iterable[tuple[int, ...]]) -> Iterator[int]:
-    """Yield the path number, slot and value id of each read. A negative slot is a choice, which any state allows."""
-    for number, path in enumerate(paths):
-        for slot, value_id in zip(path[::2], path[1::2], strict=True):
-            if slot >= 0:
-                yield from (number, slot, value_id)
-
-
 class NativeGraph:
     """The `LivenessGraph` of a completed native search: all states, and all steps between them except faults."""
 
@@ -56,13 +48,12 @@ class NativeGraph:
         self._label_of = {predicate: label for label, predicate in enumerate(labelled)}
         with self._limit_memory():
             self._build()
-            paths = self._session.builder.bound_paths
-            self._graph.set_labels(labelled, list(_flatten_reads(paths)), len(paths))
+            self._graph.set_labels(labelled)
         self._run_phase(self._graph.label, "evaluating the liveness predicates")
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
-        # By goal of a recovery: whether its label, now a closure, includes the states that reach a bound.
-        self._closures: dict[int, bool] = {}
-        self._dead_ends: dict[int, bool] = {}
+        self.is_at_bound = self._graph.is_at_bound
+        # The (goal, exempt_bounds) pairs of recoveries whose goal's label has been replaced by its closure.
+        self._closures: set[tuple[int, bool]] = set()
         self._last_query: tuple[LivenessInstance, bool] | None = None
 
     def _build(self) -> None:
@@ -123,26 +114,15 @@ class NativeGraph:
         """Return the labels of the goal and the trigger."""
         return self._label_of[liveness.goal], None if liveness.when is None else self._label_of[liveness.when]
 
-    def _has_dead_end(self, liveness: LivenessInstance) -> bool:
-        """Return whether a triggered state that is no goal has no edge, which is a violation without any search."""
-        if liveness.goal not in self._dead_ends:  # a closure overwrites the goal's label
-            self._dead_ends[liveness.goal] = self._graph.has_dead_end(*self._get_labels(liveness))
-        return self._dead_ends[liveness.goal]
-
-    def has_violation(self, liveness: LivenessInstance) -> bool:
-        """Return whether any state violates a liveness property, without an exemption at the bounds."""
-        return self._has_dead_end(liveness) or self.find_violation(liveness) is not None
-
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state of the lowest level that violates a liveness property, or ``None`` if the property holds.
 
-        With ``exempt_bounds``, the states in which a bound disables a step count as goals. After such a call, a
-        recovery can no longer be decided without the exemption.
+        After a call with ``exempt_bounds``, no recovery can be decided without it, because closures replace labels.
         """
         is_recovery = liveness.prop.kind is PropertyKind.RECOVERY
         if self._last_query != (liveness, exempt_bounds):
             with self._limit_memory():
-                if is_recovery and self._closures.get(liveness.goal) is not exempt_bounds:
+                if is_recovery and (liveness.goal, exempt_bounds) not in self._closures:
                     self._compute_closures(liveness, exempt_bounds=exempt_bounds)
                 self._graph.set_query(is_recovery, *self._get_labels(liveness), exempt_bounds)
             self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
@@ -151,22 +131,20 @@ class NativeGraph:
         return self._graph.find_violation()
 
     def _compute_closures(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> None:
-        """Extend a recovery's goal to the states that reach it, and in the same pass the goals of further recoveries.
-
-        A recovery that has a dead end will be asked for only with the exemption, if there are bounds.
-        """
-        closures = {liveness.goal: exempt_bounds}
-        for other in self._search.problem.selection.liveness_instances:
-            is_pending = other.prop.kind is PropertyKind.RECOVERY and other.goal not in self._closures
-            if is_pending and len(closures) < CLOSURES_PER_PASS:
-                closures.setdefault(other.goal, self._has_dead_end(other) and self.mark_bounds())
-        exempt_labels = sum(is_exempt << position for position, is_exempt in enumerate(closures.values()))
-        self._graph.set_closure([self._label_of[goal] for goal in closures], exempt_labels)
+        """Extend a recovery's goal to the states that reach it, and in the same pass those of further recoveries."""
+        others = (
+            other.goal if exempt_bounds else other.strict_goal
+            for other in self._search.problem.selection.liveness_instances
+            if other.prop.kind is PropertyKind.RECOVERY
+        )
+        pending = [liveness.goal, *(goal for goal in others if (goal, exempt_bounds) not in self._closures)]
+        goals = list(dict.fromkeys(pending))[:CLOSURES_PER_PASS]
+        self._graph.set_closure([self._label_of[goal] for goal in goals], exempt_bounds)
         self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
-        self._closures |= closures
+        self._closures.update((goal, exempt_bounds) for goal in goals)
 
-    def mark_bounds(self) -> bool:
-        """Return whether a bound may disable a step in some state. Those states are already labelled."""
+    def has_bounds(self) -> bool:
+        """Return whether a bound may disable a step in some state."""
         return bool(self._session.builder.bound_paths)
 
     def add_possible_loops(self) -> None:

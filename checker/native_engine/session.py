@@ -70,9 +70,9 @@ class NativeSession:
         world = None if problem.is_simulation else MpiWorld.current
         make_core: Any = partial(DistributedCore, world) if world else _core.Core
         # The search treats triggers as goals, because a property that is never triggered needs no liveness graph.
-        self._triggers = {liveness.when for liveness in selection.liveness_instances}
+        triggers = {liveness.when for liveness in selection.liveness_instances}
         kinds = [
-            CORE_PROPERTY_KINDS[PropertyKind.GOAL if number in self._triggers else prop.kind]
+            CORE_PROPERTY_KINDS[PropertyKind.GOAL if number in triggers else prop.kind]
             for number, (prop, _) in enumerate(selection.predicates + selection.step_properties)
         ]
         try:
@@ -247,14 +247,16 @@ class NativeSession:
 
     def take_hits(self) -> Iterator[tuple[str, StateIds]]:
         """Yield the name of each property decided since the last call, with the value ids of the deciding state."""
+        selection = self.problem.selection
+        liveness_trees = selection.liveness_trees
         for number, ids in self.core.take_hits():
             if number is None:
                 for name in sorted(self.builder.decode_state(ids)[self.problem.schema.failed_index]):
                     yield name, ids
-            elif number in self._triggers:
+            elif number + len(selection.transitions) in liveness_trees:
                 self.core.set_active(number, False)
             else:
-                yield self.problem.selection.predicates[number][0].name, ids
+                yield selection.predicates[number][0].name, ids
 
     def deactivate_properties(self, names: Container[str]) -> None:
         """Stop evaluating the named goals and invariants, which have been reached or violated."""

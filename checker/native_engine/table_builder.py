@@ -285,6 +285,7 @@ class TableBuilder(ValueInterner):
         if path not in self.bound_paths:
             self.journal.append(("bound", path))
             self.bound_paths.add(path)
+            self.core.add_bound(path)
 
     def _add_discarded(self, tree: int, index: int) -> None:
         """Record that a transition wrote to a set and was then disabled, which no path shows."""

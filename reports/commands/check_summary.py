@@ -44,7 +44,7 @@ _REMARK_LABELS = {
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
-    trace = result.counterexample or result.witness
+    trace = result.trace
     caveats = (
         *_describe_undecided(result),
         *label_remarks(result),
@@ -68,9 +68,9 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
 
 
 def _show_traces(console: Console, result: CheckResult, trace: Trace) -> None:
-    """Print the counterexample or witness, then the other violations if the search looked for all."""
+    """Print the result's trace, then the other violations if the search looked for all."""
     ending = format_conclusion(trace, "", describe_trace_ending(trace, result))
-    print_trace_summary(console, trace, ending, "Witness" if trace is result.witness else "Counterexample")
+    print_trace_summary(console, trace, ending, get_trace_title(trace, result))
     for other in result.other_violations:
         outcome = result.properties[other.property]
         claim = f"Also, the model {describe_violation(other.property, outcome.fault, outcome.sentence)}"
@@ -205,8 +205,17 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
     return f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
 
 
+def get_trace_title(trace: Trace, result: CheckResult) -> str:
+    """Return the heading for one of a result's traces."""
+    if trace is result.undecided_run:
+        return "Undecided run"
+    return "Witness" if trace is result.witness else "Counterexample"
+
+
 def describe_trace_ending(trace: Trace, result: CheckResult) -> str:
     """Return the phrase for a property's status at the end of a trace, such as ``is false``."""
     if trace is result.witness:
         return "is reached"
+    if trace is result.undecided_run:
+        return "stays false within the bounds"
     return _LIVENESS_FAILURES.get(result.properties[trace.property].kind, "is false")

@@ -10,6 +10,7 @@ from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports.commands.check_summary import (
     describe_known_bugs,
     describe_trace_ending,
+    get_trace_title,
     label_remarks,
     summarize_check,
 )
@@ -80,10 +81,9 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
         format_count(result.terminal_states, "terminal state"),
         format_count(result.deadlocks, "deadlock"),
     )
-    if result.witness:
-        _show_trace(console, "Witness", result.witness, result)
-    for trace in (result.counterexample, *result.other_violations) if result.counterexample else ():
-        _show_trace(console, "Counterexample", trace, result)
+    for trace in (result.witness, result.undecided_run, result.counterexample, *result.other_violations):
+        if trace:
+            _show_trace(console, get_trace_title(trace, result), trace, result)
 
 
 def _show_search_statistics(console: Console, result: CheckResult) -> None:

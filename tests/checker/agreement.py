@@ -46,6 +46,7 @@ def facts(result: CheckResult) -> dict[str, Any]:
         "counterexample": result.counterexample,
         "witness": result.witness,
         "other_violations": result.other_violations,
+        "undecided_run": result.undecided_run,
     }
 
 

@@ -59,7 +59,10 @@ def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_on
     assert f"resumed search at {sum(stored):,} states" in result["notes"]
     assert result["distinct_states"] > sum(stored)
     result["properties"] = {name: result["properties"][name] for name in expected["properties"]}
-    assert {key: result[key] for key in expected} == expected
+    # A correction in 0.3.0: no bound decides these properties in a vote-by-vote election.
+    name = {"failover": "RecoversEventually", "fle": "ElectionEndsEventually"}.get(result["model"])
+    corrected = expected["properties"] | ({name: "not checked"} if name else {})
+    assert {key: result[key] for key in expected} == expected | {"properties": corrected}
 
 
 @pytest.mark.parametrize(

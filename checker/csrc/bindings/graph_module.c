@@ -102,39 +102,26 @@ static PyObject *Graph_next_miss(GraphObject *self, PyObject *Py_UNUSED(unused))
     return build_miss_tuple(core, miss->instance + (miss->kind == MISS_PREDICATE) * core->transition_count, miss->rows);
 }
 
-static bool are_valid_reads(const Core *core, const u32 *reads, Py_ssize_t words, u32 path_count) {
-    bool valid = words % 3 == 0;
-    for (Py_ssize_t i = 0; valid && i < words; i += 3) valid = reads[i] < path_count && reads[i + 1] < core->slot_count;
-    return valid;
-}
-
-static PyObject *Graph_set_labels(GraphObject *self, PyObject *args) {
+static PyObject *Graph_set_labels(GraphObject *self, PyObject *sequence) {
     Graph *graph = &self->graph;
-    PyObject *predicate_list, *read_list;
-    Py_ssize_t count, words;
-    unsigned path_count;
-    if (!PyArg_ParseTuple(args, "OOI", &predicate_list, &read_list, &path_count)) return NULL;
+    Py_ssize_t count;
     if (!check_order(graph->level == graph->level_count, "build()")) return NULL;
-    u32 *predicates = parse_indexes(predicate_list, &count, graph->core->predicate_count, "predicate");
-    u32 *reads = predicates ? parse_u32_array(read_list, &words) : NULL;
-    if (reads && (graph->bound_matches || !are_valid_reads(graph->core, reads, words, path_count)))
-        PyErr_SetString(PyExc_ValueError, "set the labels once, with valid reads");
-    else if (reads &&
-             !graph_set_labels(graph, predicates, (u32)count, (BoundRead *)reads, (size_t)words / 3, path_count))
-        PyErr_NoMemory();
-    free(predicates), free(reads);
+    if (graph->bound_matches) return PyErr_Format(PyExc_ValueError, "set the labels once");
+    u32 *predicates = parse_indexes(sequence, &count, graph->core->predicate_count, "predicate");
+    if (predicates && !graph_set_labels(graph, predicates, (u32)count)) PyErr_NoMemory();
+    free(predicates);
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *Graph_set_closure(GraphObject *self, PyObject *args) {
     Graph *graph = &self->graph;
     PyObject *sequence;
-    unsigned exempt_labels;
+    int exempt_bounds;
     Py_ssize_t count;
-    if (!PyArg_ParseTuple(args, "OI", &sequence, &exempt_labels)) return NULL;
+    if (!PyArg_ParseTuple(args, "Op", &sequence, &exempt_bounds)) return NULL;
     u32 *labels = parse_indexes(sequence, &count, graph->predicate_count, "label");
     if (labels && check_index(count - 1, MAX_TARGETS, "target") &&
-        !graph_set_closure(graph, labels, (u32)count, exempt_labels))
+        !graph_set_closure(graph, labels, (u32)count, exempt_bounds))
         PyErr_NoMemory();
     free(labels);
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
@@ -148,15 +135,6 @@ static bool parse_label(const Graph *graph, PyObject *number, Label *label) {
     if (PyErr_Occurred() || !check_index(index, graph->predicate_count, "label")) return false;
     *label = graph->labels[index];
     return true;
-}
-
-static PyObject *Graph_has_dead_end(GraphObject *self, PyObject *args) {
-    PyObject *goal_index, *trigger_index;
-    Label goal, trigger;
-    if (!PyArg_ParseTuple(args, "O!O", &PyLong_Type, &goal_index, &trigger_index) ||
-        !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger))
-        return NULL;
-    return PyBool_FromLong(graph_has_dead_end(&self->graph, goal, trigger));
 }
 
 static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
@@ -203,6 +181,11 @@ static PyObject *Graph_value_ids(GraphObject *self, PyObject *number) {
     return rows_to_value_ids(self->graph.core, graph_read_state(&self->graph, (u32)state));
 }
 
+static PyObject *Graph_is_at_bound(GraphObject *self, PyObject *number) {
+    int64_t state = parse_state(self, number);
+    return state < 0 ? NULL : PyBool_FromLong(has_bit(self->graph.at_bound, (u32)state));
+}
+
 /* Returns whether the state reaches a fair component while avoiding the goal. */
 static PyObject *Graph_reaches_target(GraphObject *self, PyObject *number) {
     int64_t state = parse_state(self, number);
@@ -219,16 +202,16 @@ static PyObject *Graph_fair_component(GraphObject *self, PyObject *number) {
 
 static PyMethodDef methods[] = {
     {"build", (PyCFunction)Graph_build, METH_VARARGS, "build(seconds, memory_limit) -> stop reason"},
-    {"set_labels", (PyCFunction)Graph_set_labels, METH_VARARGS, "set_labels(predicates, reads, path_count)"},
+    {"set_labels", (PyCFunction)Graph_set_labels, METH_O, "set_labels(predicates)"},
     {"label", (PyCFunction)Graph_label, METH_VARARGS, "label(seconds, memory_limit) -> stop reason"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
-    {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_labels)"},
-    {"has_dead_end", (PyCFunction)Graph_has_dead_end, METH_VARARGS, "has_dead_end(goal, trigger) -> bool"},
+    {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_bounds)"},
     {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, exempt_bounds)"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> stop reason"},
     {"find_violation", (PyCFunction)Graph_find_violation, METH_NOARGS, "find_violation() -> state or None"},
     {"edges", (PyCFunction)Graph_edges, METH_O, "edges(state) -> [(instance, state)]"},
     {"value_ids", (PyCFunction)Graph_value_ids, METH_O, "value_ids(state) -> value ids"},
+    {"is_at_bound", (PyCFunction)Graph_is_at_bound, METH_O, "is_at_bound(state) -> bool"},
     {"reaches_target", (PyCFunction)Graph_reaches_target, METH_O, "reaches_target(state) -> bool"},
     {"fair_component", (PyCFunction)Graph_fair_component, METH_O, "fair_component(state) -> number or None"},
     {NULL, NULL, 0, NULL},

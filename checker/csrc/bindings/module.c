@@ -120,7 +120,7 @@ static void core_destroy(Core *core) {
     free(core->mask_index), free(core->all_instances), free(core->final_predicates), free(core->active_predicates),
         free(core->key_width);
     free(core->key_word), free(core->key_shift), free(core->units), free(core->workers),
-        free(core->pending_misses.items);
+        free(core->pending_misses.items), free(core->bound_reads.items);
     memset(core, 0, sizeof *core);
 }
 
@@ -549,6 +549,7 @@ static PyMethodDef methods[] = {
     {"find_next_read", (PyCFunction)Core_find_next_read, METH_VARARGS, "find_next_read(tree, path) -> slot or code"},
     {"watch_fields", (PyCFunction)Core_watch_fields, METH_VARARGS, "watch_fields(tree, fields)"},
     {"find_miss", (PyCFunction)Core_find_miss, METH_VARARGS, "find_miss(tree, ids) -> options or None"},
+    {"add_bound", (PyCFunction)Core_add_bound, METH_O, "add_bound(path)"},
     {"has_paths", (PyCFunction)Core_has_paths, METH_VARARGS, "has_paths(tree) -> bool"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},
     {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log_parents)"},

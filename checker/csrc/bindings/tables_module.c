@@ -128,6 +128,21 @@ PyObject *Core_add_path(CoreObject *self, PyObject *args) {
     return PyBool_FromLong(result == 0);
 }
 
+/* Records a path on which a bound disabled a step. Its choices are dropped, because every state allows them. */
+PyObject *Core_add_bound(CoreObject *self, PyObject *sequence) {
+    Core *core = &self->core;
+    size_t steps;
+    int64_t *path = parse_path(core, sequence, &steps);
+    if (!path) return NULL;
+    for (const int64_t *step = path; step < path + 2 * steps; step += 2)
+        if (step[0] >= 0)
+            *(BoundRead *)buffer_push(core, &core->bound_reads, sizeof(BoundRead)) =
+                (BoundRead){core->bound_path_count, (u32)step[0], (u32)step[1]};
+    core->bound_path_count++;
+    free(path);
+    Py_RETURN_NONE;
+}
+
 /* Returns the slot that a tree reads at the end of a path, or a PATH_* code. */
 PyObject *Core_find_next_read(CoreObject *self, PyObject *args) {
     unsigned tree;

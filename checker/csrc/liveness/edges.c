@@ -87,8 +87,6 @@ void edges_store(GraphWorker *worker, u32 first, u32 end) {
     const GraphEdge *edges = (const GraphEdge *)(void *)worker->edges.items;
     u32 counts[BATCH_SIZE] = {0};
     for (size_t i = 0; i < worker->edges.count; i++) counts[edges[i].source % BATCH_SIZE]++;
-    for (u32 state = first; state < end; state++)
-        if (UNLIKELY(!counts[state % BATCH_SIZE])) label_add(graph->dead_ends, state);
     reserve_slab(worker, BATCH_SIZE / GROUP_SIZE * MAX_HEADER_BYTES + worker->edges.count * sizeof(u64));
     u8 *out = worker->slab + worker->slab_used;
     for (u32 group = first / GROUP_SIZE; group <= (end - 1) / GROUP_SIZE; group++) {

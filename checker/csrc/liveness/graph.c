@@ -63,7 +63,6 @@ bool graph_open(Graph *graph, Core *core, const u32 *roles, const u32 *level_siz
     u8 *index = graph->index_memory = graph_alloc(graph, graph->index_bytes);
     graph->buckets = (IndexBucket *)(void *)(index + -(uintptr_t)index % sizeof(IndexBucket));
     graph->groups = graph_alloc(graph, group_bytes);
-    graph->dead_ends = graph_alloc(graph, label_words(graph) * sizeof(u64));
     graph->scratch_rows = graph_alloc(graph, core->block_count * sizeof(u32));
     graph->workers = alloc_isolated(core->worker_count, sizeof(GraphWorker));
     for (u32 w = 0; w < core->worker_count; w++) {
@@ -93,7 +92,7 @@ void graph_close(Graph *graph) {
                       graph->words,        graph->row_factors, graph->row_widths,     graph->scratch_rows,
                       graph->index_memory, graph->groups,      graph->masks[0],       graph->masks[1],
                       graph->labels,       graph->label_of,    graph->predicate_mask, graph->bound_matches,
-                      graph->marks,        graph->rindex,      graph->at_bound,       graph->dead_ends};
+                      graph->marks,        graph->rindex,      graph->at_bound};
     for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++) free(arrays[i]);
     core->allocated -= graph->allocated;
     *graph = (Graph){0};

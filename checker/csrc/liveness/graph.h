@@ -84,11 +84,6 @@ typedef struct {
     u32 stamp; /* GraphWorker.stored_groups when the edge was encoded */
 } PreviousEdge;
 
-/* A read on a decision-tree path that ended in require_bound. */
-typedef struct {
-    u32 path, slot, value;
-} BoundRead;
-
 /* The state of one thread. Other threads access only `numbers`. */
 typedef struct {
     _Alignas(128) struct Graph *graph;
@@ -158,8 +153,8 @@ typedef struct Graph {
     bool has_loop;
 
     /* The labels. */
-    Label at_bound, dead_ends; /* require_bound disables a step; there is no edge */
-    Label *labels;             /* one for each predicate of a liveness property */
+    Label at_bound; /* require_bound disables a step */
+    Label *labels;  /* one for each predicate of a liveness property */
     u32 predicate_count;
     u32 *label_of;       /* by predicate */
     u64 *predicate_mask; /* the predicates whose value depends on the state */
@@ -173,7 +168,7 @@ typedef struct Graph {
     Label targets[MAX_TARGETS]; /* of a closure */
     u32 target_count;
     Label goal, trigger; /* of a query; the trigger may be NULL */
-    bool is_recovery, exempt_bounds;
+    bool is_recovery;
     u32 sweep_count; /* sweeps started in this pass; 0 once they have ended */
     bool has_pruned;
     bool needs_rescan; /* the remainder of a pruned component has yet to be visited */
@@ -262,10 +257,8 @@ int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double
 /* labels.c */
 static inline size_t label_words(const Graph *graph) { return ((size_t)graph->state_count + 63) / 64; }
 static inline void label_add(Label label, u32 state) { label[state / 64] |= (u64)1 << state % 64; }
-bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const BoundRead *reads, size_t read_count,
-                      u32 path_count);
+bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count);
 int graph_label(Graph *graph, double seconds);
-bool graph_has_dead_end(const Graph *graph, Label goal, Label trigger);
 
 /* sweeps.c and scc.c */
 #define REACHES_FAIR 1 /* the target bit of an eventuality */
@@ -275,7 +268,7 @@ void start_component_search(Graph *graph);
 int find_components(Graph *graph, double deadline);
 
 /* queries.c */
-bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, u32 exempt_labels);
+bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_bounds);
 bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, bool exempt_bounds);
 int graph_decide(Graph *graph, double seconds);
 u32 graph_find_violation(Graph *graph);

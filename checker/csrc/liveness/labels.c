@@ -5,11 +5,13 @@
 
 /* Computes, for each row, the set of bound paths whose reads of that row's block agree with the row. Returns false if
  * the sets do not fit in memory. */
-static bool match_rows(Graph *graph, const BoundRead *reads, size_t read_count, u32 path_count) {
+static bool match_rows(Graph *graph) {
     const Core *core = graph->core;
+    u32 path_count = core->bound_path_count;
     size_t words = graph->bound_words = ((size_t)path_count + 63) / 64;
     graph->bound_matches = graph_alloc(graph, core->block_count * sizeof(u64 *));
-    for (const BoundRead *read = reads; read < reads + read_count; read++) {
+    for (size_t i = 0; i < core->bound_reads.count; i++) {
+        const BoundRead *read = (const BoundRead *)(void *)core->bound_reads.items + i;
         const Slot *slot = &core->slots[read->slot];
         size_t rows = core->blocks[slot->block].row_count, bytes = rows * words * sizeof(u64);
         u64 **matches = &graph->bound_matches[slot->block];
@@ -23,14 +25,11 @@ static bool match_rows(Graph *graph, const BoundRead *reads, size_t read_count, 
     return true;
 }
 
-/* Prepares one label for each predicate, and one for the states that agree with all reads of one of the paths on which
- * a bound disabled a step. Returns false if they do not fit in memory. */
-bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count, const BoundRead *reads, size_t read_count,
-                      u32 path_count) {
+/* Prepares one label for each predicate, and one for the states at a bound. Returns false if memory is exhausted. */
+bool graph_set_labels(Graph *graph, const u32 *predicates, u32 count) {
     const Core *core = graph->core;
     size_t bytes = label_words(graph) * sizeof(u64);
-    if (!match_rows(graph, reads, read_count, path_count) || !graph_fits(graph, (count + (size_t)1) * bytes))
-        return false;
+    if (!match_rows(graph) || !graph_fits(graph, (count + (size_t)1) * bytes)) return false;
     graph->labels = graph_alloc(graph, count * sizeof(Label));
     for (u32 l = 0; l < count; l++) graph->labels[l] = graph_alloc(graph, bytes);
     graph->at_bound = graph_alloc(graph, bytes);
@@ -99,12 +98,4 @@ static void label_states(Graph *graph, u32 thread, u32 first, u32 end) {
 /* Continues labelling until all states are labelled (STOP_NONE), there are misses or the time slice ends. */
 int graph_label(Graph *graph, double seconds) {
     return graph_continue_loop(graph, label_states, monotonic_seconds() + seconds);
-}
-
-/* Returns whether a state without edges is in `trigger`, which may be NULL, but not in `goal`. Such a state violates
- * both a recovery and an eventuality. */
-bool graph_has_dead_end(const Graph *graph, Label goal, Label trigger) {
-    for (size_t w = 0; w < label_words(graph); w++)
-        if (graph->dead_ends[w] & ~goal[w] & (trigger ? trigger[w] : UINT64_MAX)) return true;
-    return false;
 }

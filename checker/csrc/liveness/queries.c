@@ -3,8 +3,8 @@
  * A recovery is violated in a state that reaches no goal. One pass, a closure, decides that for MAX_TARGETS goals.
  *
  * An eventuality is violated in a state that reaches a fair component of the graph without its goal states. The
- * fairness pass finds those components. If it prunes states for strong fairness, a run may still pass through them
- * finitely often, so the prefix pass recomputes reachability with them included.
+ * fairness pass finds those components. If it leaves out states, for strong fairness or because they are at a bound, a
+ * run may still pass through them finitely often, so the prefix pass recomputes reachability with them included.
  */
 #include "liveness/graph.h"
 
@@ -41,36 +41,32 @@ static bool allocate_marks(Graph *graph) {
     return true;
 }
 
-/* Starts a pass that extends each of the labels to the states that reach it. The labels selected by the bit set
- * `exempt_labels` first gain the states at a bound. Returns false if memory is exhausted. */
-bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, u32 exempt_labels) {
+/* Starts a pass that extends each of the labels to the states that reach it or, with `exempt_bounds`, reach a bound.
+ * Returns false if memory is exhausted. */
+bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_bounds) {
     if (!allocate_marks(graph)) return false;
     graph->target_count = count;
     for (u32 t = 0; t < count; t++) graph->targets[t] = graph->labels[labels[t]];
     for (size_t w = 0; w < label_words(graph); w++) {
         u64 marks[16] = {0};
         for (u32 t = 0; t < count; t++)
-            spread_bits(marks, graph->targets[t][w] | (exempt_labels >> t & 1 ? graph->at_bound[w] : 0), 1u << t);
+            spread_bits(marks, graph->targets[t][w] | (exempt_bounds ? graph->at_bound[w] : 0), 1u << t);
         memcpy(graph->marks + w * 64, marks, sizeof marks);
     }
     start_pass(graph, PASS_CLOSURE);
     return true;
 }
 
-static u64 get_goal_bits(const Graph *graph, size_t word) {
-    return graph->goal[word] | (graph->exempt_bounds ? graph->at_bound[word] : 0);
-}
-
-/* Starts a query. With `exempt_bounds`, the states at a bound count as goals. For a recovery, the goal must be a
- * closure, and the query is decided at once. Returns false if memory is exhausted. */
+/* Starts a query. For a recovery, the goal must be a closure, and the query is decided at once. With `exempt_bounds`,
+ * the fair components of an eventuality exclude the states at a bound. Returns false if memory is exhausted. */
 bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, bool exempt_bounds) {
     if (!allocate_marks(graph)) return false;
-    graph->is_recovery = is_recovery, graph->exempt_bounds = exempt_bounds, graph->has_pruned = false;
+    graph->is_recovery = is_recovery, graph->has_pruned = exempt_bounds;
     graph->goal = goal, graph->trigger = trigger;
     /* A goal state is complete and reaches nothing, which removes it from the graph. */
     for (size_t w = 0; !is_recovery && w < label_words(graph); w++) {
         u64 marks[16] = {0};
-        spread_bits(marks, get_goal_bits(graph, w), MARK_DONE);
+        spread_bits(marks, goal[w] | (exempt_bounds ? graph->at_bound[w] : 0), MARK_DONE);
         memcpy(graph->marks + w * 64, marks, sizeof marks);
     }
     start_pass(graph, is_recovery ? PASS_COMPLETE : PASS_FAIRNESS);
@@ -81,7 +77,7 @@ bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, 
 static void start_prefix_pass(Graph *graph) {
     for (u32 state = 0; state < graph->state_count; state++)
         if (!(graph->marks[state] & MARK_FAIR))
-            graph->marks[state] = get_goal_bits(graph, state / 64) >> state % 64 & 1 ? MARK_DONE : 0;
+            graph->marks[state] = has_bit(graph->goal, state) ? MARK_DONE : 0;
     start_pass(graph, PASS_PREFIXES);
 }
 
@@ -109,7 +105,7 @@ int graph_decide(Graph *graph, double seconds) {
 /* Returns the first state from `state` on that violates the decided query, or NO_ID. */
 static u32 find_next_violation(const Graph *graph, u64 state) {
     for (size_t w = state / 64; w < label_words(graph); state = ++w * 64) {
-        u64 bits = graph->is_recovery ? ~get_goal_bits(graph, w) : collect_target_bits(graph, w, 0);
+        u64 bits = graph->is_recovery ? ~graph->goal[w] : collect_target_bits(graph, w, 0);
         bits = (graph->trigger ? bits & graph->trigger[w] : bits) >> state % 64;
         if (!bits) continue;
         state += (u64)__builtin_ctzll(bits);

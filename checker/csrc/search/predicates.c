@@ -45,11 +45,30 @@ static void record_hit(Worker *worker, u32 index, const u32 *rows) {
     memcpy(worker->hit_rows + (size_t)index * core->block_count, rows, core->block_count * sizeof(u32));
 }
 
-/* Records a hit unless `value` is the predicate's idle outcome. A false final predicate also counts as a deadlock. */
+/* Returns whether a bound disables a step in a state whose transitions have no pending miss. */
+static bool is_at_bound(const Core *core, const u32 *rows) {
+    const BoundRead *reads = (const BoundRead *)(void *)core->bound_reads.items;
+    size_t next = 0;
+    for (u32 path = 0; path < core->bound_path_count; path++) {
+        bool agrees = true;
+        for (; next < core->bound_reads.count && reads[next].path == path; next++) {
+            const Slot *slot = &core->slots[reads[next].slot];
+            agrees = agrees && slot_key(slot, rows[slot->block]) == reads[next].value + 1;
+        }
+        if (agrees) return true;
+    }
+    return false;
+}
+
+/* Records a hit unless `value` is the predicate's idle outcome. A false final predicate is a deadlock, except in a
+ * state at a bound. */
 void record_predicate_result(Worker *worker, u32 predicate, TreeRef value, const u32 *rows) {
     Core *core = worker->core;
     if (value == core->trees[core->transition_count + predicate].idle_outcome) return;
-    worker->deadlocks += has_bit(core->final_predicates, predicate);
+    if (has_bit(core->final_predicates, predicate)) {
+        if (is_at_bound(core, rows)) return;
+        worker->deadlocks++;
+    }
     record_hit(worker, predicate, rows);
 }
 

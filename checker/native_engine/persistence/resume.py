@@ -8,7 +8,7 @@ import re
 import secrets
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import (
     SHAPE_ERRORS,
@@ -27,6 +27,7 @@ from zabcheck.checker.native_engine.session import NativeSession
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from zabcheck.checker.evaluation.selection import Selection
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.native_engine.persistence.tables import Journal
 
@@ -101,7 +102,7 @@ def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
         raise StaleCheckpointError(
             f"model '{model.name}' has changed from version {version} to {model.version}"
         )
-    if header and header["properties"] != _describe_properties(problem):
+    if header and _omit_liveness(header["properties"]) != _omit_liveness(_describe_properties(problem)):
         raise StaleCheckpointError("the model's properties have changed")
     if header and header["initial_states"] != _hash_initial_states(problem):
         raise StaleCheckpointError("the model's initial states have changed")
@@ -114,7 +115,10 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise _make_query_error(path, f"--store was {progress['store']} and is now {problem.options.store}")
     if not progress["hits"].keys() <= _describe_properties(problem).keys():
         raise TableMismatchError("the properties differ")
-    problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
+    labels = progress.get("instances", [])
+    liveness_trees = _find_liveness_trees(problem.selection, checkpoint.header, labels)
+    other_labels = [label for tree, label in enumerate(labels) if tree not in liveness_trees]
+    problem.selection = problem.evaluator.selection = problem.selection.reorder(other_labels)
     layout = get_layout(journal)
     try:
         session = NativeSession(problem, layout)
@@ -134,7 +138,7 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         except ContractError as error:  # the same code wrote the journal without an error
             raise checkpoint.make_corruption_error() from error
     else:
-        TableVerifier(builder, journal).verify()
+        TableVerifier(builder, journal).verify(liveness_trees)
         session.initialize_tables([])
     if checkpoint.header and progress["value_hash"] != _hash_values(session, journal):
         raise TableMismatchError("the stored values have different names")
@@ -207,6 +211,22 @@ def _describe_query(problem: Problem) -> dict[str, str]:
 
 def _describe_properties(problem: Problem) -> dict[str, str]:
     return {prop.name: prop.kind.value for prop in problem.selection.checked}
+
+
+def _omit_liveness(kinds: dict[str, str]) -> dict[str, str]:
+    """Liveness is decided after the search, so a stored search is valid for any liveness properties."""
+    return {name: kind for name, kind in kinds.items() if PropertyKind(kind) not in LIVENESS_KINDS}
+
+
+def _find_liveness_trees(selection: Selection, header: dict[str, Any], labels: list[str]) -> range:
+    """Return the numbers that the liveness predicates have in a checkpoint with these instance ``labels``."""
+    trees, stored = selection.liveness_trees, header.get("properties", {})
+    found = range(trees.start, len(labels) - len(selection.step_properties))
+    names = tuple(stored.keys() - _omit_liveness(stored).keys())
+    is_liveness = (
+        header and found.start <= found.stop and all(labels[tree].startswith(names) for tree in found)
+    )
+    return found if is_liveness else trees
 
 
 def _hash_initial_states(problem: Problem) -> str:

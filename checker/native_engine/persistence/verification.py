@@ -16,7 +16,6 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
-from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
 
@@ -65,6 +64,19 @@ class StoredTables:
         self._domains = {table: frozenset(effect) for table, effect in self.effects.items()}
         self._intersect = cache(frozenset.intersection)
 
+    def drop_trees(self, dropped: range, shift: int) -> None:
+        """Forget some trees, and add ``shift`` to the numbers of the later ones."""
+
+        def renumber(tree: int) -> int:
+            return tree + shift if tree >= dropped.stop else tree
+
+        self.entries = [
+            (renumber(tree), path, leaf) for tree, path, leaf in self.entries if tree not in dropped
+        ]
+        self.dependencies = defaultdict(
+            set, {renumber(tree): fields for tree, fields in self.dependencies.items() if tree not in dropped}
+        )
+
     def find_region(self, path: Path, outcome: int) -> Region:
         """Return the states to which the engine could have applied an entry."""
         region: Region = {}
@@ -101,28 +113,30 @@ class TableVerifier:
         self._partition_once = cache(self._partition)
         self._compare_writes_once = cache(self._compare_writes)
 
-    def verify(self) -> None:
-        """Raise `StaleCheckpointError` unless the model agrees with every entry."""
+    def verify(self, liveness_trees: range) -> None:
+        """Raise `StaleCheckpointError` unless the model agrees with every entry.
+
+        ``liveness_trees`` are the stored numbers of the liveness predicates, on which no stored state depends.
+        """
         builder, stored = self._builder, self._stored
         selection, instances = builder.selection, builder.selection.instances
-        if {tree for tree, _, _ in stored.entries} != set(range(len(instances))):
+        shift = len(selection.liveness_trees) - len(liveness_trees)
+        if {tree for tree, _, _ in stored.entries} != set(range(len(instances) - shift)):
             raise TableMismatchError("the transitions or properties differ")
+        stored.drop_trees(liveness_trees, shift)
         try:  # stored states refer to values by id, so the values are numbered as before
             builder.replay_journal(
                 [record for record in self._journal if record[0] in ("layout", "members", "value")]
             )
         except (LookupError, AttributeError, TypeError) as error:
             raise TableMismatchError("the stored values do not match the state's fields") from error
-        # Liveness is decided after the search, so no stored state depends on these predicates.
-        predicates = enumerate(selection.predicates, len(selection.transitions))
-        liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS_KINDS}
         # Predicates come last, so that they see values that the transitions have produced in this process.
         predicate_trees = range(len(selection.transitions), len(instances) - len(selection.step_properties))
         entries = sorted(dict.fromkeys(stored.entries), key=lambda entry: entry[0] in predicate_trees)
         for tree, path, outcome in entries:
             name = instances[tree].name
             try:
-                agrees = tree in liveness or self._verify_entry(tree, path, outcome)
+                agrees = self._verify_entry(tree, path, outcome)
             except CheckerError as error:
                 raise StaleCheckpointError(f"the stored results of {name} cannot be verified") from error
             if not agrees:

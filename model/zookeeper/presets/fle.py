@@ -8,7 +8,11 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because, override_default
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.builder import make_preset
-from zabcheck.model.zookeeper.properties.liveness import is_election_complete
+from zabcheck.model.zookeeper.properties.liveness import (
+    can_elections_fail,
+    has_spare_bounds,
+    is_election_complete,
+)
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope, learner_and_leader, voter
 
@@ -109,7 +113,13 @@ def has_election_ended(state: State) -> bool:
     return is_election_complete(state)
 
 
-@model.eventually(name="ElectionEndsEventually", needs=NEEDS_ELECTION_ONLY, exercised_by="ElectionEnded")
+@model.eventually(
+    name="ElectionEndsEventually",
+    opt_in=can_elections_fail,
+    spare_bounds=has_spare_bounds,
+    needs=NEEDS_ELECTION_ONLY,
+    exercised_by="ElectionEnded",
+)
 def ends_eventually(state: State) -> bool:
     """Return whether the election has ended, which every fair run must reach once faults stop."""
     return is_election_complete(state)

@@ -1,8 +1,8 @@
 """Allowed terminal states, and liveness properties that must hold once faults stop.
 
 A ``recoverable`` goal must stay reachable without further faults; an ``eventually`` goal must be reached in every
-fair run. Restarts and healed partitions are not faults. The bounds on rounds and epochs use `require_bound`, so a
-run that exhausts them is not a violation.
+fair run. Restarts and healed partitions are not faults. Recovery takes an election and an epoch, so it is
+required from the states in which the bounds leave one of each (`has_spare_bounds`).
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.scope import Scope
 
 
 def is_recovered(state: State) -> bool:
@@ -58,29 +59,62 @@ def is_stable(state: State) -> bool:
     )
 
 
+def has_spare_bounds(state: State, more_epochs: int = 0) -> bool:
+    """Return whether every server can still start another election round and accept another epoch.
+
+    A pending reconfig needs one more epoch, because its commit can move the leadership.
+    """
+    scope = state.scope
+    return all(
+        (scope.election != "fine" or me.round < scope.rounds)
+        and me.promised_epoch + len(me.configurations) + more_epochs <= scope.epochs
+        for me in state.servers.values()
+    )
+
+
 def _has_serving_leader(state: State) -> bool:
     return any(state.serves(sid) for sid in voter(state.scope))
 
 
-@model.recoverable(name="Recovery", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
+@model.recoverable(
+    name="Recovery",
+    when=is_stable,
+    spare_bounds=has_spare_bounds,
+    needs=NEEDS_ALL_PHASES,
+    exercised_by="LeaderInBroadcast",
+)
 def recovery(state: State) -> bool:
     """Return whether a leader is serving with a quorum."""
     return _has_serving_leader(state)
 
 
-@model.recoverable(name="Progress", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
+@model.recoverable(
+    name="Progress",
+    when=is_stable,
+    spare_bounds=has_spare_bounds,
+    needs=NEEDS_ALL_PHASES,
+    exercised_by="LeaderInBroadcast",
+)
 def progress(state: State) -> bool:
     """Return whether a leader is serving with a quorum and no proposal is outstanding."""
     return _has_serving_leader(state) and all(me.outstanding.first is None for me in state.servers.values())
 
 
-@model.recoverable(name="CatchUp", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
+@model.recoverable(
+    name="CatchUp",
+    when=is_stable,
+    spare_bounds=has_spare_bounds,
+    needs=NEEDS_ALL_PHASES,
+    exercised_by="LeaderInBroadcast",
+)
 def catch_up(state: State) -> bool:
     """Return whether all running servers are serving and have caught up with the leader."""
     return is_recovered(state)
 
 
-@model.recoverable(name="ElectionTerminates", when=is_stable, exercised_by="LeaderElected")
+@model.recoverable(
+    name="ElectionTerminates", when=is_stable, spare_bounds=has_spare_bounds, exercised_by="LeaderElected"
+)
 def election_terminates(state: State) -> bool:
     """Return whether the election has ended with a single leader."""
     return is_election_complete(state)
@@ -91,7 +125,9 @@ def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the sam
     return is_stable(state)
 
 
-@model.recoverable(name="Join", over=server, when=_is_stable_for, exercised_by="LeaderElected")
+@model.recoverable(
+    name="Join", over=server, when=_is_stable_for, spare_bounds=has_spare_bounds, exercised_by="LeaderElected"
+)
 def join(state: State, server: int) -> bool:
     """Return whether a server is running and not LOOKING.
 
@@ -103,8 +139,26 @@ def join(state: State, server: int) -> bool:
     return me.role is not Role.LOOKING
 
 
+def can_elections_fail(scope: Scope) -> bool:
+    """Return whether elections can fail any number of times without a fault. A fair run then exhausts any bound."""
+    return scope.election != "coarse"
+
+
+def _has_spare_bounds_for_reconfigs(state: State) -> bool:
+    """Like `has_spare_bounds`, with an epoch for each reconfig that a client can still request in a fair run."""
+    scope = state.scope
+    return has_spare_bounds(
+        state, scope.reconfigurations - state.changed.count if scope.reconfig_enabled else 0
+    )
+
+
 @model.eventually(
-    name="RecoversEventually", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast"
+    name="RecoversEventually",
+    opt_in=can_elections_fail,
+    when=is_stable,
+    spare_bounds=_has_spare_bounds_for_reconfigs,
+    needs=NEEDS_ALL_PHASES,
+    exercised_by="LeaderInBroadcast",
 )
 def recovers_eventually(state: State) -> bool:
     """Return whether a leader is serving with a quorum, which every fair run must reach."""

@@ -9,7 +9,7 @@ from zabcheck.checker import because
 from zabcheck.model.configuration import get_proposed_configuration
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.transaction import ZERO_ZXID
-from zabcheck.model.zookeeper.properties.liveness import is_stable
+from zabcheck.model.zookeeper.properties.liveness import has_spare_bounds, is_stable
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import model, nonempty_subsets, server
 from zabcheck.model.zookeeper.state.server import Phase
@@ -101,7 +101,9 @@ def _serves_without_pending_change(state: State, leader: int) -> bool:
     return state.serves(leader) and not me.configurations[-1].differs_from(me.configuration)
 
 
-@model.recoverable(name="ChangeEnds", when=is_stable, needs=NEEDS_MEMBERSHIP_CHANGE)
+@model.recoverable(
+    name="ChangeEnds", when=is_stable, spare_bounds=has_spare_bounds, needs=NEEDS_MEMBERSHIP_CHANGE
+)
 def change_ends(state: State) -> bool:
     """Return whether some leader is serving with no membership change pending."""
     return any(_serves_without_pending_change(state, sid) for sid in state.scope.sids)

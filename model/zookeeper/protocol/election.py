@@ -56,7 +56,7 @@ def start_round(me: Server, out: Outbox) -> None:
 
     A server that is a quorum by itself can finalize at once, since its own vote is counted.
     """
-    require_bound(me.round < me.scope.rounds)
+    require_bound(me.round < me.scope.rounds, "--rounds")
     me.round += 1
     me.proposal = make_initial_vote(me)
     send_notifications(me, out)

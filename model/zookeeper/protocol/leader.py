@@ -122,7 +122,7 @@ def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> N
             me.connecting |= {sid}
         if not is_epoch_decided(me):
             return
-        require_bound(me.epoch <= me.scope.epochs)
+        require_bound(me.epoch <= me.scope.epochs, "--epochs")
         if me.scope.switches.persists_accepted_epoch:
             me.set_accepted_epoch(me.epoch)
         reconfiguration.version_initial_configuration(me)

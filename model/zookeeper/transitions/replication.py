@@ -107,7 +107,7 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
         )
     )
     require(not any(state.are_apart(a, b) for a in supporters for b in supporters if a < b))
-    require_bound(all(me.promised_epoch < state.scope.epochs for me in servers))
+    require_bound(all(me.promised_epoch < state.scope.epochs for me in servers), "--epochs")
     for sid in supporters:
         if sid != leader:
             state.act(sid, lambda me, _: threads.become_learner(me, leader))

@@ -11,6 +11,7 @@ import re
 import shlex
 import textwrap
 from difflib import get_close_matches
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.api import accepts_zoo_cfg
@@ -266,9 +267,13 @@ class CommandParser(argparse.ArgumentParser):
             add_option(group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
 
 
-def format_command(args: argparse.Namespace, *extra: str) -> str:
-    """Return the user's query as a shell-quoted command, with ``extra`` options inserted before any ``--``."""
-    words = args.query_words
+def format_command(args: argparse.Namespace, *extra: str, omit: str | None = None) -> str:
+    """Return the user's query as a shell-quoted command, with ``extra`` options inserted before any ``--``.
+
+    ``omit`` is an option to leave out, with its value.
+    """
+    pairs = pairwise(("", *args.query_words))
+    words = [word for previous, word in pairs if omit not in (previous, word.partition("=")[0])]
     end = words.index("--") if "--" in words else len(words)
     return shlex.join([*words[:end], *extra, *words[end:]])
 

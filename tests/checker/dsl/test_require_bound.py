@@ -1,122 +1,218 @@
-"""A run that exhausts a bound is no liveness violation, and every other violation is still found."""
+"""A bound never makes a liveness property pass, and never causes a violation or a deadlock."""
 
 from dataclasses import dataclass
+from itertools import combinations
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.checker.agreement import agree, verdicts
-from zabcheck.checker import Cell, Model, Options, check, choose, option, require, require_bound
+from tests.checker.agreement import ENGINES, agree, mask_line_numbers, native, needs_core, verdicts
+from zabcheck.checker import (
+    Cell,
+    Id,
+    Model,
+    Options,
+    Simulation,
+    check,
+    choose,
+    option,
+    require,
+    require_bound,
+    simulate,
+)
 from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.model import shipped
 
 NODES = 6
+ALL = frozenset(range(NODES))
 
 
 @dataclass(frozen=True)
 class Scope:
-    retries: int = option(2, "the number of retries")
+    pass
 
 
 @dataclass
 class State:
-    scope: Scope
     node: Cell
-    retries: int = 0
 
 
 def is_even(node):
     return node % 2 == 0
 
 
-def make_graph_model(edges, goals, *, explicit):
-    """Build a walk on a graph whose edges are plain, bounded or faults.
-
-    The ``explicit`` form is the oracle: it uses ordinary guards, and adds the states at a bound to the goal.
-    """
+def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL):
+    """Build a walk from node 0. An edge is plain, a fault, or disabled by a bound; ``beyond`` violates a constraint."""
     model = Model("walk", "a walk on a graph", Scope)
-    model.initial(lambda scope: State(scope, Cell(0)))
-    guard = require if explicit else require_bound
+    model.initial(lambda _: State(Cell(0)))
 
     def follow(state, source, kinds):
         require(state.node.view(is_even) == is_even(source))  # covers reads through a view
         require(state.node.value == source)
         target, kind = choose([(to, kind) for start, to, kind in edges if start == source and kind in kinds])
-        if kind != "plain":
-            guard(state.retries < state.scope.retries)
-            state.retries += 1
+        require_bound(kind != "bounded")
         state.node.value = target
 
-    @model.transition(over=lambda _: range(NODES))
-    def step(state, source):
-        follow(state, source, ("plain", "bounded"))
+    model.transition(name="step", over=lambda _: range(NODES))(
+        lambda s, at: follow(s, at, ("plain", "bounded"))
+    )
+    model.transition(name="fail", over=lambda _: range(NODES), fault=True)(
+        lambda s, at: follow(s, at, ("fault",))
+    )
+    if beyond:
 
-    @model.transition(over=lambda _: range(NODES), fault=True)
-    def fail(state, source):
-        follow(state, source, ("fault",))
+        @model.constraint
+        def near(state):
+            return state.node.value not in beyond
 
-    def is_goal(state):
-        node = state.node.value
-        has_bounded_edge = any(start == node and kind == "bounded" for start, _, kind in edges)
-        return node in goals or (explicit and has_bounded_edge and state.retries == state.scope.retries)
-
-    model.recoverable(name="can")(is_goal)
-    model.eventually(name="will")(is_goal)
+    spare_bounds = None if spare is None else lambda state: state.node.value in spare
+    model.recoverable(name="can", spare_bounds=spare_bounds)(lambda state: state.node.value in goals)
+    model.eventually(name="will", spare_bounds=spare_bounds)(lambda state: state.node.value in goals)
+    model.final(lambda state: state.node.value in finals)
     return model
 
 
+def decide_by_definition(edges, goals, spare, beyond):
+    """Return the verdicts of a walk from the rule's definition, by enumerating sets of nodes."""
+    edges = [edge for edge in edges if edge[0] not in beyond]
+    at_bound = {start for start, _, kind in edges if kind == "bounded"} | beyond
+
+    def reach(start, within=ALL, kinds=("plain",)):
+        found = {start} & within
+        for _ in ALL:
+            found |= {to for source, to, kind in edges if source in found and kind in kinds and to in within}
+        return found
+
+    def is_fair_ending(nodes):
+        """A fair run can stay in a strongly connected set of nodes, or stop in a node that has no step."""
+        if len(nodes) == 1:
+            return all(reach(node) == nodes for node in nodes)
+        return all(reach(node, nodes) == nodes for node in nodes)
+
+    endings = [set(nodes) for size in range(1, NODES + 1) for nodes in combinations(ALL - goals, size)]
+    endings = list(filter(is_fair_ending, endings))
+    # By property: whether it fails from a node, with no state of ``avoided`` in the counterexample's ending.
+    fails = {
+        "can": lambda node, avoided: not reach(node) & (goals | avoided),
+        "will": lambda node, avoided: any(
+            reach(node, ALL - goals) & ending and not ending & avoided for ending in endings
+        ),
+    }
+    reachable = reach(0, kinds=("plain", "fault"))
+    required = reachable & (spare or set()) or reachable
+    return {
+        name: "violated"
+        if any(fail(node, at_bound) for node in reachable)
+        else "incomplete"
+        if any(fail(node, set()) for node in required)
+        else "holds"
+        for name, fail in fails.items()
+    }
+
+
 NODE = st.integers(0, NODES - 1)
-
-
-@settings(max_examples=60)
-@given(
-    st.lists(st.tuples(NODE, NODE, st.sampled_from(["plain", "bounded", "fault"])), min_size=5, max_size=14),
-    st.frozensets(NODE, max_size=2),
+EDGES = st.lists(
+    st.tuples(NODE, NODE, st.sampled_from(["plain", "plain", "bounded", "fault"])), min_size=5, max_size=14
 )
-def test_states_at_a_bound_count_as_goals(edges, goals):
-    result = agree(make_graph_model(edges, goals, explicit=False), Scope(), configurations=((1, "exact"),))
-    oracle = check(make_graph_model(edges, goals, explicit=True), engine="interpreted")
-    assert verdicts(result) == verdicts(oracle)
-    assert result.distinct_states == oracle.distinct_states
+
+
+@settings(max_examples=120)
+@given(
+    EDGES, st.frozensets(NODE, max_size=2), st.none() | st.frozensets(NODE), st.frozensets(NODE, max_size=1)
+)
+def test_verdicts_follow_the_definition(edges, goals, spare, beyond):
+    result = agree(
+        make_walk(edges, goals, spare=spare, beyond=beyond), Scope(), configurations=((1, "exact"),)
+    )
+    assert verdicts(result) == decide_by_definition(edges, goals, spare, beyond) | {"Deadlock": "holds"}
+    assert (result.undecided_run is not None) == (result.verdict == "incomplete")
 
 
 RETRY_LOOP = [(0, 1, "plain"), (1, 0, "bounded"), (0, 2, "plain")]
 
 
-def test_pass_reports_that_runs_were_exempt(golden):
-    result = agree(make_graph_model(RETRY_LOOP, {2}, explicit=False), Scope())
+def test_inconclusive_result_names_the_bound_and_shows_the_run(golden):
+    result = agree(make_walk([(0, 3, "plain"), (3, 1, "plain"), (1, 2, "bounded")], {2}), Scope())
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.BOUND)
+    assert (result.counterexample, result.undecided_run.since) == (None, 0)
+    assert [step.arguments["at"] for step in result.undecided_run.steps] == ["0", "3"]
+    golden(mask_line_numbers(result.reason))
+
+
+def test_pass_says_that_it_needs_spare_bounds(golden):
+    result = agree(make_walk(RETRY_LOOP, {2}, spare={0}), Scope(), properties=("can",))
     assert result.verdict == "holds"
     golden("\n".join(result.remarks))
 
 
-def test_a_dead_end_is_found_beside_an_exhausted_bound():
-    result = agree(make_graph_model([*RETRY_LOOP, (1, 3, "plain")], {2}, explicit=False), Scope())
-    assert verdicts(result) == {"can": "violated", "will": "violated"}
+def test_a_dead_end_is_found_in_a_state_without_spare_bounds():
+    model = make_walk([*RETRY_LOOP, (1, 3, "plain")], {2}, spare={0})
+    assert verdicts(agree(model, Scope())) == {"can": "violated", "will": "violated", "Deadlock": "holds"}
 
 
-def test_a_stored_run_that_ends_at_a_bound_is_no_counterexample():
-    dead_end = make_graph_model([(0, 1, "plain")], {2}, explicit=False)
-    trace = check(dead_end, Scope(retries=0), Options(properties=("will",))).counterexample
-    bounded = make_graph_model([(0, 1, "plain"), (1, 2, "bounded")], {2}, explicit=False)
-    assert replay_trace(dead_end, Scope(retries=0), trace).result.trace is not None
-    assert replay_trace(bounded, Scope(retries=0), trace).result.trace is None
+def test_a_lasso_may_pass_a_bound_before_its_cycle():
+    edges = [(0, 2, "bounded"), (0, 1, "plain"), (1, 3, "plain"), (3, 1, "plain")]
+    trace = agree(make_walk(edges, {2}), Scope(), properties=("will",)).counterexample
+    assert (trace.since, trace.cycle_from) == (0, 1)
 
 
-@pytest.mark.parametrize(
-    "bounds",
-    [{"epochs": 2, "election": "coarse"}, {"rounds": 1}, {"epochs": 2}],
-    ids=["epochs in a coarse election", "rounds", "epochs in discovery"],
-)
-def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bounds, golden):
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    scope = {"servers": 2, "transactions": 0, **bounds}
-    for _ in ("computed tables", "cached tables"):
-        result = check(shipped("failover"), scope, Options(properties=("Recovery", "RecoversEventually")))
-        assert result.verdict == "holds"
-        golden("\n".join(result.remarks))
-        assert result.vacuous == ("Recovery", "RecoversEventually")  # no second election can finish
+@pytest.mark.parametrize("name", ["will", "Deadlock"])
+def test_a_stored_run_that_ends_at_a_bound_is_no_counterexample(name):
+    dead_end = make_walk([(0, 1, "plain")], {2}, finals=())
+    trace = check(dead_end, Scope(), Options(properties=(name,))).counterexample
+    bounded = make_walk([(0, 1, "plain"), (1, 2, "bounded")], {2}, finals=())
+    assert replay_trace(dead_end, Scope(), trace).result.trace is not None
+    assert replay_trace(bounded, Scope(), trace).result.trace is None
+
+
+@pytest.mark.parametrize(("edge", "deadlocks"), [((1, 2, "bounded"), 0), ((4, 2, "bounded"), 1)])
+def test_a_step_that_only_a_bound_disables_is_no_deadlock(edge, deadlocks):
+    model = make_walk([(0, 1, "plain"), (0, 4, "plain"), (4, 1, "plain"), edge], {2}, finals=())
+    result = agree(model, Scope(), properties=("Deadlock",))
+    assert (result.deadlocks, result.verdict) == (deadlocks, "violated" if deadlocks else "holds")
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_walk_that_ends_at_a_bound_is_no_deadlock(engine):
+    model = make_walk([(0, 1, "plain"), (1, 2, "bounded")], {2}, finals=())
+    result = simulate(model, Scope(), Simulation(0, 3, 5), engine=engine)
+    assert (result.terminal_states, result.deadlocks, result.verdict) == (3, 0, "incomplete")
+
+
+@dataclass(frozen=True)
+class CounterScope:
+    size: int = option(3, "the number of counters")
+
+    @property
+    def counters(self):
+        return tuple(Id(f"c{number}") for number in range(1, self.size + 1))
+
+
+@dataclass
+class Counters:
+    counts: dict
+
+
+@needs_core
+def test_bounds_are_recognized_with_symmetry():
+    model = Model("counters", "one counter grows to its bound", CounterScope)
+    model.initial(lambda scope: Counters(dict.fromkeys(scope.counters, 0)))
+
+    model.identities(lambda scope: scope.counters)
+
+    @model.transition(over=lambda scope: scope.counters)
+    def grow(state, counter):
+        require(state.counts[counter] or not any(state.counts.values()))
+        require_bound(state.counts[counter] < 2, "--most")
+        state.counts[counter] += 1
+
+    model.final(lambda _: False)
+    model.recoverable(name="large")(lambda state: sum(state.counts.values()) > 2)
+    result = native(model, CounterScope(), symmetry=True)
+    assert (result.distinct_states, verdicts(result)) == (3, {"Deadlock": "holds", "large": "incomplete"})
+    assert result.stop_reason.detail.startswith("the bound --most disables grow(")
 
 
 def test_liveness_that_a_limit_leaves_undecided_is_not_called_vacuous():
@@ -124,35 +220,6 @@ def test_liveness_that_a_limit_leaves_undecided_is_not_called_vacuous():
         if progress.phase == "building the liveness graph":
             raise StopSearch
 
-    model = make_graph_model(RETRY_LOOP, {2}, explicit=False)
+    model = make_walk([*RETRY_LOOP, (0, 2, "fault")], {2})
     result = check(model, options=Options(on_progress=stop_after_the_search))
     assert (result.verdict, result.remarks) == ("incomplete", ())
-
-
-COARSE = {"election": "coarse", "discovery": "coarse", "start": "cold"}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "bounds",
-    [
-        {"rounds": 1},
-        {"rounds": 2},
-        {"rounds": 3},
-        {"crashes": 0, "timeouts": 1},
-        {"crashes": 0, "partitions": 1},
-        {"absent": 1, "rounds": 3},
-        {"servers": 2, "resets": 1, "epochs": 2},
-        {"servers": 2, "transactions": 2, "counter": 1},
-        COARSE | {"epochs": 1},
-        COARSE | {"epochs": 3, "crashes": 2},
-        COARSE | {"epochs": 3, "observers": 1},
-    ],
-    ids=str,
-)
-def test_no_bound_causes_a_false_alarm(bounds):
-    liveness = ("Recovery", "Progress", "CatchUp", "ElectionTerminates", "Join", "RecoversEventually")
-    result = check(
-        shipped("failover"), {"transactions": 0, **bounds}, Options(properties=liveness, workers=2)
-    )
-    assert result.verdict == "holds"

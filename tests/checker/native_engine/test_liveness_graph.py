@@ -87,8 +87,8 @@ def list_violations(result):
         # A dial is stuck at 4 after four steps. Slipping forever disables `finish`, which is only weakly fair.
         ({}, {"can_slip": 5, "finishes": 1}),
         ({"finish_fairness": "strongly"}, {"can_slip": 5}),
-        # Dial 0 can always reach its bound, and every fair run takes it there.
-        ({"finish_fairness": "strongly", "is_bounded": True}, {}),
+        # Dial 0 can always reach its bound, so can_slip is undecided and has no depth.
+        ({"finish_fairness": "strongly", "is_bounded": True}, {"can_slip": None}),
     ],
 )
 def test_wide_levels_give_the_derived_verdicts(options, violations, workers):

@@ -53,6 +53,34 @@ def test_an_edited_and_moved_model_gives_the_result_of_a_new_search(tmp_path, ol
     assert path.read_bytes() == saved
 
 
+def make_counter(liveness):
+    """Return a counter with some liveness properties, whose trees precede that of the step property."""
+    counter = Model("counter", "counts to 9", Scope)
+    counter.initial(lambda _: State(Cell(0)))
+
+    @counter.transition()
+    def add(s):
+        require(s.a < 9)
+        s.a += 1
+
+    def reaches(goal):
+        return lambda s: s.a == goal
+
+    for goal in liveness:
+        counter.eventually(name=f"reaches{goal}", when=reaches(1))(reaches(goal))
+    counter.step_property(name="skips_eight")(lambda before, after: (before.a, after.a) != (7, 8))
+    return counter
+
+
+@pytest.mark.parametrize("liveness", [(), (7,), (5, 6, 10)])
+def test_other_liveness_properties_need_no_new_search(tmp_path, liveness):
+    path, edited = tmp_path / "checkpoint", make_counter(liveness)
+    check(make_counter((5, 6)), None, Options(checkpoint=path, limits=Limits(depth=4), all_violations=True))
+    result = check(edited, None, Options(resume=path, all_violations=True))
+    assert result.search_notes[0].kind is NoteKind.CHECKPOINT_RESUMED
+    assert facts(result) == facts(interpreted(edited, None, all_violations=True))
+
+
 # External data that the model below reads, like a data file or an environment variable.
 RULES = {}
 

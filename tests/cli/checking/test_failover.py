@@ -238,10 +238,19 @@ def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):
 
 
 @pytest.mark.slow
-def test_termination_of_the_election_is_exercised(zabcheck):
-    assert zabcheck("check", "fle", "--rounds", 1, "--json", "r.json").status == 0
+@pytest.mark.parametrize(
+    ("options", "names"),
+    [
+        ("", ("ElectionTerminates", "LeaderUpToDate")),
+        # With two servers no election fails, so a bound can decide the property.
+        ("--servers 2 --property ElectionEndsEventually", ("ElectionEndsEventually",)),
+    ],
+    ids=["default", "two servers"],
+)
+def test_termination_of_the_election_is_exercised(zabcheck, options, names):
+    assert zabcheck("check", "fle", *options.split(), "--json", "r.json").status == 0
     details = read_json("r.json")["property_details"]
-    for name in ("ElectionTerminates", "ElectionEndsEventually", "LeaderUpToDate"):
+    for name in names:
         assert (details[name]["verdict"], details[name]["vacuous"]) == ("holds", False)
 
 

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
+from zabcheck.checker.dsl.scope import format_flags, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option, format_command
@@ -148,7 +149,7 @@ def _report_result(
         composed = [("Compose", format_command(args, "--compose"))] if is_too_large else []
         summary = dataclasses.replace(
             summarize_check(result, walks),
-            next_commands=(*written, *composed, *_suggest_commands(args, result)),
+            next_commands=(*written, *composed, *_suggest_commands(args, query, result)),
         )
         writer.show(lambda console: show_result(console, result, walks=walks), page, summary)
 
@@ -168,26 +169,40 @@ def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
     return dataclasses.replace(result, properties={**result.properties, **skipped})
 
 
-def _suggest_commands(args: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
+def _suggest_commands(
+    args: argparse.Namespace, query: Query, result: CheckResult
+) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a search."""
     from zabcheck.reports.commands.guarantees import list_exercised
 
-    has_trace = result.counterexample or result.witness
+    has_trace = result.trace is not None
     for name in () if has_trace else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
-            yield "Witness", format_command(args, "--witness", goal.name)
+            yield "Witness", _format_witness_command(args, query, goal.name)
     yield from ((suggestion.purpose, suggestion.command) for suggestion in result.suggestions)
     yield "Full trace" if has_trace else "Details", format_command(args, "--verbose")
     if has_trace and not args.html:
         yield "Report", format_command(args, "--html", "run.html")
-    if has_trace and args.json:
+    if args.json and (result.counterexample or result.witness):
         model_option = ["--model", args.model] if is_model_path(args.model) else []
         yield "Replay", shlex.join(["zabcheck", "replay", args.json, *model_option])
 
 
+def _format_witness_command(args: argparse.Namespace, query: Query, goal: str) -> str:
+    """Return the command that searches for ``goal`` alone, and so stops when it is reached."""
+    # The selected properties are dropped, so the bounds that they widened become explicit.
+    widened = {
+        option.name: value
+        for option in list_options(query.model.scope)
+        if option.name not in query.given and (value := getattr(query.scope, option.name)) != option.default
+    }
+    bounds = format_flags(widened).split() if query.options.properties else ()
+    return format_command(args, *bounds, "--property", goal, "--witness", goal, omit="--property")
+
+
 def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:
-    """Replay the counterexample or witness and return it as trace events, or an empty list if there is none."""
+    """Replay the result's trace and return it as trace events, or an empty list if there is none."""
     from zabcheck.traces.step_matching.recorder import export_run
 
-    trace = result.counterexample or result.witness
+    trace = result.trace
     return [] if trace is None else build_optional("the events", lambda: export_run(query, trace), list)

@@ -89,11 +89,15 @@ def test_counter_rollover_starts_a_new_epoch() -> None:
 
 
 @pytest.mark.slow
-def test_fine_elections_hold() -> None:
+def test_fine_elections_are_safe() -> None:
     result = check_fixed(
         {"crashes": 0, "transactions": 1, "election": "fine", "rounds": 1, "grain": "coarse"}
     )
-    assert result.verdict == "holds"
+    # One round leaves none for a server whose first election fails.
+    open_names = {
+        name for name, outcome in result.properties.items() if outcome.verdict in ("incomplete", "violated")
+    }
+    assert (result.verdict, open_names) == ("incomplete", {"CatchUp", "ElectionTerminates"})
     assert result.properties["CommittedEverywhere"].verdict == "reached"
 
 

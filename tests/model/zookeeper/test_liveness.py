@@ -1,0 +1,104 @@
+"""The liveness properties of the ZooKeeper model need no exemption at the bounds."""
+
+import pytest
+
+from tests.checker.agreement import needs_core, verdicts
+from zabcheck.checker import Options, check
+from zabcheck.checker.diagnostics import StopCause
+from zabcheck.model import shipped
+from zabcheck.model.zookeeper.properties.liveness import has_spare_bounds
+from zabcheck.model.zookeeper.protocol import leader
+
+pytestmark = needs_core
+
+RECOVERIES = ("Recovery", "Progress", "CatchUp", "ElectionTerminates", "Join")
+SMALL = {"servers": 2, "transactions": 0}
+
+
+@pytest.mark.parametrize(
+    ("bounds", "name"),
+    [
+        ({"epochs": 2, "election": "coarse"}, "--epochs"),
+        ({"rounds": 1}, "--rounds"),
+        ({"epochs": 2, "rounds": 4}, "--epochs"),
+    ],
+    ids=["epochs in a coarse election", "rounds", "epochs in discovery"],
+)
+def test_recovery_is_undecided_if_a_bound_prevents_it(tmp_path, monkeypatch, bounds, name):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    for _ in ("computed tables", "cached tables"):
+        result = check(
+            shipped("failover"), SMALL | bounds, Options(properties=("Recovery", "RecoversEventually"))
+        )
+        assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.BOUND)
+        assert result.stop_reason.detail.startswith(f"the bound {name} disables")
+
+
+@pytest.mark.parametrize("election", ["coarse", "fine"])
+@pytest.mark.parametrize(("resigns", "verdict"), [(False, "holds"), (True, "incomplete")])
+def test_an_ensemble_whose_new_leaders_resign_does_not_pass(monkeypatch, election, resigns, verdict):
+    establish = leader.establish_epoch
+
+    def establish_and_resign(me, out):
+        establish(me, out)
+        if resigns and me.epoch > 2:
+            leader.resign(me, out)
+
+    monkeypatch.setattr(leader, "establish_epoch", establish_and_resign)
+    options = Options(properties=("Recovery",), cache=False)
+    assert check(shipped("failover"), SMALL | {"election": election}, options).verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("election", "verdict"), [("coarse", "holds"), ("fine", "not checked"), ("abstract", "not checked")]
+)
+def test_eventual_recovery_is_opt_in_where_elections_can_fail(election, verdict):
+    result = check(shipped("failover"), SMALL | {"election": election})
+    assert (result.verdict, verdicts(result)["RecoversEventually"]) == ("holds", verdict)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "bounds"),
+    [("failover", {"transactions": 0}), ("zookeeper", {"release": "fixed"})],
+    ids=["failover", "zookeeper"],
+)
+def test_every_state_after_a_fault_has_spare_bounds(name, bounds):
+    model = shipped(name).make_preset("probe", "with one more property", shipped(name).scope)
+
+    @model.step_property()
+    def leaves_spare_bounds(before, after):
+        return before.spent.crashes == after.spent.crashes or has_spare_bounds(after)
+
+    result = check(model, bounds, Options(properties=("leaves_spare_bounds",)))
+    assert (result.verdict, result.transitions["crash"].fired > 0) == ("holds", True)
+
+
+COARSE = {"election": "coarse", "discovery": "coarse", "start": "cold"}
+
+
+NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("bounds", "undecided"),
+    [
+        ({"rounds": 1}, NO_LEADER),
+        ({"rounds": 2}, {"RecoversEventually"}),
+        ({"rounds": 3}, {"RecoversEventually"}),
+        ({"crashes": 0, "timeouts": 1}, set()),
+        ({"crashes": 0, "partitions": 1}, set()),
+        ({"absent": 1, "rounds": 3}, set()),
+        ({"servers": 2, "resets": 1, "epochs": 2}, NO_LEADER),
+        ({"servers": 2, "transactions": 2, "counter": 1}, {"RecoversEventually"}),
+        (COARSE | {"epochs": 1}, NO_LEADER | {"ElectionTerminates", "Join"}),
+        (COARSE | {"epochs": 3, "crashes": 2}, set()),
+        (COARSE | {"epochs": 3, "observers": 1}, set()),
+    ],
+    ids=lambda value: str(value) if isinstance(value, dict) else "",
+)
+def test_no_bound_causes_a_false_alarm(bounds, undecided):
+    names = (*RECOVERIES, "RecoversEventually")
+    result = check(shipped("failover"), {"transactions": 0, **bounds}, Options(properties=names, workers=2))
+    assert verdicts(result) == {name: "incomplete" if name in undecided else "holds" for name in names}
