@@ -1,5 +1,6 @@
 """The gate's reports take linear work: calls and Python lines executed, which do not depend on machine load."""
 
+import gc
 import sys
 from pathlib import Path
 
@@ -40,10 +41,12 @@ def run_gate(monkeypatch, size, result, *options):
     Path("zabcheck.toml").write_text("".join(tables))
     monkeypatch.setattr(GateRunner, "run", run)
     previous = sys.gettrace()
+    gc.disable()  # a collection would run, and count, the finalizers of earlier tests' objects
     try:
         status = main(["gate", *options])
     finally:
         sys.settrace(previous)
+        gc.enable()
     assert status == {"undecided": 3, "failed": 1, "passed": 0}[result.status]
     return work
 
