@@ -143,7 +143,7 @@ def build_selection(
     ]
 
     def explain_unchecked(prop: Property) -> str:
-        is_opt_in = not names and callable(prop.opt_in) and prop.opt_in(scope)
+        is_opt_in = not names and _is_opt_in(prop, scope)
         return _describe_unmet_needs(prop, scope) or excluded(prop) or (OPT_IN_HERE if is_opt_in else "")
 
     unchecked = {p.name: reason for p in wanted if (reason := explain_unchecked(p))}
@@ -218,6 +218,15 @@ def _narrow_trigger(prop: Property, spare_bounds: Callable[[Any], Any]) -> Calla
         return spare_bounds(state) and (prop.when is None or prop.when(state, *arguments))
 
     return narrowed
+
+
+def _is_opt_in(prop: Property, scope: object) -> bool:
+    """Return whether ``prop`` is checked in ``scope`` only if it is named."""
+    if not callable(decide := prop.opt_in):
+        return decide
+    return call_model_function(
+        f"the opt_in= function of {prop.label}", lambda: bool(decide(scope)), prop.where
+    )
 
 
 def _describe_unmet_needs(prop: Property, scope: object) -> str:

@@ -361,6 +361,15 @@ def domain_that_raises(model: Model[Scope]) -> None:
 
 
 @breaks()
+def opt_in_that_raises(model: Model[Scope]) -> None:
+    add_counter(model)
+
+    @model.invariant(opt_in=lambda scope: scope.missing)  # here
+    def is_small(s: State) -> bool:
+        return s.n < 9
+
+
+@breaks()
 def transition_with_another_number_of_parameters(model: Model[Scope]) -> None:
     @model.transition(over=lambda scope: range(3))  # here
     def step(s: State) -> None: ...
