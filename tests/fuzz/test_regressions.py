@@ -65,6 +65,12 @@ def test_invalid_gate_file_with_much_white_space(blank):
         assert run_command("gate", folder / "gate.toml", "--list") == 2
 
 
+@pytest.mark.parametrize("blank", [b"\n", b"\r\n", b" "], ids=["lines", "windows lines", "spaces"])
+def test_configuration_with_much_white_space(blank):
+    """Only the start of a file is searched for settings, so it takes many files to exceed the watchdog."""
+    assert validate_files({f"zoo{number}.cfg": blank * (LONG // 4) for number in range(8)}) == 2
+
+
 def test_znode_name_with_many_hyphens():
     with bounded():
         assert SEQUENTIAL_PATH.fullmatch("/lock/" + "-" * LONG) is None

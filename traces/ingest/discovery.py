@@ -47,8 +47,9 @@ if TYPE_CHECKING:
 # A file's type is detected from this many leading bytes.
 SNIFF_BYTES = 1 << 16
 CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
-SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
-DATA_DIR_PATTERN = re.compile(rb"^\s*dataDir\s*[=:]", re.MULTILINE)
+# An indent that could span lines would take quadratic time on blank lines.
+SERVER_LINE_PATTERN = re.compile(rb"^[^\S\n]*server\.\d+\s*=", re.MULTILINE)
+DATA_DIR_PATTERN = re.compile(rb"^[^\S\n]*dataDir\s*[=:]", re.MULTILINE)
 # Documents may quote a log, so they are read only if there is no other input.
 DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 # Logging configuration is not evidence and is skipped silently.
