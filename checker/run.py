@@ -175,14 +175,16 @@ def _run_once(
     try:
         with collect_sampled_dicts() as sampled:
             result = search_within_limits(problem, engine, search, build_checked_result)
-    except (ContractError, ReplayError, *SHAPE_ERRORS) as error:
+    except CheckpointError:
+        raise
+    except (ContractError, UsageError, ReplayError, *SHAPE_ERRORS) as error:
         # Well-formed stored data can still contradict the model, which may show at any point of the search.
         if problem.cache_entry:
             with suppress(OSError):
                 problem.cache_entry.unlink()
             uncached = replace(query, options=replace(query.options, cache=False))
             return _run_once(uncached, engine, simulation, checkpoints)
-        if problem.resumed_checkpoint and not isinstance(error, ContractError):
+        if problem.resumed_checkpoint and not isinstance(error, ContractError | UsageError):
             raise CheckpointError(
                 f"the checkpoint {problem.resumed_checkpoint} contradicts the model",
                 hint="omit --resume to start over",

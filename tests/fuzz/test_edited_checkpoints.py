@@ -161,6 +161,14 @@ def test_value_that_fails_only_during_the_search_is_a_cache_miss():
     assert summarize(run_with_tables((journal, 0))) == (0, COMMIT_STATES, False)
 
 
+def test_cached_result_that_breaks_symmetry_is_a_cache_miss():
+    journal = read_checkpoint("symmetry")["progress"]["journal"]
+    expected = summarize(run_with_tables((journal, 0), "symmetry"))
+    edited = [(*record[:3], "other") if record[:3] == ("result", 11, 5) else record for record in journal]
+    assert edited != journal
+    assert summarize(run_with_tables((edited, 0), "symmetry"))[:2] == expected[:2]
+
+
 @pytest.mark.parametrize("states", [2**26, -1, "x"])
 def test_cached_state_count_has_a_limit(monkeypatch, states):
     monkeypatch.setattr(tables, "MAX_EXPECTED_STATES", 1000)
