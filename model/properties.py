@@ -422,6 +422,10 @@ PROPERTIES = {
         "Once faults stop, a leader starts serving with a quorum in every fair execution.",
         fault="stay without a serving leader forever after faults stop",
     ),
+    "CommittedEventually": Entry(
+        "Once faults stop, every server applies every committed transaction in every fair execution.",
+        fault="leave a server without a committed transaction forever",
+    ),
     # Reachability goals, which show that the other properties do not hold vacuously
     "LeaderElected": Entry("A leader and its followers form a quorum."),
     "LeaderInBroadcast": Entry("A leader and enough followers for a quorum are in the broadcast phase."),
@@ -458,6 +462,10 @@ PROPERTIES = {
     "SecondProposalTruncated": Entry(
         "After one failover, the new leader also crashed, with a proposal that no other server had, and removed it "
         "from its log on rejoining."
+    ),
+    "SecondKeptThirdDropped": Entry(
+        "The leader crashed after P1, P2, C1, P3 and C2, of which the last two reached no follower. All servers then "
+        "kept the second proposal and dropped the third."
     ),
     "ElectionEnded": Entry("One server leads, and all other running servers follow it."),
     "LongerLogLoses": Entry("A server with a higher zxid follows a leader with a higher epoch."),

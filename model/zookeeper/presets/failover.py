@@ -12,11 +12,13 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
 from zabcheck.model.zookeeper.presets.builder import make_preset
 from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE_BOUNDS, NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope
+from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from zabcheck.checker.dsl.report_data import Remark
+    from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
 
 
@@ -139,6 +141,23 @@ def has_truncated_leader_only_proposal(state: State, first_epoch: int = 0) -> bo
         for txn in at_risk
         if txn.zxid.epoch >= first_epoch
     )
+
+
+@model.goal(name="SecondKeptThirdDropped", opt_in=True, needs={**NEEDS_ALL_PHASES, "transactions": 3})
+def has_kept_second_and_dropped_third(state: State) -> bool:
+    """Return whether the run P1 P2 C1 P3 C2 has ended with the first two writes, and only those, on every server."""
+    record = state.ghosts.at_crash
+    if not (record and _has_writes(record.unannounced.value, 2) and _has_writes(record.leader_only.value, 3)):
+        return False
+    return all(
+        me.phase is Phase.BROADCAST and _has_writes(me.tree.log, 1, 2) and me.disk.log == me.tree.log
+        for me in state.servers.values()
+    )
+
+
+def _has_writes(txns: Iterable[Txn], *numbers: int) -> bool:
+    """Return whether the client writes among ``txns`` are those with these numbers. The initial log's are negative."""
+    return {txn.value for txn in txns if isinstance(txn.value, int) and txn.value > 0} == set(numbers)
 
 
 # Only a compositional check completes with two crashes.

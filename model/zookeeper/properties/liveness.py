@@ -129,14 +129,14 @@ def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the sam
     name="Join", over=server, when=_is_stable_for, spare_bounds=has_spare_bounds, exercised_by="LeaderElected"
 )
 def join(state: State, server: int) -> bool:
-    """Return whether a server is running and not LOOKING.
+    """Return whether a server is running and not LOOKING, or cannot start."""
+    return state.servers[server].role not in (Role.DOWN, Role.LOOKING) or _cannot_start(state, server)
 
-    A server that cannot start is exempt: it is ``--absent``, or its own configuration does not list it.
-    """
+
+def _cannot_start(state: State, server: int) -> bool:
+    """Return whether a server is down for good: it is ``--absent``, or its own configuration does not list it."""
     me = state.servers[server]
-    if me.role is Role.DOWN:
-        return server in state.scope.missing or server not in me.configuration.sids
-    return me.role is not Role.LOOKING
+    return me.role is Role.DOWN and (server in state.scope.missing or server not in me.configuration.sids)
 
 
 def can_elections_fail(scope: Scope) -> bool:
@@ -163,3 +163,20 @@ def _has_spare_bounds_for_reconfigs(state: State) -> bool:
 def recovers_eventually(state: State) -> bool:
     """Return whether a leader is serving with a quorum, which every fair run must reach."""
     return _has_serving_leader(state)
+
+
+@model.eventually(
+    name="CommittedEventually",
+    opt_in=True,
+    when=is_stable,
+    spare_bounds=_has_spare_bounds_for_reconfigs,
+    needs=NEEDS_ALL_PHASES,
+    exercised_by="CommittedEverywhere",
+)
+def committed_eventually(state: State) -> bool:
+    """Return whether every server that can run has applied every committed transaction."""
+    committed = sorted(state.ghosts.committed.value)
+    return all(
+        _cannot_start(state, sid) or all(txn in me.tree.log for txn in committed)
+        for sid, me in state.servers.items()
+    )
