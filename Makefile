@@ -19,8 +19,8 @@ CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/
 .PHONY: check test test-all test-servers test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
-check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab with those options
-	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE),failover)
+check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
+	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE))
 
 SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10

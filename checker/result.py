@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 # Reports import only this module of the checker, so it also exports the types that results contain.
 __all__ = [
+    "SUITE_NAME",
     "ActResult",
     "BaselineComparison",
     "CheckResult",
@@ -39,6 +40,7 @@ __all__ = [
     "RemarkKind",
     "ReplayResult",
     "ScenarioResult",
+    "ScopeResult",
     "SearchNote",
     "Standing",
     "StateGraph",
@@ -56,6 +58,9 @@ Verdict = Literal["holds", "violated", "incomplete"]
 """``holds`` covers the whole bounded state space. ``incomplete`` means undecided, and is never a success."""
 
 PropertyVerdict = Literal["holds", "violated", "incomplete", "reached", "unreached", "not checked"]
+
+SUITE_NAME = "suite"
+"""The ``model`` of a result that combines all scopes of the standard suite."""
 
 
 @dataclass(frozen=True)
@@ -311,6 +316,18 @@ class PartResult:
 
 
 @dataclass(frozen=True)
+class ScopeResult:
+    """The outcome of one scope of the standard suite."""
+
+    name: str
+    command: str
+    """The command line that checks this scope alone."""
+    verdict: PropertyVerdict = "not checked"
+    distinct_states: int = 0
+    seconds: float = 0.0
+
+
+@dataclass(frozen=True)
 class CheckResult:
     """The outcome of one exhaustive search or simulation."""
 
@@ -377,6 +394,10 @@ class CheckResult:
     """The parts of a compositional check. The traces and state counts are those of the last part that ran."""
     undecided_run: Trace | None = None
     """For an ``incomplete`` result, a run on which a bound keeps a liveness property from becoming true."""
+    reductions: tuple[str, ...] = ()
+    """The reductions of the vote-by-vote election with which the states were counted."""
+    suite: tuple[ScopeResult, ...] = ()
+    """The scopes of the standard suite. If one does not hold, the other fields are those of that scope."""
 
     @property
     def trace(self) -> Trace | None:

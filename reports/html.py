@@ -11,7 +11,12 @@ from zabcheck.reports.commands.check_summary import (
     describe_verdict,
     label_remarks,
 )
-from zabcheck.reports.commands.guarantees import describe_bounds, describe_composition, describe_guarantees
+from zabcheck.reports.commands.guarantees import (
+    describe_bounds,
+    describe_composition,
+    describe_guarantees,
+    describe_scopes,
+)
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -96,6 +101,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
     remarks = (
         *describe_guarantees(result),
         *describe_composition(result),
+        *describe_scopes(result),
         *describe_bounds(result),
         *label_remarks(result),
     )

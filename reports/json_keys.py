@@ -90,6 +90,7 @@ TRANSITION_COVERAGE: Keys = ("fired", "evaluations", "sentence", "advice", "wher
 KNOWN_BUG: Keys = ("name", "history", "url")
 SUGGESTION: Keys = ("purpose", "command")
 PART_RESULT: Keys = ("name", "model", "claim", "verdict", "distinct_states", "depth", "seconds")
+SCOPE_RESULT: Keys = ("name", "command", "verdict", "distinct_states", "seconds")
 CHECK_RESULT: Keys = (
     *("model", "scope", "variants", "engine", "workers", "store", "verdict", "reason"),
     *("distinct_states", "generated_states", "depth", "states_by_depth", "transitions", "properties"),
@@ -97,7 +98,7 @@ CHECK_RESULT: Keys = (
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
     *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
-    *(JsonKey("composition", PART_RESULT), "undecided_run"),
+    *(JsonKey("composition", PART_RESULT), "undecided_run", "reductions", JsonKey("suite", SCOPE_RESULT)),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")

@@ -6,13 +6,18 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from zabcheck.checker.result import NoteKind, RemarkKind
+from zabcheck.checker.result import SUITE_NAME, NoteKind, RemarkKind
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_composition,
     describe_guarantees,
     describe_vacuous,
     list_exercised,
+)
+from zabcheck.reports.commands.standard_suite import (
+    describe_failed_scope,
+    describe_suite_guarantees,
+    print_scopes,
 )
 from zabcheck.reports.text.humanize import format_bytes, format_count, format_duration, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -44,6 +49,8 @@ _REMARK_LABELS = {
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
+    if result.model == SUITE_NAME:
+        return _summarize_suite(result)
     trace = result.trace
     caveats = (
         *_describe_undecided(result),
@@ -59,11 +66,25 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
             *describe_known_bugs(result.known_bugs),
             *describe_guarantees(result),
             *describe_composition(result),
+            *describe_failed_scope(result),
             *describe_bounds(result),
         ),
         (lambda console: _show_traces(console, result, trace)) if trace else None,
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         Field("Search", _describe_search_size(result, walks)),
+    )
+
+
+def _summarize_suite(result: CheckResult) -> Summary:
+    """Return the summary of a suite in which no scope has a violation."""
+    caveats = (*label_remarks(result), *(Field("Note", note) for note in result.notes))
+    return Summary(
+        result.verdict,
+        describe_verdict(result),
+        tuple(describe_suite_guarantees(result)),
+        lambda console: print_scopes(console, result.suite),
+        caveats,
+        Field("Search", _describe_search_size(result, "")),
     )
 
 
@@ -119,6 +140,8 @@ def _describe_outcome(result: CheckResult) -> str:
     }
     if result.verdict == "violated":
         return f"{subject} never reaches {join_with_and(names_by_verdict['unreached'])} within the bounds"
+    if result.model == SUITE_NAME:
+        return f"{subject} keeps both guarantees in all {len(result.suite)} scopes"
     if not names_by_verdict["holds"]:
         return (
             f"{subject} reaches {join_with_and(names_by_verdict['reached'])}"
@@ -198,10 +221,11 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
     duration = format_duration(result.seconds)
     if walks:
         return f"{format_count(result.generated_states, 'step')}, {duration} ({walks})"
-    if result.composition:
-        states = sum(part.distinct_states for part in result.composition)
+    if result.composition or result.model == SUITE_NAME:
+        states = sum(part.distinct_states for part in (*result.composition, *result.suite))
         return f"{format_count(states, 'distinct state')} in total, {duration}"
     reduction = " after symmetry reduction" if result.symmetric_states else ""
+    reduction += " after reductions" if result.reductions else ""
     return f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
 
 

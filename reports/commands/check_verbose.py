@@ -14,7 +14,7 @@ from zabcheck.reports.commands.check_summary import (
     label_remarks,
     summarize_check,
 )
-from zabcheck.reports.commands.guarantees import describe_composition, describe_guarantees
+from zabcheck.reports.commands.guarantees import describe_composition, describe_guarantees, describe_scopes
 from zabcheck.reports.text.humanize import (
     format_bytes,
     format_count,
@@ -59,6 +59,7 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
         *describe_known_bugs(result.known_bugs),
         *describe_guarantees(result),
         *describe_composition(result),
+        *describe_scopes(result),
         *([Field("Bounds", format_flags(result.scope))] if result.scope else []),
         *label_remarks(result),
         *(Field("Note", note) for note in result.notes),
@@ -90,6 +91,8 @@ def _show_search_statistics(console: Console, result: CheckResult) -> None:
     states = format_count(result.distinct_states, "distinct state")
     if result.symmetric_states is not None:
         states += f" after symmetry reduction ({format_count(result.symmetric_states)} without)"
+    if result.reductions:
+        states += f" after reductions ({', '.join(result.reductions)})"
     print_inline_list(
         console, states, f"{format_count(result.generated_states)} generated", f"depth {result.depth:,}"
     )

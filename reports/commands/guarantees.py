@@ -31,6 +31,11 @@ def describe_composition(result: CheckResult) -> Iterator[Field]:
         yield Field(part.name.capitalize(), part.verdict + suffix)
 
 
+def describe_scopes(result: CheckResult) -> Iterator[Field]:
+    """Describe each scope of the standard suite, with its verdict and the command that checks it alone."""
+    return (Field("Scope", f"{scope.name}: {scope.verdict} ({scope.command})") for scope in result.suite)
+
+
 def list_exercised(result: CheckResult) -> dict[str, str]:
     """Return the claims of the guarantees that hold in a passing result and are not vacuous."""
     claims = result.guarantees if result.verdict == "holds" else {}
@@ -52,5 +57,10 @@ def describe_vacuous(names: Sequence[str]) -> str:
 def list_context(result: CheckResult) -> tuple[str, ...]:
     """List the sentences that accompany a result in pages and CI reports."""
     commands = (f"{suggestion.purpose}: {suggestion.command}" for suggestion in result.suggestions)
-    fields = (*describe_guarantees(result), *describe_composition(result), *describe_bounds(result))
+    fields = (
+        *describe_guarantees(result),
+        *describe_composition(result),
+        *describe_scopes(result),
+        *describe_bounds(result),
+    )
     return (*map(str, fields), *result.remarks, *commands)

@@ -40,7 +40,7 @@ ENSEMBLE_FIELDS = {"servers", "observers", "quorum_system", "observer_numbers"}
 
 
 def check(
-    model: ModelSource,
+    model: ModelSource | None = None,
     scope: object = None,
     options: Options | None = None,
     *,
@@ -51,7 +51,8 @@ def check(
 
     Args:
         model: the name of a shipped model, the path of a ``.py`` file, a module, a `Model`, or a function
-            ``(client, me)`` that uses kazoo.
+            ``(client, me)`` that uses kazoo. Without a model, the standard suite runs; ``scope`` can then set only
+            ``release``.
         scope: bounds by name, such as ``{"servers": 3, "release": "3.8.0"}``, or an instance of the model's scope
             class, in which a field that equals its default counts as unset. Unset bounds are widened if a variant or
             property requires it, and the result's remarks say so. For the model ``zookeeper``, ``quorum`` names a
@@ -64,6 +65,11 @@ def check(
         UsageError: an unknown name, an invalid scope, conflicting options, or an unreadable file.
         ContractError: the model violates the rules for models.
     """
+    if model is None:
+        from zabcheck.suite import prepare_suite, run_suite  # noqa: PLC0415 - imports the model
+
+        queries = prepare_suite(scope, options or Options(), variant)
+        return run_suite(queries, lambda query: run_and_explain(query, engine))[0]
     started = time.monotonic()
 
     def prepare() -> Query | StopReason:
@@ -95,9 +101,9 @@ def run_and_explain(
     result = None
     if simulation is None and (priority := _select_priority_properties(query)):
         options = dataclasses.replace(query.options, properties=priority)
-        result = run_query(dataclasses.replace(query, options=options), engine)
+        result = _search(dataclasses.replace(query, options=options), engine)
     if result is None or result.verdict == "holds":
-        result = run_query(query, engine, simulation)
+        result = run_query(query, engine, simulation) if simulation else _search(query, engine)
     remarks = tuple(_explain_variants(query, result))
     result = dataclasses.replace(
         result,
@@ -105,6 +111,15 @@ def run_and_explain(
         typed_remarks=(*result.typed_remarks, *(remark for remark in remarks if isinstance(remark, Remark))),
     )
     return add_root_causes(query, result)
+
+
+def _search(query: Query, engine: str | None) -> CheckResult:
+    """Run an exhaustive search, with the reductions of the model ``failover``."""
+    if query.model.name != "failover":
+        return run_query(query, engine)
+    from zabcheck.reduction import run_reduced  # noqa: PLC0415 - imports the model
+
+    return run_reduced(query, engine)
 
 
 def _select_priority_properties(query: Query) -> tuple[str, ...]:

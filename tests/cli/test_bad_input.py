@@ -25,7 +25,12 @@ TWO_PHASE_COMMIT = "tests/model/two_phase_commit.py"
     [
         "chek",
         "--verson",
-        "check",
+        "check --crashes 2",
+        "check --property P1s",
+        "check --resume search",
+        "check --charts charts.svg",
+        "check --release 9.9",
+        "check --variant no-such-bug",
         "check MODEL --symetry",
         "check --symetry MODEL",
         "check MODEL --bananas 3",

@@ -71,6 +71,7 @@ def test_check_jsonschema_accepts_schema(tmp_path: Path) -> None:
 VALUES: list[Any] = [True, 3, 0.5, "x", "1G", [], [True], [3, 0.5], [["x", "y"]], [[3]], [["x", 3]]]
 SUBJECTS = [
     *(("check", f'model = "{name}"\nexpect = "holds"', model) for name, model in models().items()),
+    ("check", 'expect = "holds"', None),
     ("check", f'model = "{MODEL}"\nexpect = "holds"', None),
     ("validate", f'recordings = "{RECORDING}"\nexpect = "conforms"', None),
 ]
@@ -118,7 +119,7 @@ def test_schema_and_gate_agree_on_keys_and_types(
         "[[chek]]\n",
         '[check]\nmodel = "zab"\nexpect = "holds"\n',
         '[[check]]\nmodel = "zab"\n',
-        '[[check]]\nexpect = "holds"\n',
+        '[[check]]\nservers = 3\nexpect = "holds"\n',
         '[[check]]\nmodel = "zabb"\nexpect = "holds"\n',
         '[[check]]\nmodel = []\nexpect = "holds"\n',
         '[[check]]\nmodel = 3\nexpect = "holds"\n',

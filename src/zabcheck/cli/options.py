@@ -37,9 +37,16 @@ def require_kazoo() -> Iterator[None]:
         ) from error
 
 
-def add_query_options(parser: CommandParser) -> None:
-    """Add the MODEL argument, ``--property``, ``--variant`` and the group for scope options."""
-    add_option(parser, "MODEL", "a name from `zabcheck models`, or the path or dotted name of a Python file")
+def add_query_options(parser: CommandParser, default_model: str = "") -> None:
+    """Add the MODEL argument, ``--property``, ``--variant`` and the group for scope options.
+
+    ``default_model`` describes what runs without a model. If it is empty, MODEL is required.
+    """
+    help_text = "a name from `zabcheck models`, or the path or dotted name of a Python file"
+    if default_model:
+        add_option(parser, "MODEL", f"{help_text} (default: {default_model})", nargs="?")
+    else:
+        add_option(parser, "MODEL", help_text)
     help_text = (
         "check only this property, and set the bounds that it needs (repeatable; default: all properties)"
     )

@@ -14,6 +14,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.checking import check
+from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
 from zabcheck.gate.build_table import list_build_commands
@@ -25,6 +26,7 @@ from zabcheck.gate.options import (
     SUBJECT_KEYS,
     build_value_schema,
     collect_options,
+    collect_suite_options,
     has_json_type,
     is_repeatable,
 )
@@ -54,8 +56,9 @@ class GateCheck:
     @property
     def display_arguments(self) -> tuple[str, ...]:
         """The arguments for reports, with a redacted recording's path replaced by its alias."""
-        command, _, *rest = self.command
-        return (command, self.alias, *Redactor().redact_arguments(rest)) if self.alias else self.command
+        if not self.alias:
+            return self.command
+        return (self.command[0], self.alias, *Redactor().redact_arguments(self.command[2:]))
 
     @property
     def title(self) -> str:
@@ -81,7 +84,7 @@ def expand_tables(
     return [
         replace(
             check,
-            alias=aliases.get(check.command[1], ""),
+            alias=aliases.get(check.command[1], "") if check.command[0] == "validate" else "",
             expected=replace(check.expected, fails_on_vacuous=fails_on_vacuous),
         )
         for check in checks
@@ -134,7 +137,7 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
     subject_key = SUBJECT_KEYS[table.command]
     for key in (subject_key, "expect"):
         if key not in table.values:
-            raise _make_missing_key_error(table, key)
+            _report_missing_key(table, key)
     expected = _read_expectation(table)
     keys = [key for key in table.values if key not in (subject_key, "expect")]
     for subject in _expand_subjects(table, subject_key):
@@ -143,7 +146,12 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
         for combination in itertools.product(*choices):
             arguments = dict(zip(keys, combination, strict=True))
             worker_arguments = arguments.pop("workers", ())
-            command = (table.command, subject, *itertools.chain(*arguments.values()), *expected.arguments)
+            command = (
+                table.command,
+                *([] if subject is None else [subject]),
+                *itertools.chain(*arguments.values()),
+                *expected.arguments,
+            )
             parsed = _parse_command(table, (*command, *worker_arguments), expected)
             if parsed.max_memory and parsed.max_memory > memory:
                 raise table.make_error(
@@ -155,25 +163,25 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
             yield GateCheck(command, expected, table.line, workers, parsed.max_memory)
 
 
-def _make_missing_key_error(table: GateTable, key: str) -> UsageError:
-    """Return the error for a missing required key, pointing at a misspelling of that key if there is one."""
+def _report_missing_key(table: GateTable, key: str) -> None:
+    """Raise `UsageError` if the table has a misspelling of ``key``, or needs that key. Only ``model`` is optional."""
     for other in table.values.keys() - collect_options(table.command):
         if suggestion := format_suggestion(other, [key]):
-            return table.make_error(other, "unknown key", suggestion)
-    examples = {
-        "model": "zab",
-        "recordings": "recordings/*",
-        "expect": next(iter(EXPECTATION_PATTERNS[table.command])),
-    }
-    return table.make_error(
-        None,
-        f"[[{table.command}]] is missing the key '{key}'",
-        f'add a line such as {key} = "{examples[key]}"',
-    )
+            raise table.make_error(other, "unknown key", suggestion)
+    examples = {"recordings": "recordings/*", "expect": next(iter(EXPECTATION_PATTERNS[table.command]))}
+    if key in examples:
+        raise table.make_error(
+            None,
+            f"[[{table.command}]] is missing the key '{key}'",
+            f'add a line such as {key} = "{examples[key]}"',
+        )
 
 
-def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
-    """Yield the table's models, or the recordings that its glob patterns match."""
+def _expand_subjects(table: GateTable, key: str) -> Iterator[str | None]:
+    """Yield the table's models, or the recordings that its glob patterns match. ``None`` is the standard suite."""
+    if key == "model" and key not in table.values:
+        yield None
+        return
     for value in table.list_values(key):
         if not isinstance(value, str):
             raise table.make_error(key, f"expected a string or a list of strings, got {value!r}")
@@ -189,11 +197,13 @@ def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
         yield from matched
 
 
-def _load_options(table: GateTable, subject: str) -> dict[str, argparse.Action]:
+def _load_options(table: GateTable, subject: str | None) -> dict[str, argparse.Action]:
     """Return the options that are valid for ``subject``, by key.
 
     A user's model is loaded only in the check's own process, so its scope options are not included.
     """
+    if subject is None:
+        return collect_suite_options()
     try:
         return collect_options(
             table.command,
@@ -236,6 +246,8 @@ def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expecta
         with chdir(table.path.parent):
             if table.command == "validate":
                 return validate.parse_without_user_code(arguments)
+            if "model" not in table.values:
+                return parse_suite(check.build_parser(), arguments)[0]
             if is_model_path(arguments[0]):
                 return check.build_parser().parse_known_args(arguments)[0]
             model, parsed = check.build_parser().parse_and_load_model(arguments)

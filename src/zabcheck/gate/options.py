@@ -11,6 +11,7 @@ from zabcheck.argument_types import MAX_INTEGER, MEMORY_PATTERN, IntegerParser, 
 from zabcheck.cli.checking import check
 from zabcheck.cli.validation import validate
 from zabcheck.cli.validation.model_trace import parse_skew
+from zabcheck.model import shipped
 from zabcheck.option_parsing import REPORTING_OPTIONS
 
 if TYPE_CHECKING:
@@ -47,6 +48,11 @@ def collect_options(command: str, model: Model[Any] | None = None) -> dict[str, 
         for name in action.option_strings
         if action.dest not in RESERVED_OPTIONS
     }
+
+
+def collect_suite_options() -> dict[str, argparse.Action]:
+    """Return the options of a ``[[check]]`` table without a model, which runs the standard suite."""
+    return collect_options("check") | {"release": collect_options("check", shipped("zookeeper"))["release"]}
 
 
 def is_repeatable(option: argparse.Action) -> bool:

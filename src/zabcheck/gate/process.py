@@ -29,7 +29,7 @@ def runs_user_code(command: Sequence[str]) -> bool:
     """Return whether ``command`` loads a user's model or kazoo program."""
     if command[0] == "validate":
         return any(option == "--model" and value not in MODEL_NAMES for option, value in pairwise(command))
-    return command[0] == "check" and is_model_path(command[1])
+    return command[0] == "check" and any(map(is_model_path, command[1:2]))  # the suite has no model
 
 
 def _exit_with_gate(pipe: int) -> None:

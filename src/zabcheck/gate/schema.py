@@ -15,6 +15,7 @@ from zabcheck.gate.options import (
     SUBJECT_KEYS,
     build_value_schema,
     collect_options,
+    collect_suite_options,
     is_repeatable,
 )
 from zabcheck.model import MODEL_NAMES, ZOOKEEPER_MODELS, models
@@ -139,20 +140,31 @@ def _build_check_schema() -> Schema:
     model_rules = [
         {
             "if": {
+                "required": ["model"],
                 "properties": {
                     "model": {"anyOf": [{"const": name}, {"type": "array", "contains": {"const": name}}]}
-                }
+                },
             },
             "then": {"$ref": f"#/definitions/{name}"},
         }
         for name in ZOOKEEPER_MODELS
     ]
+    suite_options = collect_suite_options()
+    suite_rule = {
+        "if": {"required": ["model"]},
+        "else": {
+            "description": "the standard suite",
+            "properties": {"release": _build_option_schema(suite_options["release"])},
+            "propertyNames": {"enum": ["expect", *suite_options]},
+        },
+    }
     allowed_names = {"not": {"enum": _list_reserved_keys()}}
     return {
         **_build_table_schema("check", model_schema),
+        "required": ["expect"],
         "propertyNames": allowed_names,
         "additionalProperties": any_value,
-        "allOf": model_rules,
+        "allOf": [*model_rules, suite_rule],
     }
 
 

@@ -20,6 +20,7 @@ from zabcheck.cli.checking.search_runner import (
     add_output_options,
     benefits_from_composition,
     find_trace_query,
+    run_and_report,
     search_and_report,
 )
 from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
@@ -40,7 +41,10 @@ if TYPE_CHECKING:
 DESCRIPTION = """\
 Explore a model's state space breadth-first within the given bounds, and check
 its properties. A safety counterexample is a shortest one. Ctrl-C stops the
-search and prints the partial result."""
+search and prints the partial result.
+
+Without a model, run the standard suite, which checks both guarantees of Zab in
+several scopes. Its only bound is --release (default: fixed)."""
 
 EPILOG = """\
 A numeric bound also accepts a range or list, such as --servers 2..4 or
@@ -56,7 +60,7 @@ SMALL_RECONFIG_OPTIONS = "--reconfigurations 1 --transactions 0 --grain coarse -
 def build_parser() -> CommandParser:
     """Build the parser of ``zabcheck check``, without the model's scope options."""
     parser = CommandParser("check", DESCRIPTION, EPILOG)
-    add_query_options(parser)
+    add_query_options(parser, default_model="the standard suite")
     help_text = "show a shortest trace that reaches this goal; an unreachable goal is a violation"
     add_option(parser, "--witness GOAL", help_text)
     help_text = (
@@ -89,11 +93,25 @@ def build_parser() -> CommandParser:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run one exhaustive search, or a sweep if a bound is a range, and return the exit status."""
+    """Run one exhaustive search, a sweep if a bound is a range, or the suite, and return the exit status."""
+    if build_parser().find_model_argument(arguments) is None:
+        return _run_suite(arguments)
     command_lines = expand_ranges(build_parser(), arguments)
     if len(command_lines) > 1:
         return run_sweep([build_parser() for _ in command_lines], command_lines)
     return _run_search(arguments)
+
+
+@with_limits
+def _run_suite(arguments: Sequence[str]) -> int:
+    build_parser().parse_known_args(arguments)  # --help lists no model's bounds
+    from zabcheck.cli.checking.suite import parse_suite, search_suite
+
+    args, queries = parse_suite(build_parser(), arguments)
+    test_file = _check_test_destination(args)
+    result, query = run_and_report(args, lambda: search_suite(args, queries))
+    _write_requested_test(test_file, result, args, query)
+    return STATUS_BY_VERDICT[result.verdict]
 
 
 def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query]:
@@ -116,12 +134,7 @@ def _run_search(arguments: Sequence[str]) -> int:
         if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
             print_stderr(UNSTARTED_NOTE)
         raise
-    test_file = check_destination(args.write_test, "--write-test")
-    if test_file is not None and test_file.is_standard_output:
-        raise UsageError(
-            "--write-test cannot write to standard output",
-            hint="give a file name; paths in the test are relative to that file",
-        )
+    test_file = _check_test_destination(args)
     if not args.quiet:
         _suggest_smaller_search(query)
         if benefits_from_composition(query) and (query.scope.crashes > 1 or query.scope.servers > 3):
@@ -133,9 +146,7 @@ def _run_search(arguments: Sequence[str]) -> int:
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
             defer_error(UsageError(note.detail))
-    if test_file is not None:
-        write_test = partial(_write_regression_test, test_file, result, args, query)
-        build_optional("the regression test", write_test, lambda: None)
+    _write_requested_test(test_file, result, args, query)
     is_saved = any(note.kind is NoteKind.CHECKPOINT_WRITTEN for note in result.search_notes)
     if is_saved and is_stopped(result) and not args.quiet:
         resume = shlex.join(["--resume", args.checkpoint])
@@ -156,6 +167,24 @@ def _suggest_smaller_search(query: Query) -> None:
         f"in a few minutes, run this command with KIND set to each of {', '.join(CHANGE_KINDS)}:"
     )
     print_stderr(f"  {command}")
+
+
+def _check_test_destination(args: argparse.Namespace) -> OutputFile | None:
+    test_file = check_destination(args.write_test, "--write-test")
+    if test_file is not None and test_file.is_standard_output:
+        raise UsageError(
+            "--write-test cannot write to standard output",
+            hint="give a file name; paths in the test are relative to that file",
+        )
+    return test_file
+
+
+def _write_requested_test(
+    destination: OutputFile | None, result: CheckResult, args: argparse.Namespace, query: Query
+) -> None:
+    if destination is not None:
+        write_test = partial(_write_regression_test, destination, result, args, query)
+        build_optional("the regression test", write_test, lambda: None)
 
 
 def _write_regression_test(

@@ -12,6 +12,7 @@ from zabcheck.api import run_and_explain
 from zabcheck.checker.dsl.scope import format_flags, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
+from zabcheck.checker.result import SUITE_NAME
 from zabcheck.cli.arguments import add_option, format_command
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.limits import build_optional
@@ -74,13 +75,27 @@ def search_and_report(
     args: argparse.Namespace, query: Query, simulation: Simulation | None = None
 ) -> CheckResult:
     """Run an exhaustive search, or ``simulation`` if given, then print the result and write the requested reports."""
+    return run_and_report(args, lambda: (search(args, query, simulation), query), simulation)[0]
+
+
+def search(args: argparse.Namespace, query: Query, simulation: Simulation | None = None) -> CheckResult:
+    """Run an exhaustive search, or ``simulation`` if given, with a progress display."""
+    with show_progress(query, quiet=args.quiet) as listener:
+        return run_and_explain(query.with_progress_listener(listener), args.engine, simulation)
+
+
+def run_and_report(
+    args: argparse.Namespace,
+    run: Callable[[], tuple[CheckResult, Query]],
+    simulation: Simulation | None = None,
+) -> tuple[CheckResult, Query]:
+    """Check that the reports can be written, then report and return the result of ``run`` and its query."""
     writer = ReportWriter(args, EXPORT_FORMATS | EVENT_FORMATS)
     charts = check_destination(args.charts, "--charts")
-    with show_progress(query, quiet=args.quiet) as listener:
-        result = run_and_explain(query.with_progress_listener(listener), args.engine, simulation)
+    result, query = run()
     with defer_preemption():  # a result that exists is always reported
         _report_result(args, query, simulation, result, writer, charts)
-    return result
+    return result, query
 
 
 def benefits_from_composition(query: Query) -> bool:
@@ -128,7 +143,8 @@ def _report_result(
     document = serialize_check_result(
         _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
     )
-    suite = build_check_suite(result, query.title, args.model, format_command(args))
+    title = result.title if result.model == SUITE_NAME else query.title
+    suite = build_check_suite(result, title, args.model, format_command(args))
     page = None
     if writer.needs_diagram:
         from zabcheck.reports.html import build_check_page
@@ -176,7 +192,7 @@ def _suggest_commands(
     from zabcheck.reports.commands.guarantees import list_exercised
 
     has_trace = result.trace is not None
-    for name in () if has_trace else list_exercised(result):
+    for name in () if has_trace or result.suite else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
             yield "Witness", _format_witness_command(args, query, goal.name)
     yield from ((suggestion.purpose, suggestion.command) for suggestion in result.suggestions)

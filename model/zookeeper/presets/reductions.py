@@ -1,0 +1,170 @@
+"""Three reductions of the vote-by-vote election of ``failover``, as two models that wrap its transitions.
+
+*Discovery quorums* and *settled mail* erase state that no later step can observe, so they preserve every property.
+*Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. No property of
+``failover`` reads what the reductions change. `zabcheck.reduction` takes every trace from the unreduced model.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import wraps
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from zabcheck.checker import require
+from zabcheck.model.zookeeper.presets import failover
+from zabcheck.model.zookeeper.protocol import election
+from zabcheck.model.zookeeper.protocol.leader import is_epoch_decided
+from zabcheck.model.zookeeper.state.messages import Notification, Role
+from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.transitions.election import process_notification
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.checker import Model
+    from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.scope import Scope
+    from zabcheck.model.zookeeper.state.server import Server
+
+    Step = Callable[..., None]
+
+# Stands for any notification from a LOOKING server.
+REQUEST = Notification(election.NULL_VOTE, 0, Role.LOOKING)
+
+
+class UnsettledError(Exception):
+    """A settled server has lost its role, so its mail was erased in error. The reduced search is then invalid."""
+
+
+def is_reducible(scope: Scope) -> bool:
+    """Return whether the reductions apply. The excluded scopes send notifications for further reasons."""
+    return scope.election == "fine" and not (scope.observers or scope.reconfigurations or scope.resets)
+
+
+def forget_discovery_quorums(me: Server) -> None:
+    """Erase who formed a leader's quorums of FOLLOWERINFO and ACKEPOCH, once each is complete.
+
+    `Server.connecting` is read only to tell whether it is a quorum, and `Server.electing` only during discovery.
+    """
+    if me.is_leading and is_epoch_decided(me):
+        me.connecting = frozenset(me.scope.voters)
+        if me.phase is not Phase.DISCOVERY:
+            me.electing = frozenset()
+
+
+def is_settled(state: State, sid: int) -> bool:
+    """Return whether a server keeps its role forever: it would need another round to be LOOKING, and cannot crash."""
+    me, scope = state.servers[sid], state.scope
+    return (
+        state.spent.crashes == scope.crashes
+        and me.role in (Role.FOLLOWING, Role.LEADING)
+        and me.round >= scope.rounds
+    )
+
+
+def erase_settled_mail(state: State) -> None:
+    """Erase the content of notifications to settled servers.
+
+    Such a server ignores a notification, except that it sends its own vote to a LOOKING sender. If the sender is
+    settled too, it ignores that reply. If all servers are settled, nobody needs a vote.
+    """
+    settled = [sid for sid in state.scope.sids if is_settled(state, sid)]
+    for receiver in settled:
+        for sender, box in state.mail[receiver].items():
+            if sender in settled:
+                box.clear()
+            else:
+                box.apply(_as_request)
+        if len(settled) == len(state.scope.sids):
+            state.servers[receiver].elected = None
+
+
+def _as_request(notification: Notification | None) -> Notification | None:
+    return REQUEST if notification is not None and notification.role is Role.LOOKING else None
+
+
+def deliver_and_keep(state: State, receiver: int, sender: int) -> None:
+    """Deliver a notification, and leave it in its mailbox, from which it can be delivered again.
+
+    Whenever the unreduced mailbox has a notification, this one has the same, so every unreduced run is kept.
+    """
+    box, reply = state.mail[receiver][sender], state.mail[sender][receiver]
+    require(not box.is_empty)
+    notification = box.content
+    is_quiet = _is_quiet(state)
+    earlier_reply = is_quiet and reply.value
+    process_notification(state, receiver, sender)
+    # A quiet receiver can only reply. Repeating a reply would change nothing, but give a deadlock a successor.
+    require(not is_quiet or reply.value != earlier_reply)
+    box.put(notification)
+    state.drop_futile(receiver)
+
+
+def _is_quiet(state: State) -> bool:
+    """Return whether no server can crash, restart or vote, which is true of every deadlock."""
+    return state.spent.crashes == state.scope.crashes and all(
+        me.role in (Role.FOLLOWING, Role.LEADING) or sid in state.scope.missing
+        for sid, me in state.servers.items()
+    )
+
+
+def resend_at_any_time(state: State, server: int) -> None:
+    """Resend a vote without waiting for empty mailboxes, which `deliver_and_keep` does not produce."""
+    me = state.servers[server]
+    require(me.role is Role.LOOKING and not me.finalizing)
+    state.act(server, election.resend_vote)
+
+
+def _reduce_after(step: Step, *, is_election: bool) -> Step:
+    """Return a transition that takes ``step``, whose first argument is its server, and then erases unused state."""
+
+    @wraps(step)
+    def reduced_step(state: State, sid: int, *arguments: Any) -> None:
+        me = state.servers[sid]
+        role, was_settled = me.role, is_settled(state, sid)
+        step(state, sid, *arguments)
+        if was_settled and me.role is not role:  # for example, its process exits on an unexpected COMMIT
+            raise UnsettledError(sid)
+        forget_discovery_quorums(me)
+        # Only these steps send notifications or settle a server. Erasing after the others would enlarge the tables.
+        if is_election or me.role is not role:
+            erase_settled_mail(state)
+
+    return reduced_step
+
+
+def _make_model(name: str, replacements: dict[str, Step]) -> Model[failover.FailoverScope]:
+    reduced = failover.model.make_preset(name, failover.model.sentence, failover.FailoverScope)
+    reduced.transitions = {
+        key: replace(
+            transition,
+            function=_reduce_after(
+                replacements.get(key, transition.function),
+                is_election=key in ("process_notification", "resend_notifications"),
+            ),
+        )
+        if transition.over and not transition.environment
+        else transition
+        for key, transition in failover.model.transitions.items()
+    }
+    return reduced
+
+
+class Reduction(NamedTuple):
+    """A reduced model, and the names of its reductions for reports."""
+
+    model: Model[failover.FailoverScope]
+    names: tuple[str, ...]
+
+
+# Checkpoints store the models' names.
+EXACT = Reduction(_make_model("failover-reduced", {}), ("discovery quorums", "settled mail"))
+WITH_DUPLICATES = Reduction(
+    _make_model(
+        "failover-duplicates",
+        {"process_notification": deliver_and_keep, "resend_notifications": resend_at_any_time},
+    ),
+    (*EXACT.names, "duplicate votes"),
+)
+ALL = (EXACT, WITH_DUPLICATES)

@@ -1,0 +1,52 @@
+"""``zabcheck check`` without a model: the standard suite."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.result import SUITE_NAME
+from zabcheck.cli.arguments import get_scope_overrides
+from zabcheck.cli.checking.search_runner import search
+from zabcheck.cli.exit_status import print_stderr
+from zabcheck.model.zookeeper.presets import failover
+from zabcheck.option_parsing import parse_search_options
+from zabcheck.suite import list_arguments, make_model_error, prepare_suite, run_suite
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult
+    from zabcheck.cli.arguments import CommandParser
+
+
+def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argparse.Namespace, list[Query]]:
+    """Return the parsed arguments and the suite's queries."""
+    # With the options of `failover`, a bound is rejected as needing a model, and not as unknown.
+    args = parser.parse_for_model(failover.model, arguments)
+    if args.charts:
+        raise make_model_error("--charts")
+    args.model = SUITE_NAME
+    return args, prepare_suite(get_scope_overrides(args), parse_search_options(vars(args)), args.variant)
+
+
+def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[CheckResult, Query]:
+    """Run the suite. If a scope does not hold, return its query, and make ``args`` describe a check of it alone."""
+
+    def search_scope(query: Query) -> CheckResult:
+        try:
+            return search(args, query)
+        except CheckerError:
+            print_stderr(f"zabcheck: note: stopped in `zabcheck check {shlex.join(list_arguments(query))}`")
+            raise
+
+    result, failed = run_suite(queries, search_scope)
+    if failed:
+        args.model, args.query_words = (
+            failed.model.name,
+            ("zabcheck", "check", *list_arguments(failed, result)),
+        )
+    return result, failed or queries[-1]

@@ -1,0 +1,73 @@
+"""Checks the vote-by-vote ``failover`` in a reduced model first, and takes every trace from the unreduced one.
+
+`zabcheck.model.zookeeper.presets.reductions` defines the reduced models. Their runs skip or repeat notifications, so
+they would not replay on servers. A reduced search therefore decides a query only if it has no trace to show.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.declarations import SAFETY_KINDS, PropertyKind
+from zabcheck.checker.errors import ContractError
+from zabcheck.checker.exploration.watchdog import enforce_limits
+from zabcheck.checker.native_engine.persistence.destination import read_model_name
+from zabcheck.checker.result import NoteKind, Remark, RemarkKind
+from zabcheck.checker.run import run_query
+from zabcheck.model.zookeeper.presets import failover, reductions
+
+if TYPE_CHECKING:
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult
+    from zabcheck.model.zookeeper.presets.reductions import Reduction
+
+UNREDUCED_CHECKPOINT = "the checkpoint holds a search without reductions, so they stay off"
+
+
+def run_reduced(query: Query, engine: str | None) -> CheckResult:
+    """Run an exhaustive search as `run_query` does, in fewer states if a reduction applies."""
+    if query.model is not failover.model or not reductions.is_reducible(query.varied_scope):
+        return run_query(query, engine)
+    if (reduction := _select_reduction(query)) is None:
+        result = run_query(query, engine)
+        is_resumed = any(note.kind is NoteKind.CHECKPOINT_RESUMED for note in result.search_notes)
+        return replace(result, remarks=(*result.remarks, UNREDUCED_CHECKPOINT)) if is_resumed else result
+    with enforce_limits(query.options.limits):
+        counterexample = None
+        # If the error is in the protocol rather than in a reduction, the unreduced search raises it again.
+        with suppress(ContractError):
+            result = run_query(replace(query, model=reduction.model, earlier=()), engine)
+            if not result.trace:
+                return replace(result, model=query.model.name, reductions=reduction.names)
+            counterexample = result.counterexample
+        result = run_query(replace(query, options=replace(query.options, resume=None)), engine)
+    if counterexample is None or result.verdict == "violated":
+        return result
+    reason = (
+        "if a vote is delivered twice"
+        if result.verdict == "holds"
+        else "in the reduced model, but the search for an unreduced run did not finish"
+    )
+    warning = Remark(RemarkKind.WARNING, f"{counterexample.property} is violated {reason}")
+    return replace(
+        result, remarks=(*result.remarks, str(warning)), typed_remarks=(*result.typed_remarks, warning)
+    )
+
+
+def _select_reduction(query: Query) -> Reduction | None:
+    """Return the strongest reduction that preserves the query's properties, or else the one of its checkpoint."""
+    options = query.options
+    if options.resume:
+        stored = read_model_name(options.resume)
+        return next((each for each in reductions.ALL if each.model.name == stored), None)
+    if options.witness or options.symmetry:
+        return None
+    kinds = {query.model.properties[name].kind for name in options.properties}
+    is_safety_only = (
+        kinds <= {*SAFETY_KINDS, PropertyKind.FINAL}
+        if kinds
+        else not options.liveness or query.scope.liveness == "off"
+    )
+    return reductions.WITH_DUPLICATES if is_safety_only else reductions.EXACT

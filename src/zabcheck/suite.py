@@ -1,0 +1,170 @@
+"""Runs the standard suite, which `zabcheck.model.zookeeper.presets.suite` defines, and combines its results."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.property_catalog import AliasedDict
+from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.problem import Options
+from zabcheck.checker.exploration.query import build_query, collect_explicit_values
+from zabcheck.checker.exploration.watchdog import enforce_limits
+from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult, Suggestion
+from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
+from zabcheck.model.zookeeper.presets import failover, suite
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult, PropertyResult
+
+# The fields of `Options` that choose what one search checks or stores, with their flags.
+_SINGLE_SEARCH_OPTIONS = {
+    "properties": "--property",
+    "liveness": "--no-liveness",
+    **{
+        name: format_flag(name)
+        for name in ("witness", "all_violations", "symmetry", "compose", "checkpoint", "resume")
+    },
+}
+
+
+def make_model_error(flag: str) -> UsageError:
+    """Return the error for an option that the suite does not accept."""
+    return UsageError(
+        f"{flag} does not apply to the standard suite",
+        hint=f"name a model, as in `zabcheck check failover`, or omit {flag}",
+    )
+
+
+def prepare_suite(scope: object, options: Options, variant: str | Sequence[str]) -> list[Query]:
+    """Return one query per scope of the suite. ``scope`` may set only the release."""
+    given = dict(scope) if isinstance(scope, Mapping) else collect_explicit_values(failover.model, scope)
+    flags = [format_flag(name) for name in given if name != "release"]
+    flags += (
+        flag
+        for name, flag in _SINGLE_SEARCH_OPTIONS.items()
+        if getattr(options, name) != getattr(Options(), name)
+    )
+    if flags:
+        raise make_model_error(flags[0])
+    return [_build_scope_query(each, given.get("release", FIXED), options, variant) for each in suite.SCOPES]
+
+
+def _build_scope_query(
+    scope: suite.SuiteScope, release: str, options: Options, variant: str | Sequence[str]
+) -> Query:
+    """Build a scope's query. The bounds that a variant would widen are set explicitly, so that they stay."""
+    model, bounds = scope.build_model(), dict(scope.bounds)
+    if release != model.scope().release:
+        bounds["release"] = release
+    plain, widened = (build_query(model, bounds, options, names) for names in ((), variant))
+    for option in list_options(model.scope):
+        if (value := getattr(plain.scope, option.name)) != getattr(widened.scope, option.name):
+            bounds[option.name] = value
+    return replace(build_query(model, bounds, options, variant), remarks=plain.remarks)
+
+
+def run_suite(
+    queries: Sequence[Query], run: Callable[[Query], CheckResult]
+) -> tuple[CheckResult, Query | None]:
+    """Check the scopes with ``run``, which share the time limit.
+
+    Return the result of the first scope that does not hold, with its query. If all hold, return their combined result
+    and ``None``.
+    """
+    results: list[CheckResult] = []
+    with enforce_limits(queries[0].options.limits):
+        for query in queries:
+            results.append(result := run(query))
+            if result.verdict != "holds":
+                return replace(result, suite=tuple(_summarize_scopes(queries, results))), query
+    return replace(_combine(queries[0], results), suite=tuple(_summarize_scopes(queries, results))), None
+
+
+def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]:
+    """Return the arguments of ``zabcheck check`` for one scope, which select its trace's property if necessary."""
+    added = {name for scope in suite.SCOPES for name in scope.added}
+    name = result.trace.property if result and result.trace else None
+    return [*query.title.split(), *(("--property", name) if name and name in added else ())]
+
+
+def _summarize_scopes(queries: Sequence[Query], results: Sequence[CheckResult]) -> Iterator[ScopeResult]:
+    for number, (scope, query) in enumerate(zip(suite.SCOPES, queries, strict=True)):
+        result = results[number] if number < len(results) else None
+        row = ScopeResult(scope.name, " ".join(["zabcheck check", *list_arguments(query, result)]))
+        yield (
+            replace(
+                row, verdict=result.verdict, distinct_states=result.distinct_states, seconds=result.seconds
+            )
+            if result
+            else row
+        )
+
+
+def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
+    """Combine the results of scopes that all hold. The verdict is ``violated`` if none reaches a required goal."""
+    properties: dict[str, PropertyResult] = {}
+    for result in results:
+        for name, outcome in result.properties.items():
+            properties[name] = max(outcome, properties.get(name, outcome), key=_rate_evidence)
+    missing = [name for name in suite.REQUIRED_GOALS if properties[name].verdict != "reached"]
+    if missing:  # reports blame every unreached goal
+        properties = {
+            name: each for name, each in properties.items() if each.verdict != "unreached" or name in missing
+        }
+    release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query))
+    latest = NUMBERED_RELEASES[-1]
+    return replace(
+        results[-1],
+        model=SUITE_NAME,
+        scope=release,
+        chosen=release,
+        bounds=release,
+        subject=format_subject(query.model.subject_in(query.varied_scope), {}, query.variants),
+        verdict="violated" if missing else "holds",
+        properties=AliasedDict(query.model.glossary, properties),
+        guarantees=dict(suite.GUARANTEES),
+        vacuous=(),
+        remarks=(*query.remarks, *map(str, remarks)),
+        typed_remarks=remarks,
+        suggestions=(Suggestion(f"{latest} fails", f"zabcheck check --release {latest}"),)
+        if query.scope.release == FIXED
+        else (),
+        transitions={
+            name: replace(
+                coverage,
+                fired=sum(result.transitions[name].fired for result in results),
+                evaluations=sum(result.transitions[name].evaluations for result in results),
+            )
+            for name, coverage in results[-1].transitions.items()
+        },
+        reductions=(),
+        states_by_depth=(),
+        depth=max(result.depth for result in results),
+        distinct_states=sum(result.distinct_states for result in results),
+        generated_states=sum(result.generated_states for result in results),
+        terminal_states=sum(result.terminal_states for result in results),
+        evaluations=sum(result.evaluations for result in results),
+        collision_bound=sum(result.collision_bound for result in results),
+        seconds=sum(result.seconds for result in results),
+    )
+
+
+def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
+    return outcome.verdict != "not checked", outcome.verdict != "unreached", not outcome.vacuous
+
+
+def _list_remarks(query: Query) -> Iterator[Remark]:
+    """Yield the caveats of a suite in which no scope found a violation."""
+    if query.scope.release == FIXED:
+        yield Remark(RemarkKind.WARNING, f"no ZooKeeper release has all the fixes of the model '{FIXED}'")
+    for name in query.variants:
+        if query.model.variants[name].caught_by:
+            command = f"zabcheck check zookeeper --variant {name}"
+            yield Remark(RemarkKind.WARNING, f"{name} fails only in other bounds; see `{command}`")
+    yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {suite.NOT_COVERED}", suite.NOT_COVERED)

@@ -1,0 +1,176 @@
+"""``zabcheck check`` without a model. Most tests replace the suite's scopes with small ones."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+import zabcheck as api
+from tests.checker.agreement import needs_core
+from zabcheck.checker import Options, UsageError
+from zabcheck.model import shipped
+from zabcheck.model.zookeeper.presets import suite
+from zabcheck.model.zookeeper.presets.suite import SuiteScope
+from zabcheck.model.zookeeper.protocol import leader
+from zabcheck.model.zookeeper.state.messages import Commit
+from zabcheck.model.zookeeper.transitions import replication
+from zabcheck.suite import list_arguments, prepare_suite
+
+pytestmark = [needs_core, pytest.mark.usefixtures("in_tmp_path")]
+
+COARSE = {"election": "coarse", "discovery": "coarse"}
+SMALL_SCOPES = (
+    SuiteScope("no write", {**COARSE, "servers": 2, "transactions": 0}),
+    SuiteScope("two servers", {**COARSE, "servers": 2}, ("CommittedEventually",)),
+    SuiteScope("vote by vote", {"servers": 2}),
+)
+
+
+@pytest.fixture
+def small_suite(monkeypatch):
+    monkeypatch.setattr(suite, "SCOPES", SMALL_SCOPES)
+    monkeypatch.setattr(suite, "REQUIRED_GOALS", ("UnannouncedCommitSurvives", "CommittedEverywhere"))
+
+
+def read_json(name):
+    return json.loads(Path(name).read_bytes())
+
+
+def list_verdicts(document):
+    return [scope["verdict"] for scope in document["suite"]]
+
+
+@pytest.mark.slow
+def test_the_standard_suite_holds_and_fits_one_screen(zabcheck):
+    outcome = zabcheck("check", "--json", "r.json")
+    lines, result = outcome.out.splitlines(), read_json("r.json")
+    assert (outcome.status, list_verdicts(result)) == (0, ["holds"] * len(suite.SCOPES))
+    assert len(lines) < 24
+    assert max(map(len, lines)) <= 80
+    assert [result["property_details"][name]["vacuous"] for name in suite.GUARANTEES] == [False] * 3
+    assert result["properties"]["SecondKeptThirdDropped"] == "reached"
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_pass_combines_the_evidence_of_all_scopes(zabcheck, golden_output):
+    reports = ("--json", "r.json", "--junit", "r.xml", "--markdown", "r.md", "--html", "r.html")
+    outcome = zabcheck("check", *reports)
+    assert outcome.status == 0
+    golden_output(outcome)
+    result = read_json("r.json")
+    assert (result["model"], result["release"], list_verdicts(result)) == ("suite", "fixed", ["holds"] * 3)
+    assert result["distinct_states"] == sum(scope["distinct_states"] for scope in result["suite"])
+    # The first scope leaves P1s vacuous, and only the second checks CommittedEventually.
+    assert (result["property_details"]["P1s"]["vacuous"], result["properties"]["CommittedEventually"]) == (
+        False,
+        "holds",
+    )
+    assert ET.parse("r.xml").find(".//failure") is None  # noqa: S314 - our own file
+    for name in ("r.md", "r.html"):
+        assert "vote by vote: holds" in Path(name).read_text(encoding="utf-8")
+    assert "zabcheck check failover --servers 2" in zabcheck("check", "--verbose").out
+    assert zabcheck("replay", "r.json").status == 2
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_the_first_violation_ends_the_suite_and_replays(zabcheck, golden_output):
+    outcome = zabcheck(
+        "check", "--variant", "value-mangled", "--json", "r.json", "--write-test", "test_it.py"
+    )
+    assert outcome.status == 1
+    golden_output(outcome)
+    result = read_json("r.json")
+    assert list_verdicts(result) == ["holds", "violated", "not checked"]
+    assert zabcheck(*shlex.split(result["suite"][1]["command"])[1:], "--json", "alone.json").status == 1
+    assert read_json("alone.json")["counterexample"] == result["counterexample"]
+    assert zabcheck("replay", "r.json").status == 1
+    assert '"failover"' in Path("test_it.py").read_text(encoding="utf-8")
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_commit_that_never_reaches_a_follower_violates_the_first_guarantee(zabcheck, monkeypatch):
+    monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, lambda *_: None)
+    scope = SuiteScope("no crash", {**COARSE, "servers": 2, "crashes": 0}, ("CommittedEventually",))
+    monkeypatch.setattr(suite, "SCOPES", (scope,))
+    for name in ("CatchUp", "Deadlock"):  # these would fail first
+        monkeypatch.delitem(scope.base.properties, name)
+    outcome = zabcheck("check", "--no-cache", "--json", "r.json")
+    result = read_json("r.json")
+    assert (outcome.status, result["counterexample"]["property"]) == (1, "CommittedEventually")
+    command = shlex.split(result["suite"][0]["command"])[1:]
+    assert zabcheck(*command, "--no-cache").status == 1
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_guarantee_that_no_scope_exercises_fails_the_suite(zabcheck, monkeypatch, golden_output):
+    monkeypatch.setattr(suite, "REQUIRED_GOALS", ("CommittedEverywhere", "LeaderOnlyProposalTruncated"))
+    outcome = zabcheck("check", "--junit", "r.xml")
+    assert outcome.status == 1
+    golden_output(outcome)
+    failed = ET.parse("r.xml").findall(".//testcase[failure]")  # noqa: S314 - our own file
+    assert [case.get("name") for case in failed] == ["LeaderOnlyProposalTruncated"]
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_limit_ends_the_suite_as_inconclusive(zabcheck):
+    assert zabcheck("check", "--max-states", 600, "--json", "r.json").status == 3
+    assert list_verdicts(read_json("r.json")) == ["holds", "holds", "incomplete"]
+    assert zabcheck("check", "--max-depth", 2, "--json", "r.json").status == 3
+    assert list_verdicts(read_json("r.json")) == ["incomplete", "not checked", "not checked"]
+
+
+def test_a_scope_that_a_bound_leaves_undecided_ends_the_suite(zabcheck, monkeypatch):
+    undecided = SuiteScope("no spare epoch", {**COARSE, "servers": 2, "transactions": 0, "epochs": 2})
+    monkeypatch.setattr(suite, "SCOPES", (undecided, SMALL_SCOPES[1]))
+    assert zabcheck("check", "--json", "r.json").status == 3
+    result = read_json("r.json")
+    assert (list_verdicts(result), bool(result["undecided_run"])) == (["incomplete", "not checked"], True)
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_an_error_in_the_protocol_names_its_scope(zabcheck, monkeypatch):
+    monkeypatch.setattr(leader, "propose", lambda *_: 1 // 0)
+    outcome = zabcheck("check", "--no-cache")
+    assert outcome.status == 2
+    assert re.search(r"stopped in `zabcheck check failover --servers 2 --election coarse", outcome.err)
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_bug_that_the_scopes_miss_is_named(zabcheck):
+    outcome = zabcheck("check", "--variant", "ZOOKEEPER-3769", "--json", "r.json")
+    assert outcome.status == 0
+    assert "ZOOKEEPER-3769 fails only in other bounds" in outcome.out
+
+
+@pytest.mark.parametrize("variant", ["ZOOKEEPER-4643", "ZOOKEEPER-2172", "no-trunc", "commit-in-any-order"])
+def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
+    for plain, varied in zip(*(prepare_suite(None, Options(), v) for v in ((), variant)), strict=True):
+        model, *words = list_arguments(varied)[:-2]
+        given = {
+            flag[2:].replace("-", "_"): int(value) if value.isdigit() else value
+            for flag, value in zip(words[::2], words[1::2], strict=True)
+        }
+        alone = api.api.prepare_query(shipped(model), given, variant=variant)
+        assert varied.scope == alone.scope == plain.scope
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_the_python_api_runs_the_suite_without_a_model():
+    assert [scope.verdict for scope in api.check().suite] == ["holds"] * 3
+    assert api.check(scope={"release": "3.4.0"}).scope["release"] == "3.4.0"
+    with pytest.raises(UsageError, match="--servers does not apply"):
+        api.check(scope={"servers": 2})
+
+
+@pytest.mark.slow
+def test_a_gate_table_without_a_model_runs_the_suite(zabcheck):
+    Path("zabcheck.toml").write_text('[[check]]\nrelease = "3.9.5"\nexpect = "holds"\n', encoding="utf-8")
+    for _ in ("computed", "cached"):
+        outcome = zabcheck("gate")
+        assert outcome.status == 1
+        assert "Reproduce: zabcheck check --release 3.9.5" in outcome.out
+        (evidence,) = Path("zabcheck-evidence").glob("*/run.json")
+        assert zabcheck("replay", evidence).status == 1
