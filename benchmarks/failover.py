@@ -1,4 +1,4 @@
-"""Measures the presets `failover` and `fle`, and finds the smallest bounds that catch each mutant.
+"""Measures the standard suite, `failover` and `fle`, and finds the smallest bounds that catch each mutant.
 
 python benchmarks/failover.py            # time and memory of the presets, with a cold cache
 python benchmarks/failover.py --mutants  # the smallest bounds that catch each mutant; about ten minutes
@@ -15,6 +15,7 @@ from _timing import time_check
 
 RUNS = 3
 TIMED = (
+    "",  # the standard suite
     "failover",
     "failover --release 3.9.5 --grain fine",
     "fle",
@@ -60,9 +61,9 @@ def print_timings() -> None:
         wall, cpu, memory = (
             median(each[key] for each in results) for key in ("wall", "cpu", "peak_memory_bytes")
         )
-        first = results[0]
+        first, name = results[0], f"`{arguments}`" if arguments else "No model"
         print(
-            f"| `{arguments}` | {first['verdict']} | {first['distinct_states']:,} | {wall:.0f} s | {cpu:.0f} s "
+            f"| {name} | {first['verdict']} | {first['distinct_states']:,} | {wall:.0f} s | {cpu:.0f} s "
             f"| {memory / 2**20:.0f} MiB |"
         )
 

@@ -1,7 +1,7 @@
 """Compares the CPU time of pairs of checks, in alternating runs. The cache is cold, except in `baseline-warm`.
 
 python benchmarks/ratios.py                          # all pairs; about an hour
-python benchmarks/ratios.py --runs 1 liveness-2 all  # the named pairs
+python benchmarks/ratios.py --runs 1 liveness all    # the named pairs
 python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline baseline-warm
 """
 
@@ -23,8 +23,7 @@ UNTRIGGERED = f"{MODELS}/untriggered.py"
 ZAB = "zab --servers 3 --timeouts 2 --transactions 2 --epochs 2 --restarts 1 --ghosts 0 --no-liveness --workers 1"
 # By name: the arguments of the measured check, and those of its reference.
 PAIRS = {
-    "liveness-2": ("failover", "failover --no-liveness"),
-    "liveness-3": ("failover --rounds 3", "failover --rounds 3 --no-liveness"),
+    "liveness": ("fle", "fle --no-liveness"),
     "untriggered": (UNTRIGGERED, f"{UNTRIGGERED} --no-liveness"),
     "symmetry": (f"{FIVE_SERVERS} --symmetry", FIVE_SERVERS),
     "all": (f"{NODES} all_nodes --nodes 9", f"{NODES} each_node --nodes 9"),
@@ -32,6 +31,8 @@ PAIRS = {
     "no-fallback": (f"{NODES} total --nodes 7", f"{NODES} total --nodes 7 --engine native"),
     "baseline": (ZAB, ZAB),
     "baseline-warm": (ZAB, ZAB),
+    "baseline-failover": ("failover --workers 1", "failover --workers 1"),
+    "baseline-suite": ("--workers 1", "failover --workers 1"),
 }
 
 

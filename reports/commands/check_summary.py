@@ -222,7 +222,7 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
     if walks:
         return f"{format_count(result.generated_states, 'step')}, {duration} ({walks})"
     if result.composition or result.model == SUITE_NAME:
-        states = sum(part.distinct_states for part in (*result.composition, *result.suite))
+        states = sum(part.distinct_states for part in result.composition) or result.distinct_states
         return f"{format_count(states, 'distinct state')} in total, {duration}"
     reduction = " after symmetry reduction" if result.symmetric_states else ""
     reduction += " after reductions" if result.reductions else ""

@@ -35,7 +35,7 @@ def test_option_help_splits_no_command_or_option(
 
 
 def test_usage_line_names_only_required_arguments(zabcheck: Callable[..., Any]) -> None:
-    assert zabcheck("check", "zab", "--help").out.startswith("usage: zabcheck check [options] MODEL\n")
+    assert zabcheck("check", "zab", "--help").out.startswith("usage: zabcheck check [options] [MODEL]\n")
     assert zabcheck("graph", "--help").out.startswith("usage: zabcheck graph [options] -o FILE MODEL\n")
 
 

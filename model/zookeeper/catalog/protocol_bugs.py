@@ -246,7 +246,7 @@ PROTOCOL_BUGS = (
         "znodes.",
         sentence="On DIFF, a follower advances its last zxid before the missing transactions arrive.",
         switches={"diff_sets_zxid": True},
-        caught_by=("MemDisk",),
+        caught_by=("MemDisk", "CommittedEventually"),
     ),
     Bug(
         name="ZOOKEEPER-4925",

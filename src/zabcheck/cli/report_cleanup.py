@@ -30,8 +30,8 @@ ERROR_REPORT_OPTIONS = ("--json", "--junit", "--sarif", "--markdown")
 # Options whose output states a verdict, and so can become stale.
 VERDICT_REPORT_OPTIONS = (*ERROR_REPORT_OPTIONS, "--html", "--charts", "--evidence")
 # Commands that need no positional argument. If another command has none, an option may have consumed the input
-# as its value, as in ``--json my_model.py``.
-COMMANDS_WITHOUT_INPUT = ("models", "bugs", "releases", "demo", "prove", "gate")
+# as its value, as in ``replay --json run.json``.
+COMMANDS_WITHOUT_INPUT = ("check", "models", "bugs", "releases", "demo", "prove", "gate")
 # No command reads files with these suffixes, so they cannot be a consumed input.
 OUTPUT_ONLY_SUFFIXES = (".xml", ".sarif", ".md", ".html", ".svg")
 LOCATION_PREFIX = re.compile(r"(?P<file>[^:]+):(?P<line>[1-9][0-9]*): ")

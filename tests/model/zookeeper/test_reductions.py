@@ -1,168 +1,144 @@
-"""The reductions of the vote-by-vote `failover` against the unreduced search, and the search that applies them."""
+"""State-space reductions preserve the visible states, and coarse models are subsets of fine ones.
 
-from dataclasses import replace
+The visible part of a state is its roles, phases, disks, trees, epochs and history variables.
+"""
+
+from __future__ import annotations
+
+from typing import Any
 
 import pytest
 
-import zabcheck
-from tests.checker.agreement import facts, needs_core, verdicts
-from tests.model.zookeeper.test_composition import collect
-from zabcheck.checker import Limits, Options, UsageError, check
-from zabcheck.checker.diagnostics import NoteKind
-from zabcheck.model.zookeeper.assertions import own_round
-from zabcheck.model.zookeeper.catalog.switches import Sync
-from zabcheck.model.zookeeper.presets import failover, reductions
-from zabcheck.model.zookeeper.presets.failover import FailoverScope
-from zabcheck.model.zookeeper.presets.reductions import EXACT, WITH_DUPLICATES
-from zabcheck.model.zookeeper.protocol import learner, threads
-from zabcheck.model.zookeeper.state.messages import Commit
-from zabcheck.model.zookeeper.transitions import replication
+from zabcheck.checker import Options, check
+from zabcheck.checker.evaluation.evaluator import Evaluator
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.model.zookeeper import Scope, model
 
-pytestmark = needs_core
-
-SMALL = {"servers": 2}
+VISIBLE_FIELDS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
 
 
-def check_reduced(scope, variant=(), **options):
-    return zabcheck.check("failover", scope, Options(cache=False, **options), variant=variant)
+def collect_visible_states(scope: Scope, *, without: tuple[str, ...] = ()) -> set[tuple[Any, ...]]:
+    """Return the visible part of every reachable state, found by an interpreted search."""
+    selection = build_selection(model, scope, ("StateConsistent",))
+    evaluator = Evaluator(model, scope, selection)
+    indices = [
+        index
+        for index, field in enumerate(evaluator.schema.fields)
+        if (field.path[0] == "servers" and field.path[2] in VISIBLE_FIELDS and field.path[2] not in without)
+        or (field.path[0] == "ghosts")
+    ]
+    seen = set(evaluator.initial)
+    frontier = list(seen)
+    while frontier:
+        state = frontier.pop()
+        for instance in selection.transitions:
+            for _, after in evaluator.successors(state, instance):
+                if after not in seen:
+                    seen.add(after)
+                    frontier.append(after)
+    return {tuple(state[index] for index in indices) for state in seen}
 
 
-def check_unreduced(scope, variant=(), **options):
-    return check(failover.model, scope, Options(cache=False, **options), variant=variant)
+SMALL: list[dict[str, Any]] = [
+    {"servers": 2, "crashes": 1, "epochs": 3},
+    {"servers": 2, "crashes": 0, "timeouts": 1, "epochs": 3, "release": "3.8.0"},
+    {"servers": 2, "crashes": 1, "epochs": 2, "history": 0, "window": 1},
+    {"servers": 2, "crashes": 1, "election": "fine", "rounds": 2, "epochs": 3, "grain": "coarse"},
+    {"servers": 3, "crashes": 0, "election": "fine", "phases": "election", "rounds": 1, "absent": 1},
+    {"servers": 2, "crashes": 0, "election": "fine", "phases": "election", "rounds": 3, "resets": 1},
+    {"servers": 2, "crashes": 1, "storage": "fine", "epochs": 3, "window": 1},
+    {"servers": 2, "crashes": 0, "write_failures": 1, "epochs": 3},
+]
 
 
-def project_servers(state):
-    return tuple(
-        (me.role, me.phase, me.leader, me.accepted_epoch, me.current_epoch, me.disk.log, me.tree.log)
-        for me in state.servers.values()
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", SMALL, ids=str)
+def test_reduced_and_full_search_reach_the_same_visible_states(bounds: dict[str, Any]) -> None:
+    reduced, full = Scope(**bounds), Scope(**bounds, reduced=False)
+    assert collect_visible_states(reduced) == collect_visible_states(full)
+
+
+# Checked one at a time on a buggy release, where the first violation would end a combined search.
+VIOLATED_IN_3_8_0 = (
+    "AckDurability",
+    "AckConsistent",
+    "StateConsistent",
+    "CommitConsistency",
+    "P1s",
+    "ProcessConsistency",
+)
+
+
+def collect_verdicts(scope: Scope) -> dict[str, str]:
+    verdict_by_name: dict[str, str] = {}
+    selections: list[tuple[str, ...]] = (
+        [(name,) for name in VIOLATED_IN_3_8_0] if scope.release == "3.8.0" else [()]
     )
+    for names in selections:
+        result = check(model, scope, Options(properties=names, workers=2))
+        verdict_by_name |= {name: prop.verdict for name, prop in result.properties.items()}
+    return verdict_by_name
 
 
-def slow(bounds):
-    return pytest.param(bounds, marks=pytest.mark.slow)
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", [*SMALL, {"crashes": 0}, {"crashes": 0, "release": "3.8.0"}], ids=str)
+def test_reduced_and_full_search_give_the_same_verdicts(bounds: dict[str, Any]) -> None:
+    assert collect_verdicts(Scope(**bounds)) == collect_verdicts(Scope(**bounds, reduced=False))
 
 
 @pytest.mark.parametrize(
     "bounds",
     [
-        SMALL,
-        SMALL | {"crashes": 2, "rounds": 3},
-        SMALL | {"partitions": 1, "timeouts": 1, "write_failures": 1, "transactions": 0},
-        {"absent": 1, "start": "cold", "grain": "fine"},
-        slow({"crashes": 0, "timeouts": 1, "transactions": 0}),
-        slow({}),
+        {"servers": 2, "crashes": 1, "epochs": 3},
+        {"servers": 2, "crashes": 0, "timeouts": 1, "epochs": 3, "transactions": 2},
+        {"servers": 2, "crashes": 1, "epochs": 2, "observers": 0, "release": "3.8.0"},
     ],
     ids=str,
 )
-def test_exact_reductions_reach_the_same_servers_and_duplicates_at_least_those(bounds):
-    scope = FailoverScope(**bounds)
-    unreduced = collect(failover.model, scope, project_servers)
-    assert collect(EXACT.model, scope, project_servers) == unreduced
-    assert collect(WITH_DUPLICATES.model, scope, project_servers) >= unreduced
+def test_coarse_grain_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse, fine = (
+        collect_visible_states(Scope(**bounds, grain="coarse")),
+        collect_visible_states(Scope(**bounds, grain="fine")),
+    )
+    assert coarse < fine
 
 
 @pytest.mark.slow
-def test_duplicates_reach_no_further_goal_in_the_default_bounds():
-    exact, duplicates = (
-        check(reduction.model, {"liveness": "off"}, Options(cache=False)) for reduction in reductions.ALL
-    )
-    assert verdicts(duplicates) == verdicts(exact)
-    assert (exact.distinct_states, duplicates.distinct_states) == (3_398_898, 455_272)
-
-
 @pytest.mark.parametrize(
-    ("bounds", "options", "names"),
+    "bounds",
     [
-        ({}, {}, EXACT.names),
-        ({}, {"properties": ("P1s", "CatchUp")}, EXACT.names),
-        ({}, {"properties": ("TwoEpochsEstablished",)}, EXACT.names),
-        ({}, {"properties": ("Leadership1", "Deadlock")}, WITH_DUPLICATES.names),
-        ({}, {"liveness": False}, WITH_DUPLICATES.names),
-        ({"liveness": "off"}, {}, WITH_DUPLICATES.names),
-        ({}, {"witness": "Diff"}, ()),
-        ({"resets": 1}, {}, ()),
-        ({"election": "coarse"}, {}, ()),
+        {"servers": 2, "crashes": 1, "epochs": 3, "grain": "coarse"},
+        {
+            "servers": 3,
+            "absent": 1,
+            "crashes": 0,
+            "timeouts": 1,
+            "epochs": 3,
+            "grain": "coarse",
+            "transactions": 0,
+        },
     ],
     ids=str,
 )
-def test_a_pass_uses_only_the_reductions_that_preserve_its_properties(bounds, options, names):
-    reduced, unreduced = (run(SMALL | bounds, **options) for run in (check_reduced, check_unreduced))
-    assert (reduced.verdict, reduced.model, reduced.reductions) == ("holds", "failover", names)
-    assert verdicts(reduced) == verdicts(unreduced)
-    assert (reduced.distinct_states < unreduced.distinct_states) == bool(names)
-
-
-@pytest.mark.parametrize(
-    ("bounds", "variant", "options"),
-    [
-        ({}, "acknowledged-before-logged", {"liveness": False}),
-        ({}, "value-mangled", {}),
-        ({"rounds": 1}, (), {"properties": ("Recovery",)}),
-    ],
-    ids=["duplicates", "exact", "undecided"],
-)
-def test_a_trace_is_that_of_the_unreduced_search(bounds, variant, options):
-    reduced, unreduced = (run(SMALL | bounds, variant, **options) for run in (check_reduced, check_unreduced))
-    assert reduced.trace.steps == unreduced.trace.steps
-    assert (reduced.distinct_states, reduced.reductions) == (unreduced.distinct_states, ())
-
-
-@pytest.mark.parametrize("reduction", reductions.ALL, ids=["exact", "duplicates"])
-def test_a_deadlock_remains_one(monkeypatch, reduction):
-    monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, lambda *_: None)
-    result = check(reduction.model, SMALL | {"rounds": 4, "epochs": 6}, Options(("Deadlock",), cache=False))
-    assert result.counterexample.property == "Deadlock"
-
-
-def test_a_settled_server_that_exits_turns_the_reductions_off(monkeypatch):
-    start = learner.SYNC_STEP_HANDLERS[Sync.START]
-
-    def exit_after_a_failover(me, out):
-        return threads.crash(me) if me.promised_epoch > 2 else start(me, out)
-
-    monkeypatch.setitem(learner.SYNC_STEP_HANDLERS, Sync.START, exit_after_a_failover)
-    reduced, unreduced = (run(SMALL, properties=("Leadership1",)) for run in (check_reduced, check_unreduced))
-    assert (reduced.verdict, reduced.reductions) == ("holds", ())
-    assert facts(reduced) == facts(unreduced)
-
-
-def test_a_violation_that_needs_a_duplicate_is_only_a_warning(monkeypatch):
-    monkeypatch.setattr(reductions, "_is_quiet", lambda _: own_round.check(False, lambda: "a duplicate"))
-    result = check_reduced(SMALL, liveness=False)
-    assert (result.verdict, result.reductions) == ("holds", ())
-    assert "OwnRound is violated if a vote is delivered twice" in result.remarks
+def test_coarse_election_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse = collect_visible_states(Scope(**bounds, election="coarse"))
+    fine = collect_visible_states(Scope(**bounds, election="fine", rounds=4))
+    assert coarse <= fine
 
 
 @pytest.mark.slow
-def test_a_limit_that_stops_the_unreduced_search_keeps_the_finding():
-    result = check_reduced(
-        {}, "acknowledged-before-logged", properties=("P1s",), limits=Limits(states=200_000)
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        {"servers": 2, "crashes": 1, "epochs": 3, "grain": "coarse"},
+        {"servers": 2, "crashes": 0, "timeouts": 1, "epochs": 3},
+        {"servers": 3, "crashes": 0, "epochs": 2, "grain": "coarse", "transactions": 0},
+    ],
+    ids=str,
+)
+def test_coarse_discovery_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse, fine = (
+        collect_visible_states(Scope(**bounds, discovery="coarse")),
+        collect_visible_states(Scope(**bounds, discovery="fine")),
     )
-    assert (result.verdict, result.counterexample) == ("incomplete", None)
-    assert result.remarks[-1].startswith("P1s is violated in the reduced model")
-
-
-@pytest.mark.parametrize("liveness", [True, False])
-def test_a_checkpoint_resumes_with_its_reductions(tmp_path, liveness):
-    path, whole = tmp_path / "search", check_reduced(SMALL, liveness=liveness)
-    check_reduced(SMALL, liveness=liveness, limits=Limits(depth=9), checkpoint=path)
-    resumed = check_reduced(SMALL, liveness=liveness, resume=path)
-    assert [note.kind for note in resumed.search_notes] == [NoteKind.CHECKPOINT_RESUMED]
-    assert (facts(resumed), resumed.reductions) == (facts(whole), whole.reductions)
-    with pytest.raises(UsageError, match="--no-liveness was"):
-        check_reduced(SMALL, liveness=not liveness, resume=path)
-
-
-def test_a_resumed_reduced_search_reports_an_unreduced_counterexample(tmp_path):
-    path, variant = tmp_path / "search", "value-mangled"
-    check_reduced(SMALL, variant, limits=Limits(depth=2), checkpoint=path)
-    resumed = check_reduced(SMALL, variant, resume=path)
-    assert resumed.counterexample.steps == check_unreduced(SMALL, variant).counterexample.steps
-
-
-def test_an_unreduced_checkpoint_resumes_without_reductions_and_says_so(tmp_path):
-    path, whole = tmp_path / "search", check_unreduced(SMALL)
-    check_unreduced(SMALL, limits=Limits(depth=9), checkpoint=path)
-    resumed = check_reduced(SMALL, resume=path)
-    assert facts(replace(resumed, remarks=resumed.remarks[:-1])) == facts(whole)
-    assert "without reductions" in resumed.remarks[-1]
+    assert coarse <= fine

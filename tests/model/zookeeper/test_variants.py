@@ -82,6 +82,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-5094", "ProcessConsistency", {"crashes": 2}, 32, 202027),
     Caught("ZOOKEEPER-3642", "MemDisk", {"window": 1}, 29, 65526),
     Caught("ZOOKEEPER-2355", "MemDisk", {}, 30, 74574),
+    Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106),
     Caught("ZOOKEEPER-4925", "CommittedLogDurability", {"crashes": 2}, 27, 179351),
     Caught("ZOOKEEPER-4882", "LogContiguity", {}, 41, 352339),
     Caught("ZOOKEEPER-1653", "EpochFiles", {"window": 1}, 31, 85081),
