@@ -46,6 +46,7 @@ def record(zabcheck, model_file, tmp_path):
     return run
 
 
+ADD_OPT_IN = {"@model.goal": 'model.invariant(name="never", opt_in=True)(lambda s: False)\n@model.goal'}
 CASES = {
     "fixed": (FIX, "check", "", 0),
     "only this schedule is blocked": (BLOCK, "check", "", 1),
@@ -57,6 +58,7 @@ CASES = {
     "the fix breaks another property": (FIX | {"99": "3"}, "check", "", 1),
     "the fix breaks a renamed property": (FIX | {"99": "3", "other": "renamed"}, "check", "", 1),
     "the fix breaks a property outside the query": (FIX | {"99": "3"}, "check --property not_four", "", 0),
+    "an opt-in property was added": (FIX | ADD_OPT_IN, "check", "", 0),
     "depth limit": (BLOCK, "check", "--max-depth 2", 3),
     "state limit": (FIX, "check", "--max-states 1 --no-cache", 3),
     "exact store": (FIX, "check --store exact", "", 0),

@@ -105,9 +105,10 @@ def run(arguments: Sequence[str]) -> int:
 @with_limits
 def _run_suite(arguments: Sequence[str]) -> int:
     build_parser().parse_known_args(arguments)  # --help lists no model's bounds
-    from zabcheck.cli.checking.suite import parse_suite, search_suite
+    with InterruptHandler(merges_repeats=True):
+        from zabcheck.cli.checking.suite import parse_suite, search_suite
 
-    args, queries = parse_suite(build_parser(), arguments)
+        args, queries = parse_suite(build_parser(), arguments)
     test_file = _check_test_destination(args)
     result, query = run_and_report(args, lambda: search_suite(args, queries))
     _write_requested_test(test_file, result, args, query)

@@ -60,7 +60,8 @@ def _restore_options(model: Model[Any], stored: StoredResult, violated: str, def
     # A result does not record whether its goals were required, so they are left out.
     names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)
     # An unknown property may have been renamed; checking all properties covers its new name.
-    checks_all = not listed < model.properties.keys()
+    by_default = {p.name for p in model.properties.values() if p.opt_in is not True}
+    checks_all = listed == by_default or not listed < model.properties.keys()
     liveness = {p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS}
     return replace(
         defaults,
