@@ -141,7 +141,7 @@ def _describe_outcome(result: CheckResult) -> str:
     if result.verdict == "violated":
         return f"{subject} never reaches {join_with_and(names_by_verdict['unreached'])} within the bounds"
     if result.model == SUITE_NAME:
-        return f"{subject} keeps both guarantees in all {len(result.suite)} scopes"
+        return f"{subject} passes the standard suite"
     if not names_by_verdict["holds"]:
         return (
             f"{subject} reaches {join_with_and(names_by_verdict['reached'])}"

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS, PropertyKind
 from zabcheck.checker.errors import ContractError
+from zabcheck.checker.exploration.cross_check import has_user_code
 from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.native_engine.persistence.destination import read_model_name
 from zabcheck.checker.result import NoteKind, Remark, RemarkKind
@@ -28,31 +29,44 @@ UNREDUCED_CHECKPOINT = "the checkpoint holds a search without reductions, so the
 
 def run_reduced(query: Query, engine: str | None) -> CheckResult:
     """Run an exhaustive search as `run_query` does, in fewer states if a reduction applies."""
-    if query.model is not failover.model or not reductions.is_reducible(query.varied_scope):
+    # A property that a user has added may read what the reductions erase.
+    if query.model is not failover.model or has_user_code(query.model):
         return run_query(query, engine)
     if (reduction := _select_reduction(query)) is None:
         result = run_query(query, engine)
         is_resumed = any(note.kind is NoteKind.CHECKPOINT_RESUMED for note in result.search_notes)
-        return replace(result, remarks=(*result.remarks, UNREDUCED_CHECKPOINT)) if is_resumed else result
-    with enforce_limits(query.options.limits):
-        counterexample = None
+        if is_resumed and reductions.is_reducible(query.varied_scope):
+            return replace(result, remarks=(*result.remarks, UNREDUCED_CHECKPOINT))
+        return result
+    options, counterexample = query.options, None
+    # The first violation is enough to start the unreduced search, which needs the remaining time.
+    reduced = replace(
+        query, model=reduction.build_model(), options=replace(options, all_violations=False), earlier=()
+    )
+    with enforce_limits(options.limits):
         # If the error is in the protocol rather than in a reduction, the unreduced search raises it again.
         with suppress(ContractError):
-            result = run_query(replace(query, model=reduction.model, earlier=()), engine)
+            result = run_query(reduced, engine)
             if not result.trace:
                 return replace(result, model=query.model.name, reductions=reduction.names)
             counterexample = result.counterexample
-        result = run_query(replace(query, options=replace(query.options, resume=None)), engine)
+        result = run_query(replace(query, options=replace(options, resume=None)), engine)
     if counterexample is None or result.verdict == "violated":
         return result
-    reason = (
-        "if a vote is delivered twice"
-        if result.verdict == "holds"
-        else "in the reduced model, but the search for an unreduced run did not finish"
-    )
-    warning = Remark(RemarkKind.WARNING, f"{counterexample.property} is violated {reason}")
+    return _add_unconfirmed_violation(result, counterexample.property)
+
+
+def _add_unconfirmed_violation(result: CheckResult, name: str) -> CheckResult:
+    """Tell that the reduced search violates a property, although ``result``, of the unreduced one, does not."""
+    if result.verdict == "holds":
+        condition = f"no vote is delivered twice, which would violate {name}"
+        remark = Remark(RemarkKind.ASSUMPTION, f"the check assumes that {condition}", condition)
+        result = replace(result, assumptions=(*result.assumptions, condition))
+    else:
+        text = f"{name} is violated in the reduced model, but the search for an unreduced run did not finish"
+        remark = Remark(RemarkKind.WARNING, text)
     return replace(
-        result, remarks=(*result.remarks, str(warning)), typed_remarks=(*result.typed_remarks, warning)
+        result, remarks=(*result.remarks, str(remark)), typed_remarks=(*result.typed_remarks, remark)
     )
 
 
@@ -61,8 +75,8 @@ def _select_reduction(query: Query) -> Reduction | None:
     options = query.options
     if options.resume:
         stored = read_model_name(options.resume)
-        return next((each for each in reductions.ALL if each.model.name == stored), None)
-    if options.witness or options.symmetry:
+        return next((each for each in reductions.ALL if each.model_name == stored), None)
+    if options.witness or options.symmetry or not reductions.is_reducible(query.varied_scope):
         return None
     kinds = {query.model.properties[name].kind for name in options.properties}
     is_safety_only = (

@@ -117,7 +117,7 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         properties = {
             name: each for name, each in properties.items() if each.verdict != "unreached" or name in missing
         }
-    release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query))
+    release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query, results))
     latest = NUMBERED_RELEASES[-1]
     return replace(
         results[-1],
@@ -130,6 +130,7 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         properties=AliasedDict(query.model.glossary, properties),
         guarantees=dict(suite.GUARANTEES),
         vacuous=(),
+        assumptions=tuple(dict.fromkeys(text for result in results for text in result.assumptions)),
         remarks=(*query.remarks, *map(str, remarks)),
         typed_remarks=remarks,
         suggestions=(Suggestion(f"{latest} fails", f"zabcheck check --release {latest}"),)
@@ -159,7 +160,7 @@ def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
     return outcome.verdict != "not checked", outcome.verdict != "unreached", not outcome.vacuous
 
 
-def _list_remarks(query: Query) -> Iterator[Remark]:
+def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
     if query.scope.release == FIXED:
         yield Remark(RemarkKind.WARNING, f"no ZooKeeper release has all the fixes of the model '{FIXED}'")
@@ -167,4 +168,10 @@ def _list_remarks(query: Query) -> Iterator[Remark]:
         if query.model.variants[name].caught_by:
             command = f"zabcheck check zookeeper --variant {name}"
             yield Remark(RemarkKind.WARNING, f"{name} fails only in other bounds; see `{command}`")
+    yield from dict.fromkeys(
+        remark
+        for result in results
+        for remark in result.typed_remarks
+        if remark.kind is RemarkKind.ASSUMPTION
+    )
     yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {suite.NOT_COVERED}", suite.NOT_COVERED)

@@ -1,8 +1,8 @@
 """Three reductions of the vote-by-vote election of ``failover``, as two models that wrap its transitions.
 
 *Discovery quorums* and *settled mail* erase state that no later step can observe, so they preserve every property.
-*Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. No property of
-``failover`` reads what the reductions change. `zabcheck.reduction` takes every trace from the unreduced model.
+*Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. No shipped
+property reads what the reductions change. `zabcheck.reduction` takes every trace from the unreduced model.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.model.zookeeper.transitions.election import process_notification
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from zabcheck.checker import Model
     from zabcheck.model.zookeeper.ensemble import State
@@ -102,10 +102,9 @@ def deliver_and_keep(state: State, receiver: int, sender: int) -> None:
 
 
 def _is_quiet(state: State) -> bool:
-    """Return whether no server can crash, restart or vote, which is true of every deadlock."""
+    """Return whether no server can crash or vote, which is true of every deadlock."""
     return state.spent.crashes == state.scope.crashes and all(
-        me.role in (Role.FOLLOWING, Role.LEADING) or sid in state.scope.missing
-        for sid, me in state.servers.items()
+        me.role is not Role.LOOKING for me in state.servers.values()
     )
 
 
@@ -134,37 +133,30 @@ def _reduce_after(step: Step, *, is_election: bool) -> Step:
     return reduced_step
 
 
-def _make_model(name: str, replacements: dict[str, Step]) -> Model[failover.FailoverScope]:
-    reduced = failover.model.make_preset(name, failover.model.sentence, failover.FailoverScope)
-    reduced.transitions = {
-        key: replace(
-            transition,
-            function=_reduce_after(
-                replacements.get(key, transition.function),
-                is_election=key in ("process_notification", "resend_notifications"),
-            ),
-        )
-        if transition.over and not transition.environment
-        else transition
-        for key, transition in failover.model.transitions.items()
-    }
-    return reduced
-
-
 class Reduction(NamedTuple):
-    """A reduced model, and the names of its reductions for reports."""
+    """A combination of the reductions."""
 
-    model: Model[failover.FailoverScope]
-    names: tuple[str, ...]
+    model_name: str  # stored in checkpoints
+    names: tuple[str, ...]  # for reports
+    replacements: Mapping[str, Step]  # by transition
+
+    def build_model(self) -> Model[failover.FailoverScope]:
+        """Return ``failover``, as it is declared now, with these reductions."""
+        reduced = failover.model.make_preset(self.model_name, failover.model.sentence, failover.FailoverScope)
+        reduced.transitions = dict(reduced.transitions)
+        for name, transition in failover.model.transitions.items():
+            if transition.over and not transition.environment:
+                step = self.replacements.get(name, transition.function)
+                is_election = name in ("process_notification", "resend_notifications")
+                function = _reduce_after(step, is_election=is_election)
+                reduced.transitions[name] = replace(transition, function=function)
+        return reduced
 
 
-# Checkpoints store the models' names.
-EXACT = Reduction(_make_model("failover-reduced", {}), ("discovery quorums", "settled mail"))
+EXACT = Reduction("failover-reduced", ("discovery quorums", "settled mail"), {})
 WITH_DUPLICATES = Reduction(
-    _make_model(
-        "failover-duplicates",
-        {"process_notification": deliver_and_keep, "resend_notifications": resend_at_any_time},
-    ),
+    "failover-duplicates",
     (*EXACT.names, "duplicate votes"),
+    {"process_notification": deliver_and_keep, "resend_notifications": resend_at_any_time},
 )
 ALL = (EXACT, WITH_DUPLICATES)

@@ -1,7 +1,7 @@
 """The standard suite: the scopes that ``zabcheck check`` explores if no model is named.
 
-No search can afford all bounds at once, so each scope widens one or two of them. The vote-by-vote scopes check the
-election. Most others replace it with the abstract election, and spend the states on more faults and writes.
+A search with all bounds widened would not finish, so each scope widens one or two. The vote-by-vote scopes check the
+election. The others use a one-step election, whose fewer states allow more faults and writes.
 """
 
 from __future__ import annotations

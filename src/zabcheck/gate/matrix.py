@@ -139,6 +139,10 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
         if key not in table.values:
             _report_missing_key(table, key)
     expected = _read_expectation(table)
+    if expected.name and subject_key not in table.values:
+        raise table.make_error(
+            "expect", 'the standard suite can only expect "holds"', 'add a line such as model = "failover"'
+        )
     keys = [key for key in table.values if key not in (subject_key, "expect")]
     for subject in _expand_subjects(table, subject_key):
         options = _load_options(table, subject)

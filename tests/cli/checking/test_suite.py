@@ -12,7 +12,8 @@ import zabcheck as api
 from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, UsageError
 from zabcheck.model import shipped
-from zabcheck.model.zookeeper.presets import suite
+from zabcheck.model.zookeeper.assertions import own_round
+from zabcheck.model.zookeeper.presets import reductions, suite
 from zabcheck.model.zookeeper.presets.suite import SuiteScope
 from zabcheck.model.zookeeper.protocol import leader
 from zabcheck.model.zookeeper.state.messages import Commit
@@ -136,6 +137,15 @@ def test_an_error_in_the_protocol_names_its_scope(zabcheck, monkeypatch):
     outcome = zabcheck("check", "--no-cache")
     assert outcome.status == 2
     assert re.search(r"stopped in `zabcheck check failover --servers 2 --election coarse", outcome.err)
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_pass_keeps_the_assumptions_of_its_scopes(zabcheck, monkeypatch):
+    monkeypatch.setattr(reductions, "_is_quiet", lambda _: own_round.check(False, lambda: "a duplicate"))
+    safety = SuiteScope("safety", {"servers": 2, "liveness": "off"})
+    monkeypatch.setattr(suite, "SCOPES", (safety, SMALL_SCOPES[1]))
+    outcome = zabcheck("check", "--no-cache")
+    assert (outcome.status, "no vote is delivered twice" in outcome.out) == (0, True)
 
 
 @pytest.mark.usefixtures("small_suite")

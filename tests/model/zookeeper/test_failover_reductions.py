@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 import zabcheck
+import zabcheck.reduction
 from tests.checker.agreement import facts, needs_core, verdicts
 from tests.model.zookeeper.test_composition import collect
 from zabcheck.checker import Limits, Options, UsageError, check
@@ -57,14 +58,15 @@ def slow(bounds):
 def test_exact_reductions_reach_the_same_servers_and_duplicates_at_least_those(bounds):
     scope = FailoverScope(**bounds)
     unreduced = collect(failover.model, scope, project_servers)
-    assert collect(EXACT.model, scope, project_servers) == unreduced
-    assert collect(WITH_DUPLICATES.model, scope, project_servers) >= unreduced
+    assert collect(EXACT.build_model(), scope, project_servers) == unreduced
+    assert collect(WITH_DUPLICATES.build_model(), scope, project_servers) >= unreduced
 
 
 @pytest.mark.slow
 def test_duplicates_reach_no_further_goal_in_the_default_bounds():
     exact, duplicates = (
-        check(reduction.model, {"liveness": "off"}, Options(cache=False)) for reduction in reductions.ALL
+        check(reduction.build_model(), {"liveness": "off"}, Options(cache=False))
+        for reduction in reductions.ALL
     )
     assert verdicts(duplicates) == verdicts(exact)
     assert (exact.distinct_states, duplicates.distinct_states) == (3_398_898, 455_272)
@@ -110,8 +112,45 @@ def test_a_trace_is_that_of_the_unreduced_search(bounds, variant, options):
 @pytest.mark.parametrize("reduction", reductions.ALL, ids=["exact", "duplicates"])
 def test_a_deadlock_remains_one(monkeypatch, reduction):
     monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, lambda *_: None)
-    result = check(reduction.model, SMALL | {"rounds": 4, "epochs": 6}, Options(("Deadlock",), cache=False))
+    result = check(
+        reduction.build_model(), SMALL | {"rounds": 4, "epochs": 6}, Options(("Deadlock",), cache=False)
+    )
     assert result.counterexample.property == "Deadlock"
+
+
+@pytest.mark.slow
+def test_a_deadlock_remains_one_if_a_server_cannot_restart(monkeypatch):
+    def drop_later_commits(me, *arguments):
+        return me.promised_epoch > 2 or learner.on_commit(me, *arguments)
+
+    monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, drop_later_commits)
+    monkeypatch.setattr(threads, "can_start", lambda _: False)
+    result = check_reduced({"rounds": 3, "epochs": 5}, properties=("Deadlock",))
+    assert result.counterexample.property == "Deadlock"
+
+
+def test_a_property_that_a_program_adds_is_checked_on_unreduced_states(monkeypatch):
+    check_reduced(SMALL, limits=Limits(depth=1))
+    extended = failover.model.make_preset("extended", "", FailoverScope)
+
+    @extended.invariant(name="HasNoQuorumOfAcks")
+    def has_no_quorum_of_acks(state):
+        return all(me.epoch < 3 or len(me.electing) < 2 for me in state.servers.values())
+
+    monkeypatch.setattr(failover.model, "properties", extended.properties)
+    assert check_reduced(SMALL).counterexample.property == "HasNoQuorumOfAcks"
+
+
+def test_the_reduced_search_stops_at_its_first_violation(monkeypatch):
+    searches, run = [], zabcheck.reduction.run_query
+
+    def record(query, engine):
+        searches.append(query.options.all_violations)
+        return run(query, engine)
+
+    monkeypatch.setattr(zabcheck.reduction, "run_query", record)
+    result = check_reduced(SMALL, "value-mangled", all_violations=True, limits=Limits(depth=6))
+    assert (searches, bool(result.other_violations)) == ([False, True], True)
 
 
 def test_a_settled_server_that_exits_turns_the_reductions_off(monkeypatch):
@@ -126,11 +165,11 @@ def test_a_settled_server_that_exits_turns_the_reductions_off(monkeypatch):
     assert facts(reduced) == facts(unreduced)
 
 
-def test_a_violation_that_needs_a_duplicate_is_only_a_warning(monkeypatch):
+def test_a_violation_that_needs_a_duplicate_becomes_an_assumption(monkeypatch):
     monkeypatch.setattr(reductions, "_is_quiet", lambda _: own_round.check(False, lambda: "a duplicate"))
     result = check_reduced(SMALL, liveness=False)
     assert (result.verdict, result.reductions) == ("holds", ())
-    assert "OwnRound is violated if a vote is delivered twice" in result.remarks
+    assert result.assumptions == ("no vote is delivered twice, which would violate OwnRound",)
 
 
 @pytest.mark.slow
@@ -151,6 +190,8 @@ def test_a_checkpoint_resumes_with_its_reductions(tmp_path, liveness):
     assert (facts(resumed), resumed.reductions) == (facts(whole), whole.reductions)
     with pytest.raises(UsageError, match="--no-liveness was"):
         check_reduced(SMALL, liveness=not liveness, resume=path)
+    with pytest.raises(UsageError, match="election was"):
+        check_reduced(SMALL | {"election": "coarse"}, liveness=liveness, resume=path)
 
 
 def test_a_resumed_reduced_search_reports_an_unreduced_counterexample(tmp_path):
