@@ -96,8 +96,9 @@ def test_a_commit_that_never_reaches_a_follower_violates_the_first_guarantee(zab
     monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, lambda *_: None)
     scope = SuiteScope("no crash", {**COARSE, "servers": 2, "crashes": 0}, ("CommittedEventually",))
     monkeypatch.setattr(suite, "SCOPES", (scope,))
-    for name in ("CatchUp", "Deadlock"):  # these would fail first
-        monkeypatch.delitem(scope.base.properties, name)
+    properties = dict(scope.base.properties)  # a copy, because restoring a deleted key would reorder them
+    del properties["CatchUp"], properties["Deadlock"]  # these would fail first
+    monkeypatch.setattr(scope.base, "properties", properties)
     outcome = zabcheck("check", "--no-cache", "--json", "r.json")
     result = read_json("r.json")
     assert (outcome.status, result["counterexample"]["property"]) == (1, "CommittedEventually")
