@@ -12,7 +12,6 @@ ignores signals, so readers bound the size of such calls, and RLIMIT_DATA bounds
 from __future__ import annotations
 
 import _thread
-import gc
 import math
 import os
 import resource
@@ -101,6 +100,7 @@ class _Watchdog:
         if self._is_started:
             return
         self._is_started = True
+        self._resources.enter_context(_silence_discarded_preemptions())
         if self._uses_signal:
             self._resources.callback(_set_handler, _SIGNAL, _set_handler(_SIGNAL, self._on_signal))
             self._resources.callback(_set_handler, _SIGNAL, signal.SIG_IGN)  # discards a pending signal
@@ -216,15 +216,28 @@ def _iter_frames(frame: FrameType | None) -> Iterator[tuple[FrameType, str]]:
 
 
 def _is_preemptible(frame: FrameType | None) -> bool:
-    """Return false in this module, and during the import of any of zabcheck's, which could not be imported again.
-
-    Also return false in a callback of the garbage collector, whose exceptions Python discards.
-    """
-    callbacks = {getattr(callback, "__code__", None) for callback in gc.callbacks}
+    """Return false in this module, and during the import of any of zabcheck's, which could not be imported again."""
     return (frame is None or frame.f_globals is not globals()) and not any(
-        caller.f_code in callbacks or (caller.f_code.co_name == "<module>" and module.startswith("zabcheck."))
+        caller.f_code.co_name == "<module>" and module.startswith("zabcheck.")
         for caller, module in _iter_frames(frame)
     )
+
+
+@contextmanager
+def _silence_discarded_preemptions() -> Iterator[None]:
+    """Hide the traceback that Python prints when it discards `_Preempted` in a finalizer. The watchdog tries again."""
+    previous = sys.unraisablehook
+
+    def hook(unraisable: sys.UnraisableHookArgs) -> None:
+        if unraisable.exc_type is not _Preempted:
+            previous(unraisable)
+
+    try:
+        sys.unraisablehook = hook
+        yield
+    finally:
+        if sys.unraisablehook is hook:  # otherwise another thread has installed a hook that calls this one
+            sys.unraisablehook = previous
 
 
 def _raise_again_in_handler(frame: FrameType | None) -> None:

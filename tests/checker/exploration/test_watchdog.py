@@ -1,5 +1,6 @@
 """The watchdog preempts code that never polls, and leaves the process as it found it."""
 
+import gc
 import os
 import re
 import resource
@@ -7,6 +8,7 @@ import signal
 import sys
 import threading
 import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
@@ -76,6 +78,33 @@ def test_preempts_endless_code(name):
     assert run(ENDLESS[name]) == TIMED_OUT
 
 
+def spin_in_weakref_callback():
+    _reference = weakref.ref(threading.Event(), lambda _: spin())
+
+
+def spin_in_del():
+    type("Finalized", (), {"__del__": lambda _: spin()})()
+
+
+def spin_in_gc_callback():
+    gc.callbacks.append(lambda *_: (gc.callbacks.pop(), spin()))
+    gc.collect(0)
+
+
+@pytest.mark.parametrize("finalize", [spin_in_weakref_callback, spin_in_del, spin_in_gc_callback])
+def test_preemption_that_python_discards_is_silent_and_repeated(monkeypatch, finalize):
+    printed = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda unraisable: printed.append(unraisable.exc_type))
+
+    def work():
+        _reference = weakref.ref(threading.Event(), lambda _: 1 / 0)
+        finalize()
+        spin()
+
+    assert run(work, Limits(seconds=0.2)) == StopReason(StopCause.TIME_LIMIT, 0.2)
+    assert printed == [ZeroDivisionError]
+
+
 def test_preempts_a_thread_other_than_the_main_one():
     with ThreadPoolExecutor(1) as pool:
         assert pool.submit(run, spin).result() == TIMED_OUT
@@ -96,6 +125,7 @@ def test_restores_the_state_of_the_process():
             signal.getitimer(signal.ITIMER_VIRTUAL),
             resource.getrlimit(resource.RLIMIT_DATA),
             sys.gettrace(),
+            sys.unraisablehook,
             len(os.listdir("/dev/fd")),  # noqa: PTH208 - only counted
         )
 
