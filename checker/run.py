@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
+from zabcheck.checker.dsl.scope import format_flags, list_former_values
+from zabcheck.checker.dsl.values import render
 from zabcheck.checker.errors import SHAPE_ERRORS, CheckpointError, ContractError, OtherQueryError, UsageError
 from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, restart_on_dict_order
 from zabcheck.checker.exploration.bfs import InterpretedSearch
@@ -23,6 +25,7 @@ from zabcheck.checker.exploration.simulation import RandomSimulation
 from zabcheck.checker.exploration.vacuity import select_prominent
 from zabcheck.checker.exploration.verdicts import build_result
 from zabcheck.checker.exploration.watchdog import enforce_limits
+from zabcheck.checker.native_engine.persistence.destination import read_stored_query
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -118,7 +121,28 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine", hint=f"{remedy}, or omit --{name}")
     with enforce_limits(options.limits):
-        return _run_or_resume_earlier(query, engine, simulation)
+        return _run_or_resume_earlier(_adopt_former_values(query), engine, simulation)
+
+
+def _adopt_former_values(query: Query) -> Query:
+    """Return ``query`` with the options that keep the model as it was when its checkpoint was first written."""
+    if not (query.options.resume and (stored := read_stored_query(query.options.resume))):
+        return query
+    former = {
+        name: value
+        for name, value in list_former_values(query.model.scope).items()
+        if stored.get(f"scope option {name}", render(value)) == render(value)
+        and getattr(query.scope, name) != value
+        and name not in query.given
+    }
+    if not former:
+        return query
+    remark = f"using {format_flags(former)} to resume the checkpoint in its original model"
+    first, *earlier = (
+        replace(each, scope=replace(each.scope, **former), remarks=(*each.remarks, remark))
+        for each in (query, *query.earlier)
+    )
+    return replace(first, earlier=tuple(earlier))
 
 
 def _run_or_resume_earlier(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
 
-from zabcheck.checker.dsl.scope import format_flag, list_options
+from zabcheck.checker.dsl.scope import format_flag, list_former_values, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
@@ -33,7 +33,11 @@ from zabcheck.traces.readers.step_log import (
 from zabcheck.traces.step_matching.adapter import DEFAULT_MAX_STATES, validate_step_recording
 from zabcheck.traces.step_matching.log_outcome import build_log_outcome
 from zabcheck.traces.step_matching.log_validation import LogValidation
-from zabcheck.traces.step_matching.model_version import describe_version_change, validate_other_version
+from zabcheck.traces.step_matching.model_version import (
+    EXPORTERS,
+    describe_version_change,
+    validate_other_version,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -137,7 +141,9 @@ def merge_recorded_scope(
             f"{at}: the trace was recorded with {missing[0]} FILE",
             hint=f"repeat that option after `--model {model.name}`",
         )
-    return header.bounds | given, variants or header.variants
+    # An export lists all options of its time, whereas a handwritten header may omit any.
+    former = list_former_values(model.scope) if header.made_by in EXPORTERS else {}
+    return former | header.bounds | given, variants or header.variants
 
 
 def validate_step_log(query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> Outcome:

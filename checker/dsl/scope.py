@@ -20,21 +20,28 @@ def option(
     choices: tuple[str, ...] = (),
     known: Callable[[str], tuple[str, str]] | None = None,
     minor: bool = False,
+    formerly: int | str | None = None,
 ) -> Any:
     """Declare a scope field that the command line offers as an option.
 
     The value is an integer between ``minimum`` and ``maximum``, or one of ``choices``. ``known`` resolves aliases of
     the choices: it returns the choice and a remark (or ``""``), or raises `UsageError`. The summary of a result lists
-    a ``minor`` option only if it differs from its default.
+    a ``minor`` option only if it differs from its default. Checkpoints and traces that were stored before the option
+    existed use the value ``formerly``, if it is given, and otherwise the default.
     """
     metadata = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
-    return dataclasses.field(default=default, metadata=metadata | {"minor": minor})
+    return dataclasses.field(default=default, metadata=metadata | {"minor": minor, "formerly": formerly})
 
 
 def override_default(scope: type, name: str, default: int | str) -> Any:
     """Redeclare an option of ``scope`` with another default, in the scope class of a preset."""
     (declared,) = (f for f in list_options(scope) if f.name == name)
     return dataclasses.field(default=default, metadata={**declared.metadata, "minor": False})
+
+
+def list_former_values(scope: type) -> dict[str, Any]:
+    """Return the options of a scope class that have another value in data that was stored without them."""
+    return {f.name: value for f in list_options(scope) if (value := f.metadata["formerly"]) is not None}
 
 
 def list_main_bounds(scope: object) -> dict[str, Any]:

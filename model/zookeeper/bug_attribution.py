@@ -93,12 +93,13 @@ def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Itera
     without which the counterexample is impossible.
     """
     release_bugs = list_release_bugs(scope.release)
+    fixed = replace(scope, release=FIXED, revision=Scope.revision)
     sufficient = [
         bug
         for bug in BUGS
         if (bug in release_bugs and violated.property in bug.caught_by) or _is_injected(scope, bug)
         if not _is_part_of_mutant(bug, violated.variants)
-        if violated.reproduces_in(replace(scope, release=FIXED, changed=tuple(bug.switches.items())))
+        if violated.reproduces_in(replace(fixed, changed=tuple(bug.switches.items())))
     ]
     for bug in (
         [bug for bug in sufficient if bug.name in violated.variants]
@@ -134,7 +135,7 @@ def _list_missing_options(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
         for name, needed in vars(required).items()
         if required.reconfigurations or name not in RECONFIG_ONLY_OPTIONS
         if isinstance(needed, (int, str))
-        and name not in ("release", "reduced", "start")
+        and name not in ("release", "reduced", "revision", "start")
         and not _covers(name, getattr(scope, name), needed)
     }
     # The coarse election has no rounds, and is far cheaper than a further round.

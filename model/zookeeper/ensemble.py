@@ -150,6 +150,10 @@ class State:
         if self.scope.grain == "coarse":
             while (task := find_next_task(me)) is not None:
                 self.let(me, task)
+        if self.scope.revision > 1 and me.phase is Phase.BROADCAST:
+            # Clients can read these transactions, so they are committed, whatever the handlers have reported.
+            for txn in me.tree.log:
+                self.ghosts.committed.add(txn)
 
     def let(self, me: Server, action: Callable[[Server, EnsembleOutbox], None]) -> None:
         """Run one handler on a server, without the follow-up work of `act`."""

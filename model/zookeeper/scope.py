@@ -121,6 +121,14 @@ class Scope:
         "and epochs) or serving (any one voter leads and all others follow)",
         choices=("cold", "divergent", "serving"),
     )
+    revision: int = option(
+        2,
+        "revision of the model; files of zabcheck 0.2.0 use 1",
+        minimum=1,
+        maximum=2,
+        minor=True,
+        formerly=1,
+    )
     reduced: bool = field(default=True, kw_only=True)
     """Enables reductions that no transition or property can observe. Tests compare with the unreduced search."""
     quorum_system: QuorumVerifier | None = field(default=None, kw_only=True)
@@ -133,7 +141,8 @@ class Scope:
     @cached_property
     def switches(self) -> Switches:
         """The release's switches, with the overrides in ``changed``."""
-        changed: dict[str, Any] = dict(self.changed)
+        changed: dict[str, Any] = {"resigns_for_later_epoch": False} if self.revision == 1 else {}
+        changed.update(self.changed)
         return replace(RELEASE_SWITCHES[self.release], **changed)
 
     @cached_property

@@ -14,7 +14,7 @@ from zabcheck.checker.dsl.scope import format_flags, list_main_bounds, list_opti
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped, make_unsaved_note, prepend_notes
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.checker.native_engine.persistence.destination import read_model_name
+from zabcheck.checker.native_engine.persistence.destination import read_stored_query
 from zabcheck.checker.result import NoteKind, PartResult, PropertyResult, Remark, RemarkKind
 from zabcheck.model.zookeeper.presets import composition, failover, voter
 
@@ -122,7 +122,7 @@ def _assign_checkpoints(query: Query) -> tuple[Query, Query]:
     saved, because it must not replace the progress of the Zab part.
     """
     election, zab, options = build_election_query(query), build_zab_query(query), query.options
-    if options.resume and read_model_name(options.resume) != voter.model.name:
+    if options.resume and read_stored_query(options.resume).get("model") != voter.model.name:
         return election, zab
     saved = replace(election.options, checkpoint=options.checkpoint, resume=options.resume)
     return replace(election, options=saved), replace(zab, options=replace(zab.options, resume=None))

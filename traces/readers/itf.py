@@ -89,7 +89,9 @@ def _parse_header(trace: _ItfTrace, name: str) -> Recording | None:
     fields = {key: value for key, value in meta.items() if key in Recording.__struct_fields__}
     try:
         EXPORT.require_supported(meta.get(EXPORT.key))
-        return msgspec.convert(fields | {"track": "recording", "seq": 0, "at": name}, Recording)
+        return msgspec.convert(
+            fields | {"track": "recording", "seq": 0, "at": name, "made_by": "zabcheck"}, Recording
+        )
     except FormatVersionError as error:
         raise UnreadableError(name, None, error.message, hint=error.hint) from None
     except msgspec.ValidationError as error:

@@ -32,14 +32,14 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Recording
     from zabcheck.traces.results.outcome import Outcome
 
-_EXPORTERS = ("zabcheck", "zabcheck simulate")
+EXPORTERS = ("zabcheck", "zabcheck simulate")
 # Release 0.2.0 did not record versions. Its other built-in models had version 1.
 _VERSIONS_IN_0_2_0 = {"zookeeper": 2, "failover": 2, "fle": 2, "collectors": 2}
 
 
 def describe_version_change(header: Recording | None, model: Model[Any]) -> str:
     """Return a clause that names both versions if another version of ``model`` exported the trace, or else ``""``."""
-    if header is None or (header.model_version is None and header.made_by not in _EXPORTERS):
+    if header is None or (header.model_version is None and header.made_by not in EXPORTERS):
         return ""
     version = header.model_version
     if version is None and header.builtin is False and model.version != 1:

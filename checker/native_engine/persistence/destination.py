@@ -32,13 +32,14 @@ def require_writable(path: Path) -> None:
         raise CheckpointError(f"cannot write the checkpoint {path}: {error.strerror}") from error
 
 
-def read_model_name(path: Path) -> str:
-    """Return the model that a checkpoint's header names, or ``""``. Loading the file validates it later."""
+def read_stored_query(path: Path) -> dict[str, str]:
+    """Return the query in a checkpoint's header, or an empty dict. Loading the file validates it later."""
     with suppress(OSError, *SHAPE_ERRORS), path.open("rb") as file:
         file.readline(64)
         file.read(CHECKSUM_BYTES)
-        return str(json.loads(file.readline(MAX_HEADER_BYTES))["query"]["model"])
-    return ""
+        query = json.loads(file.readline(MAX_HEADER_BYTES))["query"]
+        return {name: str(value) for name, value in dict(query).items()}
+    return {}
 
 
 def remove_partial_checkpoints(*paths: Path | None) -> None:

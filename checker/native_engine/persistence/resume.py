@@ -9,6 +9,7 @@ import secrets
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
+from zabcheck.checker.dsl.scope import list_former_values
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import (
     SHAPE_ERRORS,
@@ -94,7 +95,10 @@ def _load_checkpoint(problem: Problem, checkpoint: Checkpoint) -> tuple[NativeSe
 def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
     """Raise unless the checkpoint has the same query, model version, properties and initial states."""
     header, model, query = checkpoint.header, problem.model, _describe_query(problem)
-    for name, stored in header.get("query", {}).items():
+    former = {
+        f"scope option {name}": render(value) for name, value in list_former_values(model.scope).items()
+    }
+    for name, stored in (former | header["query"] if "query" in header else {}).items():
         if query.get(name, stored) != stored:
             raise _make_query_error(checkpoint.path, f"{name} was {stored} and is now {query[name]}")
     version = header.get("model_version", HEADERLESS_MODEL_VERSION)

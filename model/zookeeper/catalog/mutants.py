@@ -110,7 +110,7 @@ MUTANTS = (
     Defect(
         name="earlier-epoch-accepted",
         sentence="A learner accepts a leader whose epoch is lower than its acceptedEpoch.",
-        switches={"refuses_earlier_epochs": False},
+        switches={"refuses_earlier_epochs": False, "resigns_for_later_epoch": False},
         needs={"partitions": 1},
         caught_by=("EpochsMonotone",),
     ),

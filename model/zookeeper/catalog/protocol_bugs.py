@@ -227,6 +227,22 @@ PROTOCOL_BUGS = (
         reproduced_on=("3.8.0", "3.9.4", "3.9.5"),
     ),
     Bug(
+        name="epoch-strands-server",
+        affects="since 3.4.0",
+        harm=Harm.SERVER_FAILS,
+        trigger="A server is elected twice, and each time fails or is cut off just after it chooses its epoch. The "
+        "others establish a lower epoch, and the server cannot join them until the next election.",
+        sign='One server logs "Leaders epoch, … is less than accepted epoch" many times per second while a leader is '
+        "serving. Restarting the leader clears the problem.",
+        sentence="A leader keeps its epoch although a learner reports a later accepted epoch in FOLLOWERINFO. The "
+        "learner refuses the leader, finds it again in the next election, and never receives a committed write.",
+        switches={"resigns_for_later_epoch": False},
+        needs={"crashes": 2, "transactions": 0, "grain": "coarse"},
+        caught_by=("CatchUp",),
+        source="Leader.getEpochToPropose, Learner.registerWithLeader",
+        reproduced_on=("3.8.0", "3.9.5"),
+    ),
+    Bug(
         name="ZOOKEEPER-3642",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.SERVERS_DIVERGE,

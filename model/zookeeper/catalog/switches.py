@@ -105,6 +105,8 @@ class Switches:
     writes_epoch_first: bool = True
     # A learner leaves a leader whose epoch is lower than its accepted epoch.
     refuses_earlier_epochs: bool = True
+    # A leader whose epoch is lower than a learner's accepted epoch accepts that epoch and resigns. No release does.
+    resigns_for_later_epoch: bool = True
     # A leader drops a follower whose history is more recent than its own (``waitForEpochAck``).
     checks_recency: bool = True
 

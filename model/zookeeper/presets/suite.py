@@ -27,7 +27,7 @@ REQUIRED_GOALS = (
     "CommittedEverywhere",
     "SecondKeptThirdDropped",
 )
-NOT_COVERED = "observers, reconfiguration, and liveness beyond one crash"
+NOT_COVERED = "observers, reconfiguration, and liveness beyond two crashes"
 
 
 @dataclass(frozen=True)
@@ -62,6 +62,7 @@ SCOPES = (
     SuiteScope("three crashes, no write", {**_ABSTRACT, "crashes": 3, "epochs": 5, "transactions": 0}),
     SuiteScope("a partition", {**_ABSTRACT, "partitions": 1}),
     SuiteScope("two writes, liveness", {**_COARSE, "transactions": 2}, ("CommittedEventually",)),
+    SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
     SuiteScope("two writes, interleaved threads", {**_ABSTRACT, "grain": "fine", "transactions": 2}),
     SuiteScope("two writes, two crashes", {**_ABSTRACT, "crashes": 2, "transactions": 2}),
     SuiteScope("three writes", {**_ABSTRACT, "transactions": 3}, ("SecondKeptThirdDropped",)),

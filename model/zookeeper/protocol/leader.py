@@ -106,9 +106,22 @@ def on_followerinfo(me: Server, learner: int, packet: FollowerInfo, out: Outbox)
             me, learner, out
         )  # "Follower is ahead of the leader (has a later activated configuration)"
         return
+    if _must_resign_for(me, packet.epoch):
+        # Having accepted that epoch, this server makes every quorum that includes it choose a later one.
+        me.set_accepted_epoch(packet.epoch)
+        resign(me, out)
+        return
     if me.membership and packet.observes:
         me.membership.observing |= {learner}
     record_accepted_epoch(me, learner, packet.epoch, out)
+
+
+def _must_resign_for(me: Server, accepted: int) -> bool:
+    """Return whether a learner with this accepted epoch would refuse the leader's epoch, and so needs a new one."""
+    switches = me.scope.switches
+    if not (switches.epoch_files and switches.resigns_for_later_epoch):
+        return False
+    return is_epoch_decided(me) and accepted > me.epoch
 
 
 def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:

@@ -64,7 +64,7 @@ def follow(state: State, learner: int, leader: int) -> None:
     state.act(learner, connect)
     packet = state.links[leader][learner].take(FollowerInfo)
     state.act(leader, lambda me, out: on_followerinfo(me, learner, packet, out))
-    if is_epoch_decided(other):
+    if other.is_leading and is_epoch_decided(other):
         other.connecting = frozenset(state.scope.voters)  # a reduction: the members no longer matter
     narrate(lambda: f"server {learner} {verb} server {leader}, which receives its FOLLOWERINFO")
 

@@ -49,6 +49,8 @@ def describe_packet(state: State, receiver: int, sender: int, packet: Packet) ->
     receiver_name, sender_name = f"server {receiver}", f"server {sender}"
     me = state.servers[receiver]
     match packet:
+        case FollowerInfo(epoch) if not me.is_leading:
+            return f"{receiver_name} resigns, because {sender_name} has accepted the later epoch {epoch}"
         case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
             return f"{receiver_name} rejects {sender_name}, which has a later configuration"
         case Commit(designated=int()) | Inform(designated=int()):

@@ -93,6 +93,21 @@ def commit_with_stale_ack(run):
     run.take("commit_thread_apply(3)", "crash(3)")
 
 
+@schedule(
+    "epoch-strands-server",
+    "two-crashes",
+    "refused-epoch",
+    "CatchUp",
+    release="3.9.5",
+    crashes=2,
+    discovery="fine",
+)
+def crash_twice_after_choosing_an_epoch(run):
+    """A server is elected twice, and each time crashes after it accepts its new epoch and before it sends it."""
+    attempt = ("elect(3, (1, 3))", "connect(1, 3)", "leader_process_followerinfo(3, 1)", "crash(3)")
+    run.take(*attempt, "learner_notice_end(1, 3)", "restart(3)", *attempt)
+
+
 @schedule("ZOOKEEPER-1549", "leader-snapshot", "divergence", "P2", release="3.9.5", timeouts=1)
 def snapshot_uncommitted_write(run):
     """A server with an uncommitted write is elected and crashes, and rejoins after the others discarded the write."""

@@ -81,9 +81,13 @@ class Script:
         """Do on the model what `Inspection.recover` does on servers, without the final write."""
         for restarts in ((), ("restart",)):
             self.drain()
+            seen = []
             wanted = (*restarts, "leader_lose_quorum", "join")
             while self._take_first(wanted) or self._elect():
                 self.drain()
+                if self.states[-1] in seen:  # a server refuses its leader again and again
+                    break
+                seen.append(self.states[-1])
 
     def _elect(self):
         looking = {sid: me.voters for sid, me in self.servers.items() if me.role is Role.LOOKING}

@@ -45,7 +45,8 @@ def test_schedule_violates_its_property_in_an_affected_release(schedule):
 
 
 @pytest.mark.parametrize(
-    "bug", ["reconfig-leader-removed", "reconfig-stalls-writes", "reconfig-strands-server"]
+    "bug",
+    ["epoch-strands-server", "reconfig-leader-removed", "reconfig-stalls-writes", "reconfig-strands-server"],
 )
 def test_model_recovers_from_a_liveness_schedule_once_the_bug_is_fixed(bug):
     (schedule,) = (schedule for schedule in SCHEDULES if schedule.bug == bug)

@@ -102,3 +102,19 @@ def test_no_bound_causes_a_false_alarm(bounds, undecided):
     names = (*RECOVERIES, "RecoversEventually")
     result = check(shipped("failover"), {"transactions": 0, **bounds}, Options(properties=names, workers=2))
     assert verdicts(result) == {name: "incomplete" if name in undecided else "holds" for name in names}
+
+
+TWO_CRASHES = {"crashes": 2, "transactions": 0, "grain": "coarse"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", [{"crashes": 2}, {"partitions": 1}], ids=str)
+def test_every_server_of_release_fixed_catches_up_after_two_faults(bounds):
+    result = check(shipped("zookeeper"), {"release": "fixed", **bounds})
+    assert (result.verdict, verdicts(result)["CatchUp"]) == ("holds", "holds")
+
+
+@pytest.mark.parametrize("bounds", [{"release": "3.9.5"}, {"release": "fixed", "revision": 1}], ids=str)
+def test_without_the_remedy_a_server_refuses_its_leader_indefinitely(bounds):
+    result = check(shipped("zookeeper"), TWO_CRASHES | bounds, Options(properties=("CatchUp",)))
+    assert result.counterexample.property == "CatchUp"

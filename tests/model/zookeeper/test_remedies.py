@@ -141,9 +141,12 @@ def test_leader_of_two_can_be_demoted_but_not_removed(release: str, change: str,
 
 
 @pytest.mark.parametrize("second_fault", ["crash(2)", "partition(1, 2)"])
-def test_server_that_accepted_a_later_epoch_cannot_join(second_fault: str) -> None:
-    """The known violation of CatchUp: server 2 twice chooses an epoch that no other server accepts."""
-    run = Run(crashes=2, partitions=1, transactions=0, grain="coarse")
+@pytest.mark.parametrize("release", ["3.9.5", "fixed"])
+def test_server_that_accepted_a_later_epoch_joins_only_with_the_remedy(
+    release: str, second_fault: str
+) -> None:
+    """The bug epoch-strands-server: server 2 twice chooses an epoch that no other server accepts."""
+    run = Run(release=release, crashes=2, partitions=1, transactions=0, grain="coarse")
     choose_epoch = ("elect(2, ⟨1, 2⟩)", "connect(1, 2)", "leader_process_followerinfo(2, 1)")
     run.take(*choose_epoch, "crash(2)", "restart(2)", "learner_notice_end(1, 2)")
     run.take(*choose_epoch, second_fault, "learner_notice_end(1, 2)", "elect(3, ⟨1, 3⟩)")
@@ -155,7 +158,14 @@ def test_server_that_accepted_a_later_epoch_cannot_join(second_fault: str) -> No
     run.take("join(2, 3)")
     run.settle(1, 2, 3)
     me = run.get_server(2)
-    assert (me.phase, me.accepted_epoch, run.get_server(3).epoch) == (Phase.ELECTION, 3, 2)
+    if release == "fixed":
+        run.take("elect(3, ⟨1, 3⟩)")  # a quorum without server 2 also chooses a later epoch
+        run.settle(1, 3)
+        run.take("join(2, 3)")
+        run.settle(1, 2, 3)
+        assert (run.get_server(2).phase, run.get_server(3).epoch) == (Phase.BROADCAST, 4)
+    else:
+        assert (me.phase, me.accepted_epoch, run.get_server(3).epoch) == (Phase.ELECTION, 3, 2)
 
 
 def test_leader_can_time_out_while_it_refuses_servers_with_a_later_configuration() -> None:

@@ -102,6 +102,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-1551", "MemDisk", {"observers": 1, "grain": "coarse"}, 18, 79892),
     Caught("trunc-of-committed", "CommittedLogDurability", {}, 31, 84325),
     Caught("trunc-of-committed", "P1s", {"crashes": 2}, 45, 1555345),
+    Caught("epoch-strands-server", "CatchUp", {}, 15, 191003),
     Caught("half-is-a-quorum", "Leadership1", {"servers": 4, "grain": "coarse"}, 11, 15330),
     Caught("half-is-a-quorum", "Leadership2", {"servers": 4, "grain": "coarse"}, 11, 15330),
     Caught("vote-by-sid", "LeaderLogCompleteness", {}, 28, 55356),

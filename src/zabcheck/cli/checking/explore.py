@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck import api
 from zabcheck.argument_types import IntegerParser
+from zabcheck.checker.dsl.scope import list_former_values
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import CommandParser, add_option, get_scope_overrides
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
@@ -109,7 +110,8 @@ def _load_model_endpoints(
     else:
         model = load_result_model(str(word), result.model, parser.parse_known_args(arguments)[0].of)
         args = parser.parse_for_model(model, arguments)
-        scope, variants = result.scope | get_scope_overrides(args), (*result.variants, *args.variant)
+        scope = list_former_values(model.scope) | result.scope | get_scope_overrides(args)
+        variants = (*result.variants, *args.variant)
         query = api.prepare_query(model, scope, parse_search_options(vars(args)), variants)
     print_remarks(query, args)
     explorer = Explorer(model, query.scope, args.property, query.variants)

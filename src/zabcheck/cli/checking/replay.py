@@ -16,7 +16,7 @@ from zabcheck.checker.counterexample.replay import (
     replay_trace,
     require_known_steps,
 )
-from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.dsl.scope import format_flags, list_former_values
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
@@ -116,10 +116,11 @@ def run(arguments: Sequence[str]) -> int:
                 f"--{option} does not apply to the model '{model.name}'",
                 hint=f"omit --{option}, which is only for {supported_by}",
             )
-    query = prepare_query(model, stored.scope, variant=stored.variants)
+    scope = list_former_values(model.scope) | stored.scope
+    query = prepare_query(model, scope, variant=stored.variants)
     require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
-        query = prepare_query(model, stored.scope | {"release": args.release})
+        query = prepare_query(model, scope | {"release": args.release})
         print_remarks(query, args)
     # A result stores every bound, so infer which ones the user had set.
     query = replace(query, given=frozenset(collect_explicit_values(model, query.scope)))

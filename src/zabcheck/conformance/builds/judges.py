@@ -86,6 +86,16 @@ def judge_failed_restart(inspection: Inspection, pattern: str) -> Judgement:
     return _conclude(inspection, evidence, is_reproduced=bool(failures))
 
 
+def judge_refused_epoch(inspection: Inspection) -> Judgement:
+    """Reproduced if a server refuses the epoch of a leader that commits writes, and has not joined after recovery."""
+    serving = inspection.recover()
+    pattern = r"Leaders epoch, \w+ is less than accepted epoch, \w+"
+    refusals = [error for error in _find_errors(inspection, pattern) if error.servers[0] not in serving]
+    stranded = [Evidence(EvidenceKind.NOT_SERVING, error.servers) for error in refusals]
+    evidence = (*refusals, *stranded, Evidence(EvidenceKind.SERVING, serving))
+    return _conclude(inspection, evidence, is_reproduced=bool(refusals))
+
+
 def _conclude(inspection: Inspection, evidence: Iterable[Evidence], *, is_reproduced: bool) -> Judgement:
     """Return the judgement. A server that does not serve could hide the symptom, so then it is undecided."""
     if not is_reproduced:
@@ -134,6 +144,7 @@ JUDGES: dict[str, Callable[[Inspection], Judgement]] = {
     "divergence": judge_divergence,
     "disk-mismatch": judge_disk_mismatch,
     "stale-read": judge_stale_read,
+    "refused-epoch": judge_refused_epoch,
     "unexpected-ack": partial(
         judge_logged_error,
         name="NEWLEADER ACK from a different epoch",

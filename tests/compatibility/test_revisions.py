@@ -1,0 +1,45 @@
+"""Files that predate an option keep the model that wrote them (`option` with ``formerly``)."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from tests.compatibility.command_surface import run_json
+from tests.compatibility.test_checkpoints import RELEASE, SEARCHES, unpack
+from zabcheck.checker import CheckpointError, Options, check
+from zabcheck.model import shipped
+
+pytestmark = needs_core
+
+NOTE = "using --revision 1 to resume the checkpoint in its original model"
+TWO_CRASHES = "zookeeper --release fixed --crashes 2 --transactions 0 --grain coarse --property CatchUp"
+
+
+def test_a_checkpoint_of_53db6445_keeps_its_revision_when_it_is_saved_again(tmp_path):
+    unpack("failover", tmp_path, RELEASE / "checkpoints")
+    stored = SEARCHES["failover"]
+    depth = len(stored["stored_states_by_depth"])
+    for _ in ("the stored file", "the rewritten file"):
+        _, result = run_json(
+            f"check {stored['query']} --workers 1 --resume search --checkpoint search --max-depth {depth}"
+        )
+        assert (result["scope"]["revision"], NOTE in result["remarks"]) == (1, True)
+        assert result["notes"][0].startswith("resumed")
+
+
+def test_a_checkpoint_of_53db6445_does_not_resume_in_a_later_revision(tmp_path):
+    path = unpack("failover", tmp_path, RELEASE / "checkpoints")
+    with pytest.raises(CheckpointError, match="revision was 1 and is now 2"):
+        check(shipped("failover"), {"revision": 2}, Options(resume=path))
+
+
+def test_a_result_without_a_revision_replays_without_the_remedy():
+    _, result = run_json(f"check {TWO_CRASHES} --revision 1")
+    del result["scope"]["revision"]
+    Path("old.json").write_text(json.dumps(result), encoding="utf-8")
+    status, replayed = run_json("replay old.json")
+    assert (status, replayed["verdict"], replayed["search"]) == (1, "violated", None)
+    Path("new.json").write_text(json.dumps(result | {"scope": result["scope"] | {"revision": 2}}), "utf-8")
+    assert run_json("replay new.json")[1]["verdict"] != "violated"
