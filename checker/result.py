@@ -252,7 +252,7 @@ class ReplayResult:
     known_bugs: tuple[KnownBug, ...] = ()
     """The known bugs that explain the violation."""
     search: CheckResult | None = None
-    """The result of re-running the stored query, if the stored trace shows no violation."""
+    """The result of re-running the stored query, if the stored trace does not establish a violation."""
     is_witness: bool = False
     """True if ``property`` is a goal; ``trace`` then reaches it."""
 

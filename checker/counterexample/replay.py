@@ -6,7 +6,7 @@ only that schedule: it is no evidence that the property holds.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import (
@@ -17,6 +17,7 @@ from zabcheck.checker.counterexample.builder import (
     render_state,
 )
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
+from zabcheck.checker.counterexample.recovery import Continuation, search_continuations
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind, ViolationContext
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY
 from zabcheck.checker.dsl.scope import validate_scope
@@ -43,6 +44,7 @@ class ReplayedRun:
     path: tuple[PathStep, ...]
     states: tuple[State, ...]  # the initial state, then the state after each step
     result: ReplayResult
+    is_unconfirmed: bool = False  # see `confirm_violation`
 
 
 def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
@@ -72,6 +74,27 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
     return ReplayedRun(evaluator, tuple(path), tuple(states), result)
 
 
+def confirm_violation(run: ReplayedRun) -> ReplayedRun:
+    """Return ``run`` without its trace if the model can recover after it, and mark it if that is unknown."""
+    evaluator, trace = run.evaluator, run.result.trace
+    prop = evaluator.model.properties[run.result.property]
+    if trace is None or prop.kind is not PropertyKind.RECOVERY:
+        return run
+    violation = _match_liveness_violation(evaluator, prop, trace)
+    assert violation is not None  # noqa: S101 - the trace was built from it
+    match search_continuations(evaluator, violation.liveness, run.states[-1]):
+        case Continuation.STUCK:
+            return run
+        case Continuation.UNKNOWN:
+            return replace(run, is_unconfirmed=True)
+        case Continuation.GOAL:
+            reason = f"{prop.name} can become true after the last step"
+        case Continuation.BOUND:
+            reason = "a bound can be reached after the last step"
+    difference = run.result.first_difference or reason
+    return replace(run, result=replace(run.result, trace=None, reason=reason, first_difference=difference))
+
+
 def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None:
     """Raise `UsageError` unless the model defines every step of ``trace``, which was read from ``source``."""
     domains: dict[str, list[dict[str, str]]] = {name: [] for name in evaluator.model.transitions}
@@ -98,9 +121,11 @@ def build_violation_context(
     model: Model[Any], trace: Trace, variants: tuple[str, ...]
 ) -> ViolationContext[Any]:
     """Return the violation shown by ``trace``, with a callback that replays the trace in other scopes."""
-    return ViolationContext(
-        trace.property, lambda scope: replay_trace(model, scope, trace).result.trace is not None, variants
-    )
+
+    def reproduces_in(scope: Any) -> bool:
+        return confirm_violation(replay_trace(model, scope, trace)).result.trace is not None
+
+    return ViolationContext(trace.property, reproduces_in, variants)
 
 
 def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:

@@ -147,7 +147,7 @@ def generate_variants() -> Iterator[str]:
 def generate_bugs() -> Iterator[str]:
     yield "# Known ZooKeeper bugs"
     yield (
-        "The catalog contains [selected bugs](../models/zookeeper.md#limits-of-the-catalog). "
+        "The catalog contains [selected bugs](../models/zookeeper.md#remedies-in-fixed). "
         "Those without a JIRA number are [zabcheck's own findings](../found/README.md). `zabcheck bugs NAME` describes "
         "one, and `zabcheck check zookeeper --bug NAME` prints a counterexample."
     )

@@ -93,7 +93,9 @@ def _list_caveats(
     replay: ReplayResult, on_servers: ServerReplayResult | None, outcome: Outcome | None
 ) -> Iterator[Field]:
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
-    if replay.search:
+    if replay.search and not replay.reason:
+        yield Field("Note", "the search was repeated because too many states follow the stored trace")
+    elif replay.search:
         yield Field(
             "Note",
             f"the search was repeated because the stored trace no longer "

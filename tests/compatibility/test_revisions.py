@@ -35,11 +35,11 @@ def test_a_checkpoint_of_53db6445_does_not_resume_in_a_later_revision(tmp_path):
         check(shipped("failover"), {"revision": 2}, Options(resume=path))
 
 
+@pytest.mark.slow
 def test_a_result_without_a_revision_replays_without_the_remedy():
     _, result = run_json(f"check {TWO_CRASHES} --revision 1")
     del result["scope"]["revision"]
     Path("old.json").write_text(json.dumps(result), encoding="utf-8")
     status, replayed = run_json("replay old.json")
     assert (status, replayed["verdict"], replayed["search"]) == (1, "violated", None)
-    Path("new.json").write_text(json.dumps(result | {"scope": result["scope"] | {"revision": 2}}), "utf-8")
-    assert run_json("replay new.json")[1]["verdict"] != "violated"
+    assert run_json("replay old.json --release fixed")[1]["verdict"] == "holds"

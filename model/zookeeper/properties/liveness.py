@@ -45,11 +45,14 @@ def is_election_complete(state: State) -> bool:
 
 @model.final
 def final(state: State) -> bool:
-    """The ensemble has recovered, or a server has reached the bound on epochs or election rounds."""
+    """The ensemble has recovered."""
     scope = state.scope
     if (is_election_complete if scope.phases == "election" else is_recovered)(state):
         return True
-    return any(me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values())
+    # Checkpoints of revision 1 store results of this clause, which also excuses deadlocks that no bound causes.
+    return scope.revision == 1 and any(
+        me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values()
+    )
 
 
 def is_stable(state: State) -> bool:

@@ -155,3 +155,60 @@ def test_malformed_result_is_a_one_line_error(
 @pytest.mark.parametrize("name", ["missing.json", "."])
 def test_rejects_unreadable_file(name: str, zabcheck, tmp_path: Path, golden_error) -> None:
     golden_error(zabcheck("replay", tmp_path / name))
+
+
+RETRYING_SERVICE = """
+from dataclasses import dataclass
+from zabcheck.checker import Model, require, require_bound
+
+@dataclass(frozen=True)
+class Scope:
+    pass
+
+@dataclass
+class State:
+    is_up: bool = True
+    retries: int = 0
+
+model = Model("retry", "a service retries after a failure", Scope)
+
+@model.initial
+def start(scope):
+    return State()
+
+@model.transition(fault=True)
+def fail(state):
+    state.is_up = False
+
+@model.transition()
+def retry(state):
+    require(not state.is_up)
+    {on_retry}
+
+@model.recoverable()
+def up(state):
+    return state.is_up
+"""
+COUNT_TO = "state.retries = (state.retries + 1) % {}"
+
+
+@pytest.mark.parametrize(
+    ("on_retry", "status", "note"),
+    [
+        (COUNT_TO.format(5), 1, None),
+        (COUNT_TO.format(2000), 1, "too many states follow"),
+        (f"{COUNT_TO.format(5)}; state.is_up = state.retries == 4", 0, "up can become true"),
+        (f"{COUNT_TO.format(2000)}; state.is_up = state.retries == 1999", 0, "too many states follow"),
+        ("require_bound(state.retries < 5); state.retries += 1", 3, "a bound can be reached"),
+    ],
+    ids=["stuck", "stuck in many states", "recovers", "recovers late", "reaches a bound"],
+)
+@pytest.mark.usefixtures("in_tmp_path")
+def test_enabled_steps_do_not_show_that_recovery_is_impossible(zabcheck, on_retry, status, note):
+    Path("before.py").write_text(RETRYING_SERVICE.format(on_retry=COUNT_TO.format(5)), encoding="utf-8")
+    Path("after.py").write_text(RETRYING_SERVICE.format(on_retry=on_retry), encoding="utf-8")
+    assert zabcheck("check", "before.py", "--json", "stored.json").status == 1
+    replayed = zabcheck("replay", "stored.json", "--model", "after.py")
+    text = " ".join(replayed.out.split())
+    assert replayed.status == status
+    assert note in text if note else "search was repeated" not in text

@@ -45,6 +45,18 @@ def test_lost_write_is_reproduced(folder):
     assert sorted(set(progress)) == [(done, result.total_steps) for done in range(result.total_steps + 1)]
 
 
+def test_stranded_server_is_reproduced_only_after_the_second_crash(folder):
+    schedule = SCHEDULES["two-crashes"]
+    result = run_schedule(schedule, DEBIAN_JAR_DIR, folder / "twice")
+    assert result.outcome is Outcome.REPRODUCED, result
+    assert result.evidence[1:] == (
+        Evidence(EvidenceKind.NOT_SERVING, (3,)),
+        Evidence(EvidenceKind.SERVING, (1, 2)),
+    )
+    once = dataclasses.replace(schedule, setup=schedule.setup[:4])
+    assert run_schedule(once, DEBIAN_JAR_DIR, folder / "once").outcome is Outcome.NOT_REPRODUCED
+
+
 def run_without_crash(folder):
     """Without its last fault, the schedule loses nothing."""
     schedule = dataclasses.replace(LOST_WRITE, trigger=LOST_WRITE.trigger[:-1])

@@ -23,7 +23,7 @@ class Run:
     """One run of release ``fixed``, built from named steps and from stretches without faults."""
 
     def __init__(self, *variants: str, **bounds) -> None:
-        self.stepper = Stepper(model, Scope(release="fixed", **bounds), variants=variants)
+        self.stepper = Stepper(model, Scope(**{"release": "fixed"} | bounds), variants=variants)
         self.path, self.states = [], [self.stepper.initial[0]]
 
     def take(self, *steps: str) -> None:

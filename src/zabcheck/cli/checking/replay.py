@@ -13,6 +13,7 @@ from zabcheck.api import prepare_query, validate
 from zabcheck.checker.counterexample.replay import (
     build_violation_context,
     replay_steps,
+    confirm_violation,
     replay_trace,
     require_known_steps,
 )
@@ -116,11 +117,10 @@ def run(arguments: Sequence[str]) -> int:
                 f"--{option} does not apply to the model '{model.name}'",
                 hint=f"omit --{option}, which is only for {supported_by}",
             )
-    scope = list_former_values(model.scope) | stored.scope
-    query = prepare_query(model, scope, variant=stored.variants)
+    query = prepare_query(model, list_former_values(model.scope) | stored.scope, variant=stored.variants)
     require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
-        query = prepare_query(model, scope | {"release": args.release})
+        query = prepare_query(model, stored.scope | {"release": args.release})
         print_remarks(query, args)
     # A result stores every bound, so infer which ones the user had set.
     query = replace(query, given=frozenset(collect_explicit_values(model, query.scope)))
@@ -169,11 +169,11 @@ def _replay_or_search(
     The returned path, which servers execute, is the new counterexample if the search found one.
     """
     model, scope = query.model, query.varied_scope
-    replayed = restart_on_dict_order(lambda: replay_trace(model, scope, recorded))
+    replayed = restart_on_dict_order(lambda: confirm_violation(replay_trace(model, scope, recorded)))
     result = replayed.result
     if result.trace is not None and result.is_witness:
         return replayed
-    if result.trace is not None:
+    if result.trace is not None and not replayed.is_unconfirmed:
         remarks = model.remarks_on(scope, build_violation_context(model, result.trace, query.variants))
         bugs = tuple(remark for remark in remarks if isinstance(remark, KnownBug))
         explained = locate_root_cause(query, result.trace, bugs)

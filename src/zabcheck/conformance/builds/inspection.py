@@ -17,6 +17,8 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.conformance.builds.ensemble import ScheduleEnsemble
 
 # The last write of a recovery. A server that has applied or logged it has no earlier write in progress.
@@ -38,10 +40,11 @@ class Inspection:
         self.clients = ensemble.writer
         self.sids = ensemble.scope.sids
 
-    def recover(self) -> tuple[int, ...]:
+    def recover(self, is_stuck: Callable[[], bool] = lambda: False) -> tuple[int, ...]:
         """Let the running servers settle, restart the others, and commit `BARRIER`. Returns the serving servers.
 
-        The running servers go first, because a restarted one could bring back a write that they have lost.
+        The running servers go first, because a restarted one could bring back a write that they have lost. The wait for
+        the restarted servers also ends once ``is_stuck`` is true, since a server that retries without pause is never idle.
         """
         self.ensemble.heal_all()
         self.release()
@@ -50,7 +53,7 @@ class Inspection:
         for sid in self.sids:
             if sid not in self.ensemble.servers:
                 self.restart(sid)
-        self.settle()
+        self.settle(is_stuck)
         roles = self.get_roles()
         leaders = [sid for sid, role in roles.items() if role == "leader"]
         if len(leaders) != 1:
@@ -81,8 +84,8 @@ class Inspection:
         self.ensemble.remove_exited_servers()
         return sid in self.ensemble.servers
 
-    def settle(self) -> bool:
-        """Wait until all running servers serve under one leader, and return whether they do."""
+    def settle(self, is_stuck: Callable[[], bool] = lambda: False) -> bool:
+        """Wait until all running servers serve under one leader or ``is_stuck``, and return whether they serve."""
 
         def has_settled() -> bool:
             self.ensemble.remove_exited_servers()
@@ -90,8 +93,8 @@ class Inspection:
             return roles.keys() == self.ensemble.servers.keys() and [*roles.values()].count("leader") == 1
 
         for _ in range(MAX_TIMEOUTS):
-            if self.ensemble.clock.wait_until(has_settled, ELECTION_WAIT):
-                return True
+            if self.ensemble.clock.wait_until(lambda: has_settled() or is_stuck(), ELECTION_WAIT):
+                return has_settled()
             self._time_out_leaders()
         return False
 

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.builds.inspection import Inspection
 
+# A build with a remedy may refuse a leader once or twice. Without one, a server refuses many times per second.
+MIN_REFUSALS = 100
+
 
 def judge_lost_write(inspection: Inspection) -> Judgement:
     """Reproduced if a server lacks a znode after recovery, although a client created or read that znode."""
@@ -87,13 +90,20 @@ def judge_failed_restart(inspection: Inspection, pattern: str) -> Judgement:
 
 
 def judge_refused_epoch(inspection: Inspection) -> Judgement:
-    """Reproduced if a server refuses the epoch of a leader that commits writes, and has not joined after recovery."""
-    serving = inspection.recover()
+    """Reproduced if a server keeps refusing the epoch of a leader that commits writes, and has not joined."""
     pattern = r"Leaders epoch, \w+ is less than accepted epoch, \w+"
-    refusals = [error for error in _find_errors(inspection, pattern) if error.servers[0] not in serving]
-    stranded = [Evidence(EvidenceKind.NOT_SERVING, error.servers) for error in refusals]
-    evidence = (*refusals, *stranded, Evidence(EvidenceKind.SERVING, serving))
-    return _conclude(inspection, evidence, is_reproduced=bool(refusals))
+
+    def keeps_refusing(sid: int) -> bool:
+        return len(re.findall(pattern, inspection.read_log(sid))) >= MIN_REFUSALS
+
+    serving = inspection.recover(lambda: any(map(keeps_refusing, inspection.sids)))
+    stranded = tuple(sid for sid in inspection.sids if sid not in serving and keeps_refusing(sid))
+    evidence = (
+        *_find_errors(inspection, pattern),
+        *(Evidence(EvidenceKind.NOT_SERVING, (sid,)) for sid in stranded),
+        Evidence(EvidenceKind.SERVING, serving),
+    )
+    return _conclude(inspection, evidence, is_reproduced=bool(stranded))
 
 
 def _conclude(inspection: Inspection, evidence: Iterable[Evidence], *, is_reproduced: bool) -> Judgement:
