@@ -14,7 +14,7 @@ from zabcheck.formats.config import config_string
 from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.quorum_packets import QuorumPacket, encode_packet
-from zabcheck.formats.zxids import pack_zxid, unpack_zxid
+from zabcheck.formats.zxids import MAX_EPOCH, pack_zxid, unpack_zxid
 from zabcheck.implementation.disk import entries
 from zabcheck.implementation.replication import Request
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
@@ -201,7 +201,9 @@ def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
             return Request(session, cxid, opcode, data[_REQUEST.size :], packet.identities)
         case "FOLLOWERINFO" | "OBSERVERINFO":
             (sid,) = _LONG.unpack_from(data)
-            return LearnerInfo(sid, packet.type == "OBSERVERINFO", messages.FollowerInfo(packet.zxid >> 32))
+            if (epoch := packet.zxid >> 32) >= MAX_EPOCH:  # a leader that accepted it could not restart
+                raise DecodeError(f"no epoch follows the accepted epoch {epoch}")
+            return LearnerInfo(sid, packet.type == "OBSERVERINFO", messages.FollowerInfo(epoch))
         case "ACKEPOCH":
             (epoch,) = _INT.unpack_from(data)
             has_snapshot = len(data) >= _INT.size + _LONG.size

@@ -48,6 +48,7 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
     assert listed["3.9.4"]["bugs"] == [
         "ZOOKEEPER-5094",
         "trunc-of-committed",
+        "epoch-strands-server",
         "ZOOKEEPER-4882",
         "ZOOKEEPER-2354",
         "ZOOKEEPER-1549",

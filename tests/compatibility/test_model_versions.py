@@ -1,4 +1,5 @@
-"""A change in the behaviour of a shipped model needs a new `Model.version`, which invalidates its checkpoints.
+"""A change in the behaviour of a shipped model needs a new `Model.version`, which invalidates its checkpoints,
+or a new value of its option ``revision``, which keeps them.
 
 After increasing the version, record the new behaviour with ``pytest --rewrite`` on this file, without xdist.
 """
@@ -65,7 +66,11 @@ def compare_with_record(request, model, case, digest):
 @pytest.mark.parametrize("case", WALKS)
 def test_random_walks_match_the_recorded_version(request, case):
     model = shipped(case.split()[0])
-    compare_with_record(request, model, f"{case}: walks", hash_random_walks(model, WALKS[case]))
+    # Checkpoints of every revision resume, so none may change.
+    for revision in range(1, getattr(model.scope(), "revision", 1) + 1):
+        bounds = WALKS[case] | ({"revision": revision} if hasattr(model.scope, "revision") else {})
+        suffix = f", revision {revision}" if revision > 1 else ""
+        compare_with_record(request, model, f"{case}: walks{suffix}", hash_random_walks(model, bounds))
 
 
 @needs_core

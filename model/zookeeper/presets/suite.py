@@ -64,6 +64,7 @@ SCOPES = (
     SuiteScope("two writes, liveness", {**_COARSE, "transactions": 2}, ("CommittedEventually",)),
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
     SuiteScope("two writes, interleaved threads", {**_ABSTRACT, "grain": "fine", "transactions": 2}),
+    SuiteScope("a timeout, snapshots", {**_ABSTRACT, "timeouts": 1, "storage": "fine"}),
     SuiteScope("two writes, two crashes", {**_ABSTRACT, "crashes": 2, "transactions": 2}),
     SuiteScope("three writes", {**_ABSTRACT, "transactions": 3}, ("SecondKeptThirdDropped",)),
     SuiteScope("vote by vote, two writes", {"liveness": "off", "transactions": 2}),

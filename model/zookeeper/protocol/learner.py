@@ -147,9 +147,11 @@ def writes_log(me: Server) -> bool:
 def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
     """Handle PROPOSAL: queue it for the log thread, or buffer it during synchronization."""
     txn = packet.txn
+    # After a SNAP in place of TRUNC, the log keeps its later records until NEWLEADER.
+    last = _get_last_zxid_in_memory(me) if _may_replace_trunc(me) else get_last_received_zxid(me)
     proposal_consistent.check(
-        is_next_zxid(get_last_received_zxid(me), txn.zxid),
-        lambda: f"server {me.sid} receives proposal {txn.zxid} directly after {get_last_received_zxid(me)}",
+        is_next_zxid(last, txn.zxid),
+        lambda: f"server {me.sid} receives proposal {txn.zxid} directly after {last}",
     )
     if new := get_proposed_configuration(txn):
         set_last_seen(me, new)
@@ -163,8 +165,12 @@ def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
 
 def get_last_received_zxid(me: Server) -> Zxid:
     """Return the highest zxid that a learner has received, whether buffered, queued, logged or applied."""
+    return max(_get_last_zxid_in_memory(me), me.disk.zxid)
+
+
+def _get_last_zxid_in_memory(me: Server) -> Zxid:
     latest = (me.not_logged.last, me.pending.last, me.to_log.last, me.to_apply.last)
-    return max(me.tree.zxid, me.disk.zxid, *(txn.zxid for txn in latest if txn))
+    return max([me.tree.zxid, *(txn.zxid for txn in latest if txn)])
 
 
 def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:

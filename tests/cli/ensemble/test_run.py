@@ -209,7 +209,7 @@ def test_executes_commands_from_the_control_socket(
     running = start("run", *options, stdin=subprocess.DEVNULL)
     try:
         deadline = time.monotonic() + TIMEOUT
-        while "leader" not in zabcheck("run", "--data", folder, "--tell", "status").out:
+        while zabcheck("run", "--data", folder, "--tell", "status").out.count("follower") < 2:
             assert time.monotonic() < deadline
             time.sleep(0.1)
         assert zabcheck("run", "--data", folder, "--tell", "kill 1").status == 0

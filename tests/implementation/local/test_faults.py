@@ -37,6 +37,7 @@ GARBAGE = {
     "an unknown learner": encode_message(messages.FollowerInfo(1), sid=77),
     "not the first packet": encode_message(messages.Ack(Zxid(1, 1))),
     "itself": encode_message(messages.FollowerInfo(1), sid=3),
+    "the last epoch": encode_message(messages.FollowerInfo(2**31 - 1), sid=1),
     "a learner that leads": FOLLOWER_1 + encode_message(messages.NewLeader(9)),
     "a learner that comes twice": FOLLOWER_1 * 2,
     "a short answer": FOLLOWER_1 + encode_packet(QuorumPacket("ACKEPOCH", 0, b"x")),
@@ -153,6 +154,26 @@ def test_inconsistent_epochs_prevent_startup(tmp_path: Path, accepted: int, curr
         golden(re.sub(r"\d+\.\d+$", "<zxid>", str(error.value)))  # a busy machine may need a second election
 
     asyncio.run(run())
+
+
+def test_server_that_accepted_a_later_epoch_joins_after_an_election(tmp_path: Path) -> None:
+    async def run() -> None:
+        group = PeerGroup(tmp_path, ensemble(3))
+        group.start()
+        leader = await group.wait_for_leader()
+        learner = min(group.tasks.keys() - {leader})
+        await group.stop(learner)
+        group.write(leader, 5)
+        await group.wait_until(lambda: len(group.machine(leader).nodes) == 5)
+        accepted = group.configurations[learner].snap_dir / epoch_files.ACCEPTED_EPOCH
+        accepted.write_bytes(epoch_files.encode_long(9))
+        group.start(learner)
+        await group.wait_for_leader()
+        assert all(peer.epoch > 9 and len(peer.machine.nodes) == 5 for peer in group.peers.values())
+        await group.stop()
+
+    asyncio.run(run())
+    assert_conforms(tmp_path)
 
 
 def test_second_peer_cannot_use_same_directory(tmp_path: Path, golden) -> None:

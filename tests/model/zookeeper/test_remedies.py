@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from zabcheck import validate
-from zabcheck.checker import Options, check
+from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.conformance.in_process.replay import replay_in_process
+from zabcheck.model import shipped
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.protocol import leader
 from zabcheck.model.zookeeper.state.server import Phase
@@ -143,7 +144,7 @@ def test_leader_of_two_can_be_demoted_but_not_removed(release: str, change: str,
 @pytest.mark.parametrize("second_fault", ["crash(2)", "partition(1, 2)"])
 @pytest.mark.parametrize("release", ["3.9.5", "fixed"])
 def test_server_that_accepted_a_later_epoch_joins_only_with_the_remedy(
-    release: str, second_fault: str
+    release: str, second_fault: str, tmp_path
 ) -> None:
     """The bug epoch-strands-server: server 2 twice chooses an epoch that no other server accepts."""
     run = Run(release=release, crashes=2, partitions=1, transactions=0, grain="coarse")
@@ -166,6 +167,9 @@ def test_server_that_accepted_a_later_epoch_joins_only_with_the_remedy(
         assert (run.get_server(2).phase, run.get_server(3).epoch) == (Phase.BROADCAST, 4)
     else:
         assert (me.phase, me.accepted_epoch, run.get_server(3).epoch) == (Phase.ELECTION, 3, 2)
+    replayed = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
+    assert (replayed.difference, replayed.steps) == ("", len(run.path))
+    assert validate(tmp_path).verdict == "conforms"
 
 
 def test_leader_can_time_out_while_it_refuses_servers_with_a_later_configuration() -> None:
@@ -182,3 +186,12 @@ def test_leader_can_time_out_while_it_refuses_servers_with_a_later_configuration
     run.take("join(2, 1)")
     assert run.get_server(2).configuration.version > run.get_server(1).configuration.version
     run.take("leader_lose_quorum(1)")
+
+
+@pytest.mark.slow
+def test_a_snap_in_place_of_trunc_can_be_followed_by_a_proposal_that_is_still_on_disk() -> None:
+    """Server 3 snapshots an outstanding proposal when it is elected, and then rejoins the old leader."""
+    bounds = {"election": "abstract", "liveness": "off", "timeouts": 1, "storage": "fine"}
+    options = Options(properties=("ProposalConsistent",), limits=Limits(depth=18))
+    result = check(shipped("failover"), bounds, options)
+    assert (result.counterexample, result.depth) == (None, 18)

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.api import prepare_query, validate
 from zabcheck.checker.counterexample.replay import (
     build_violation_context,
-    replay_steps,
     confirm_violation,
+    replay_steps,
     replay_trace,
     require_known_steps,
 )

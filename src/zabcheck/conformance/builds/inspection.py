@@ -43,8 +43,8 @@ class Inspection:
     def recover(self, is_stuck: Callable[[], bool] = lambda: False) -> tuple[int, ...]:
         """Let the running servers settle, restart the others, and commit `BARRIER`. Returns the serving servers.
 
-        The running servers go first, because a restarted one could bring back a write that they have lost. The wait for
-        the restarted servers also ends once ``is_stuck`` is true, since a server that retries without pause is never idle.
+        The running servers go first, because a restarted one could bring back a write that they have lost.
+        The last wait also ends once ``is_stuck`` is true, since a server that retries without pause is never idle.
         """
         self.ensemble.heal_all()
         self.release()
