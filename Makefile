@@ -95,9 +95,10 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py $(MORE_TESTS)
 
 # growth.py imports the tests' generators, which need the test packages.
-bench: .venv/installed .venv-dev/tests
-	for script in $(filter-out %/growth.py,$(wildcard benchmarks/[!_]*.py)); do .venv/bin/python $$script || exit 1; done
+bench: .venv/installed .venv-dev/installed
+	for script in $(filter-out %/growth.py %/mutation.py,$(wildcard benchmarks/[!_]*.py)); do .venv/bin/python $$script || exit 1; done
 	$(DEV) benchmarks/growth.py
+	$(DEV) benchmarks/mutation.py
 
 clean:
 	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache

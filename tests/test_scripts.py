@@ -24,3 +24,24 @@ def test_click_benchmark_measures_every_model(monkeypatch, capsys):
     monkeypatch.setattr("sys.argv", ["clicks.py", "--walks", "1", "--steps", "2"])
     runpy.run_path(str(ROOT / "benchmarks/clicks.py"), run_name="__main__")
     assert re.findall(r"(\S+) +2 clicks", capsys.readouterr().out) == list(models())
+
+
+def test_mutants_change_only_executed_protocol_code():
+    list_mutants = runpy.run_path(str(ROOT / "benchmarks/_mutants.py"))["list_mutants"]
+    source = """def on_ack(me, epoch):  # é
+    in_order.check(epoch < 9)
+    if epoch > me.epoch and me.switches.resigns:
+        me.resign()
+    if me.is_leading:
+        me.epoch = max(me.epoch, epoch + 1)
+"""
+    mutants = list(list_mutants("leader.py", source, {1, 2, 3, 5, 6}, {(3, 5), (5, 6)}))
+    assert {(mutant.line, mutant.new) for mutant in mutants} == {
+        (3, "me.switches.resigns"),
+        (3, "epoch >= me.epoch"),
+        (5, "False"),
+        (6, "pass"),
+        (6, "min"),
+        (6, "epoch"),
+    }
+    assert source.replace("epoch + 1", "(epoch)") in {mutant.source for mutant in mutants}
