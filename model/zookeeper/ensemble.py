@@ -69,6 +69,7 @@ class Ghosts:
     late: dict[int, bool]
     at_crash: CrashRecord | None = optional()
     votes: VoteHistory | None = optional()
+    settled: SetOf[int] | None = optional()  # in `presets.reductions`: the servers whose mail is erased
 
 
 @dataclass

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import wraps
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
-from zabcheck.checker import require
+from zabcheck.checker import SetOf, require
 from zabcheck.model.zookeeper.presets import failover
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.protocol.leader import is_epoch_decided
@@ -20,7 +20,7 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.model.zookeeper.transitions.election import process_notification
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from zabcheck.checker import Model
     from zabcheck.model.zookeeper.ensemble import State
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 # Stands for any notification from a LOOKING server.
 REQUEST = Notification(election.NULL_VOTE, 0, Role.LOOKING)
+DECIDED_ROLES = (Role.FOLLOWING, Role.LEADING)
 
 
 class UnsettledError(Exception):
@@ -56,21 +57,24 @@ def forget_discovery_quorums(me: Server) -> None:
 def is_settled(state: State, sid: int) -> bool:
     """Return whether a server keeps its role forever: it would need another round to be LOOKING, and cannot crash."""
     me, scope = state.servers[sid], state.scope
-    return (
-        state.spent.crashes == scope.crashes
-        and me.role in (Role.FOLLOWING, Role.LEADING)
-        and me.round >= scope.rounds
-    )
+    return me.role in DECIDED_ROLES and me.round >= scope.rounds and state.spent.crashes == scope.crashes
 
 
-def erase_settled_mail(state: State) -> None:
-    """Erase the content of notifications to settled servers.
+def _get_settled(state: State) -> SetOf[int]:
+    return cast("SetOf[int]", state.ghosts.settled)
+
+
+def erase_settled_mail(state: State, candidates: Iterable[int]) -> None:
+    """Record which of ``candidates`` are settled, and erase the content of notifications to all settled servers.
 
     Such a server ignores a notification, except that it sends its own vote to a LOOKING sender. If the sender is
     settled too, it ignores that reply. If all servers are settled, nobody needs a vote.
     """
-    settled = [sid for sid in state.scope.sids if is_settled(state, sid)]
-    for receiver in settled:
+    for sid in candidates:
+        if is_settled(state, sid):
+            _get_settled(state).add(sid)
+    settled = _get_settled(state).value
+    for receiver in sorted(settled):
         for sender, box in state.mail[receiver].items():
             if sender in settled:
                 box.clear()
@@ -120,17 +124,25 @@ def _reduce_after(step: Step, *, is_election: bool) -> Step:
 
     @wraps(step)
     def reduced_step(state: State, sid: int, *arguments: Any) -> None:
-        me = state.servers[sid]
-        role, was_settled = me.role, is_settled(state, sid)
+        # Nothing is read before the step: the engine evaluates a disabled step again whenever one of its reads changes.
         step(state, sid, *arguments)
-        if was_settled and me.role is not role:  # for example, its process exits on an unexpected COMMIT
+        me = state.servers[sid]
+        is_decided = me.role in DECIDED_ROLES
+        if not is_decided and sid in _get_settled(state):  # for example, it exits on an unexpected COMMIT
             raise UnsettledError(sid)
         forget_discovery_quorums(me)
-        # Only these steps send notifications or settle a server. Erasing after the others would enlarge the tables.
-        if is_election or me.role is not role:
-            erase_settled_mail(state)
+        # Only these steps send notifications or settle a server. The last crash can settle the other servers.
+        if is_election or not is_decided:
+            erase_settled_mail(state, state.scope.sids if me.role is Role.DOWN else (sid,))
 
     return reduced_step
+
+
+def _list_initial_states(scope: failover.FailoverScope) -> Iterator[State]:
+    for state in failover.model.initial_states(scope):
+        state.ghosts.settled = SetOf(frozenset())
+        erase_settled_mail(state, scope.sids)
+        yield state
 
 
 class Reduction(NamedTuple):
@@ -143,11 +155,12 @@ class Reduction(NamedTuple):
     def build_model(self) -> Model[failover.FailoverScope]:
         """Return ``failover``, as it is declared now, with these reductions."""
         reduced = failover.model.make_preset(self.model_name, failover.model.sentence, failover.FailoverScope)
+        reduced.initial(_list_initial_states)
         reduced.transitions = dict(reduced.transitions)
         for name, transition in failover.model.transitions.items():
             if transition.over and not transition.environment:
                 step = self.replacements.get(name, transition.function)
-                is_election = name in ("process_notification", "resend_notifications")
+                is_election = name in ("process_notification", "resend_notifications", "finalize_election")
                 function = _reduce_after(step, is_election=is_election)
                 reduced.transitions[name] = replace(transition, function=function)
         return reduced
