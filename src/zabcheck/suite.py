@@ -118,6 +118,7 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
             name: each for name, each in properties.items() if each.verdict != "unreached" or name in missing
         }
     release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query, results))
+    notes = tuple(dict.fromkeys(note for result in results for note in result.search_notes))
     latest = NUMBERED_RELEASES[-1]
     return replace(
         results[-1],
@@ -133,6 +134,8 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         assumptions=tuple(dict.fromkeys(text for result in results for text in result.assumptions)),
         remarks=(*query.remarks, *map(str, remarks)),
         typed_remarks=remarks,
+        notes=tuple(map(str, notes)),
+        search_notes=notes,
         suggestions=(Suggestion(f"{latest} fails", f"zabcheck check --release {latest}"),)
         if query.scope.release == FIXED
         else (),

@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -11,6 +12,8 @@ import pytest
 import zabcheck as api
 from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, UsageError
+from zabcheck.checker.diagnostics import NoteKind, SearchNote
+from zabcheck.checker.run import run_query
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.presets import reductions, suite
@@ -18,7 +21,7 @@ from zabcheck.model.zookeeper.presets.suite import SuiteScope
 from zabcheck.model.zookeeper.protocol import leader
 from zabcheck.model.zookeeper.state.messages import Commit
 from zabcheck.model.zookeeper.transitions import replication
-from zabcheck.suite import list_arguments, prepare_suite
+from zabcheck.suite import list_arguments, prepare_suite, run_suite
 
 pytestmark = [needs_core, pytest.mark.usefixtures("in_tmp_path")]
 
@@ -147,6 +150,18 @@ def test_a_pass_keeps_the_assumptions_of_its_scopes(zabcheck, monkeypatch):
     monkeypatch.setattr(suite, "SCOPES", (safety, SMALL_SCOPES[1]))
     outcome = zabcheck("check", "--no-cache")
     assert (outcome.status, "no vote is delivered twice" in outcome.out) == (0, True)
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_pass_keeps_the_search_notes_of_its_scopes():
+    note = SearchNote(NoteKind.FELL_BACK)
+
+    def run(query):
+        result = run_query(query)
+        return result if query.scope.election == "fine" else replace(result, search_notes=(note,))
+
+    result, _ = run_suite(prepare_suite(None, Options(), ()), run)
+    assert (result.verdict, result.search_notes, result.notes) == ("holds", (note,), (str(note),))
 
 
 @pytest.mark.usefixtures("small_suite")
