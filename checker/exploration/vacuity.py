@@ -86,11 +86,18 @@ def select_prominent(
             return False
         return not goal.unmet.keys().isdisjoint(chosen) if goal.unmet else bool(chosen)
 
+    is_exercised = any(
+        outcome.verdict == "holds" and outcome.kind != PropertyKind.FINAL.value and not outcome.vacuous
+        for outcome in result.properties.values()
+    )
     return tuple(
         name
         for name, outcome in result.properties.items()
         if result.verdict == "holds" and outcome.vacuous
-        if name in selected or name in result.guarantees or is_limited_by_caller(outcome.coverage_goal)
+        if name in selected
+        or name in result.guarantees
+        or is_limited_by_caller(outcome.coverage_goal)
+        or not is_exercised
     )
 
 

@@ -182,7 +182,7 @@ def _describe_undecided(result: CheckResult) -> tuple[Field, ...]:
     if not (result.counterexample and count):
         return ()
     reason = "; ".join(sorted({outcome.note for outcome in undecided} - {""}))
-    advice = reason or "use --property NAME or --all-violations"
+    advice = reason or f"{'name a model, and ' * bool(result.suite)}use --property NAME or --all-violations"
     return (Field("Undecided", f"{format_count(count, 'other property')} ({advice})"),)
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.checker.agreement import needs_core
-from tests.compatibility.command_surface import run_json
+from tests.compatibility.command_surface import run, run_json
 from tests.compatibility.test_checkpoints import RELEASE, SEARCHES, unpack
 from zabcheck.checker import CheckpointError, Options, check
 from zabcheck.model import shipped
@@ -27,6 +27,13 @@ def test_a_checkpoint_of_53db6445_keeps_its_revision_when_it_is_saved_again(tmp_
         )
         assert (result["scope"]["revision"], NOTE in result["remarks"]) == (1, True)
         assert result["notes"][0].startswith("resumed")
+
+
+def test_commands_printed_after_resuming_keep_the_revision(tmp_path):
+    unpack("zookeeper", tmp_path, RELEASE / "checkpoints")
+    _, output = run(f"check {SEARCHES['zookeeper']['query']} --resume search")
+    (details,) = (line for line in output.splitlines() if "Details:" in line)
+    assert "--revision 1" in details
 
 
 def test_a_checkpoint_of_53db6445_does_not_resume_in_a_later_revision(tmp_path):

@@ -34,6 +34,8 @@ def resolve_release(version: str) -> tuple[str, str]:
     text = version.strip().removeprefix("v")
     if (name := RELEASE_ALIASES.get(text, text)) in RELEASE_NAMES:
         return name, ""
+    if re.fullmatch(r"[\w.]+(,[\w.]+)+", text):
+        raise UsageError(f"'{version}' is a list of releases", hint="give one release at a time")
     match = re.match(r"(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?", text)
     line, patch = (f"{match[1]}.{match[2]}", match[3]) if match else ("", None)
     if line in LATEST_PATCH:

@@ -89,11 +89,12 @@ for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyPro
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
 for _property in model.base.properties.values():
     if _property.kind in LIVENESS_KINDS:
+        # The initial states already serve, so only a new epoch exercises recovery.
+        _is_recovery = _property.exercised_by in ("LeaderElected", "LeaderInBroadcast")
         model.properties[_property.name] = replace(
             _property,
             needs={**_property.needs, "liveness": "on"},
-            # The initial states already serve, so only a new epoch exercises recovery.
-            exercised_by=_property.exercised_by and "TwoEpochsEstablished",
+            exercised_by="TwoEpochsEstablished" if _is_recovery else _property.exercised_by,
         )
 
 

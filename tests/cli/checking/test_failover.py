@@ -186,6 +186,46 @@ def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     assert outcome.err.count("::warning ") == 2
 
 
+def test_only_a_write_exercises_committed_eventually(zabcheck):
+    for writes, vacuous in ((0, ["CommittedEventually"]), (1, [])):
+        selection = ("--servers", 2, "--property", "CommittedEventually")
+        assert zabcheck("check", *SMALL, *selection, "--transactions", writes, "--json", "r.json").status == 0
+        assert read_json("r.json")["vacuous"] == vacuous
+
+
+VACUOUS_MODEL = """\
+from dataclasses import dataclass
+from zabcheck.checker import Model, require
+
+@dataclass(frozen=True)
+class Scope:
+    pass
+
+@dataclass
+class State:
+    count: int = 0
+
+model = Model("counter", "a counter", Scope)
+model.initial(lambda scope: State())
+
+@model.transition()
+def increment(s):
+    require(s.count < 2)
+    s.count += 1
+
+model.goal(name="large")(lambda s: s.count == 5)
+model.invariant(name="bounded", exercised_by="large")(lambda s: s.count < 7)
+"""
+
+
+def test_a_pass_is_vacuous_if_no_property_is_exercised(zabcheck):
+    exercised = 'model.invariant(name="natural")(lambda s: s.count >= 0)\n'
+    for name, more, vacuous in (("alone.py", "", ["bounded"]), ("beside.py", exercised, [])):
+        Path(name).write_text(VACUOUS_MODEL + more, encoding="utf-8")
+        assert zabcheck("check", name, "--json", "r.json").status == 0
+        assert read_json("r.json")["vacuous"] == vacuous
+
+
 def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path, golden):
     table = (
         '[[check]]\nmodel = "zab"\nservers = 2\nepochs = 1\ntimeouts = 0\nproperty = "UncommittedDiscarded"\n'

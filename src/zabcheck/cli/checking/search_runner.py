@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
-from zabcheck.checker.dsl.scope import format_flags, list_options
+from zabcheck.checker.dsl.scope import format_flags, list_former_values, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.checker.result import SUITE_NAME
@@ -93,9 +93,21 @@ def run_and_report(
     writer = ReportWriter(args, EXPORT_FORMATS | EVENT_FORMATS)
     charts = check_destination(args.charts, "--charts")
     result, query = run()
+    if former := _find_adopted_values(query, result):
+        query = dataclasses.replace(query, scope=dataclasses.replace(query.scope, **former))
+        args.query_words = (*args.query_words, *format_flags(former).split())
     with defer_preemption():  # a result that exists is always reported
         _report_result(args, query, simulation, result, writer, charts)
     return result, query
+
+
+def _find_adopted_values(query: Query, result: CheckResult) -> dict[str, int | str]:
+    """Return the options that the search took from an older checkpoint. Exports and printed commands need them too."""
+    return {
+        name: value
+        for name, value in list_former_values(query.model.scope).items()
+        if result.scope.get(name) == value != getattr(query.scope, name)
+    }
 
 
 def benefits_from_composition(query: Query) -> bool:

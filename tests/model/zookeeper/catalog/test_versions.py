@@ -35,7 +35,7 @@ def test_version_resolves_to_a_release(version: str, name: str, golden) -> None:
     golden(repr(note))
 
 
-@pytest.mark.parametrize("version", ["3.3.6", "4.0", "4", "", "zab"])
+@pytest.mark.parametrize("version", ["3.3.6", "4.0", "4", "", "zab", "3.9.5,fixed"])
 def test_uncovered_version_is_a_usage_error(version: str, golden) -> None:
     with pytest.raises(UsageError) as error:
         resolve_release(version)
