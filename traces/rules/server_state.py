@@ -82,7 +82,9 @@ class ServerStatus:
     log_end_time: float | None = None
     clock_offsets: dict[int | None, float] = field(default_factory=dict)  # by sid: its clock minus this one
     epoch: int = 0  # the highest that the server was in
-    persisted_epoch: int = 0  # the highest on disk, as proved by votes, activations and first proposals
+    persisted_epoch: int = (
+        0  # the highest on disk, as proved by own votes, activations, UPTODATE and first proposals
+    )
     awaits_first_vote: bool = False  # since the last start
     last_known_zxid: int = 0
     election_zxid: int = 0  # at the start of the latest election

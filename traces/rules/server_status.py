@@ -294,8 +294,13 @@ class ServerStatusRule(Rule):
             event.state == "leading" or event.sender == event.server != event.leader
         ):
             status.leader = event.leader
-        if event.sender == event.server and event.state == "looking" and not is_unset(event.epoch):
-            if event.leader == event.server and not (status.knows_election_zxid or is_unset(event.zxid)):
+        # A vote for another server carries that server's epoch.
+        if (
+            event.sender == event.server == event.leader
+            and event.state == "looking"
+            and not is_unset(event.epoch)
+        ):
+            if not (status.knows_election_zxid or is_unset(event.zxid)):
                 status.election_zxid, status.knows_election_zxid = int(event.zxid), True
             self._replacements.check_vote(status, int(event.epoch))
 
@@ -360,7 +365,7 @@ class ServerStatusRule(Rule):
     def _on_uptodate(self, event: UptodateReceived) -> None:
         """Mark a learner's role as established and the learner as serving."""
         status = self._get_status(event)
-        status.role_established = True
+        status.role_established, status.persisted_epoch = True, max(status.persisted_epoch, status.epoch)
         status.mark_serving(event)
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:

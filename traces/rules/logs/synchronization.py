@@ -272,6 +272,10 @@ def enumerate_sync_choices(switches: Switches, inputs: SyncInputs) -> Iterator[S
             case Snap():
                 # The database keeps changing while the snapshot is written, so it may contain later zxids.
                 yield SyncChoice("snap", int(inputs.last_processed), UNSET)
+    if switches.spares_committed and last < peer and last.epoch == peer.epoch:
+        # The learner keeps the transactions that the leader has committed but not applied, which the inputs omit.
+        yield SyncChoice("diff", pack_zxid(peer), pack_zxid(peer))
+        yield SyncChoice("trunc", pack_zxid(last) + 1, pack_zxid(peer) - 1)
     if peer < (min_committed if inputs.max_committed else last):
         # The leader may also read its transaction log, if the part is small enough (LearnerHandler.syncFollower).
         end = pack_zxid(max_committed) or pack_zxid(last)

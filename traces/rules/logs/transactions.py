@@ -135,6 +135,8 @@ class TransactionRule(Rule):
         """
         pipeline = self._pipelines.get(event.server)
         committed = int(event.max_committed or event.last_processed)
+        if self.members.switches.spares_committed and pipeline.last_committed:
+            committed = max(committed, pipeline.last_committed.zxid)  # the inputs omit unapplied commits
         rollback = Rollback(committed, event)
         if event.peer_last <= committed:
             rollback = Rollback(int(event.peer_last), event, explain_unreported_log(self.members.switches))
