@@ -9,12 +9,18 @@ from typing import TYPE_CHECKING, Any, Protocol, cast, runtime_checkable
 
 from zabcheck.traces.coverage import CoverageTracker
 from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, Unrecognised, get_kind_name
-from zabcheck.traces.membership.members import build_recorded_ensemble
+from zabcheck.traces.membership.members import UNSET, build_recorded_ensemble
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
 from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
 from zabcheck.traces.results.finding import load_renderer
 from zabcheck.traces.results.inventory import ServerInventory
-from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason, Outcome, PropertyOutcome
+from zabcheck.traces.results.outcome import (
+    GUARANTEES,
+    InconclusiveCause,
+    InconclusiveReason,
+    Outcome,
+    PropertyOutcome,
+)
 from zabcheck.traces.results.status import ProblemKind
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
 from zabcheck.traces.rules.base import ValidationContext
@@ -22,8 +28,9 @@ from zabcheck.traces.rules.capture_usage import CaptureUsageRule
 from zabcheck.traces.rules.client.lock_queues import LockQueueRule
 from zabcheck.traces.rules.client.recipe_safety import RecipeSafetyRule
 from zabcheck.traces.rules.client.session_consistency import SessionConsistencyRule
+from zabcheck.traces.rules.discarded_proposals import DiscardedProposalRule
 from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
-from zabcheck.traces.rules.durability import DurabilityRule
+from zabcheck.traces.rules.durability import COMMIT_DURABILITY, DurabilityRule
 from zabcheck.traces.rules.logged_digests import LoggedDigestRule
 from zabcheck.traces.rules.logs.elections import ElectionRule
 from zabcheck.traces.rules.logs.epochs import EpochRule
@@ -45,7 +52,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.results.outcome import Verdict
+    from zabcheck.traces.results.outcome import PropertyVerdict, Verdict
     from zabcheck.traces.results.status import Problem
     from zabcheck.traces.results.trace_property import TraceProperty
     from zabcheck.traces.rules.base import Rule
@@ -175,6 +182,7 @@ class Validator:
     def __post_init__(self) -> None:
         self.context = context = ValidationContext(self.members)
         epoch_rule, disk_rule = EpochRule(context), DiskConsistencyRule(context)
+        self._disk_rule, self._durability = disk_rule, DurabilityRule(context, epoch_rule, disk_rule)
         self._timeline = TimelineRule(context)
         self.capture_usage = CaptureUsageRule(context)
         # `finish` runs in this order. DurabilityRule reads the findings of earlier rules, LockQueueRule reads the
@@ -188,7 +196,8 @@ class Validator:
             PacketOrderRule(context),
             LeaderEpochRule(context),
             disk_rule,
-            DurabilityRule(context, epoch_rule, disk_rule),
+            self._durability,
+            DiscardedProposalRule(context, epoch_rule, disk_rule),
             SessionConsistencyRule(context),
             RecipeSafetyRule(context),
             LockQueueRule(context),
@@ -359,12 +368,31 @@ class Validator:
         return tuple(
             PropertyOutcome(
                 declared,
-                self.context.get_verdict(name),
+                self._decide_guarantee(name) if name in GUARANTEES else self.context.get_verdict(name),
                 self.context.get_check_count(name),
                 tuple((alias, self.context.get_alias_check_count(alias)) for alias in declared.old_names),
+                self.context.get_comparison_count(name),
             )
             for name, declared in merged.items()
         )
+
+    def _decide_guarantee(self, name: str) -> PropertyVerdict:
+        """Return the verdict on P1s or P2, which holds only if no missing evidence could show its violation.
+
+        A commit or a kept proposal may appear in the log or on the disk of a single server. A transaction that a server
+        delivers and an epoch omits violates both guarantees, although a finding names only one.
+        """
+        context = self.context
+        if (verdict := context.get_verdict(name)) != "holds":
+            return verdict
+        observed = context.log_tracks.keys() & self._disk_rule.get_final_histories().keys()
+        is_supported = (
+            context.get_comparison_count(name)
+            and observed >= set(self.members.for_zxid(UNSET).voters)
+            and not any(finding.property in GUARANTEES for finding in context.findings)
+            and not (name == COMMIT_DURABILITY and self._durability.has_unexplained_omission())
+        )
+        return "holds" if is_supported else "not decidable"
 
     def _decide_verdict(
         self, properties: tuple[PropertyOutcome, ...], unfinished: str | None

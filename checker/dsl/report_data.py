@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum, auto
 
+# A `Standing.place`: the actor has acknowledged the subject, which does not show that it is on disk.
+ACKNOWLEDGED = "acknowledged"
+
 
 @dataclass(frozen=True)
 class Standing:

@@ -66,6 +66,7 @@ class Tracer:
         # None until on_started() is called; state changes are not traced before that.
         self._last_state: TracedState | None = None
         self._configurations: tuple[Configuration, ...] = ()
+        self._is_truncating = False
 
     def on_started(self, me: Server, release: str) -> None:
         """Trace the start of the process and the loading of its database."""
@@ -79,6 +80,9 @@ class Tracer:
 
         ``reason`` explains why the server left its role, if it did.
         """
+        if self._is_truncating:  # ZooKeeper reloads its database after TRUNC, and logs the result
+            self._is_truncating = False
+            self.emit(trace_events.Loaded, zxid=zxid_to_hex(me.disk.zxid))
         if me.membership and self._last_state:
             self._trace_configuration_changes(me)
         before = self._last_state
@@ -206,6 +210,7 @@ class Tracer:
                 self.emit(trace_events.SyncReceived, mode="diff", zxid=zxid_to_hex(zxid))
             case messages.Trunc(zxid):
                 self.emit(trace_events.SyncReceived, mode="trunc", zxid=zxid_to_hex(zxid))
+                self._is_truncating = True
             case messages.Snap(tree):
                 self.emit(trace_events.SyncReceived, mode="snap", zxid=zxid_to_hex(tree.zxid))
             case messages.NewLeader(epoch):

@@ -192,7 +192,10 @@ def _show_properties(console: Console, outcome: Outcome) -> None:
         line = Text(f"{result.property.name:<{width}}  ")
         line.append(f"{result.verdict:<13}", style=VERDICT_STYLES[result.verdict])
         suffix = Text(f" needs {result.property.needs}", style="dim")
-        if result.checked:
+        if result.verdict == "not decidable" and result.comparisons:
+            comparisons = format_count(result.comparisons, "comparison")
+            suffix = Text(f" passed {comparisons}, but other evidence could show a violation", style="dim")
+        elif result.verdict != "not decidable" and result.checked:
             aliases = f"  alias {', '.join(result.property.old_names)}" if result.property.old_names else ""
             suffix = Text(f" {result.checked:>11,}").append(aliases, style="dim")
         print_with_prefix(console, line, suffix)
@@ -274,6 +277,7 @@ def build_validation_document(
             name: {
                 "verdict": result.verdict,
                 "checked": result.checked,
+                "comparisons": result.comparisons,
                 "sentence": result.property.sentence,
                 "shows": result.property.shows,
                 "needs": result.property.needs,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.advice import format_servers, list_action_fields
+from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.servers import name_server, name_servers
 from zabcheck.traces.results.finding import describe_bug_name
 from zabcheck.traces.results.incident import ConflictKind, UnknownStateReason
@@ -16,7 +17,6 @@ from zabcheck.traces.results.status import Status
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
 
@@ -77,7 +77,7 @@ def describe_data_harm(outcome: Outcome) -> str:
         return f"committed {outcome.followed.subject} was lost"
     if outcome.incident and outcome.incident.loss and outcome.incident.loss.is_probable:
         return "committed data was probably lost"
-    if outcome.has_lost or (outcome.incident and _find_lost_commit(outcome)):
+    if outcome.has_lost or (outcome.incident and outcome.lost_commit):
         return "committed data was lost"
     return "a discarded write has reappeared" if outcome.has_returned else ""
 
@@ -106,13 +106,13 @@ def list_incident_fields(outcome: Outcome, *, with_finding: bool = True) -> list
         configs_differ = incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS
         remedy = "; unless the ensemble was reconfigured, give all servers the same list" * configs_differ
         fields.append(("Warning", f"{incident.changed}{remedy}"))
-    lost = _find_lost_commit(outcome)
+    lost = outcome.lost_commit
     fields += list_action_fields(incident.advice, has_lost=bool(lost or outcome.has_lost))
     data = [lost.observed] if lost and with_finding else []
     if describe_data_harm(outcome):
         data += _describe_lost_range(incident)
     elif outcome.status in (Status.HEALTHY, Status.OUTAGE):
-        data.append("no loss detected")
+        data.append(_describe_absence_of_loss(outcome))
     if (
         incident.split_brain
         and (name := incident.split_brain.known_bug)
@@ -135,11 +135,12 @@ def _format_time_clause(word: str, time: str) -> str:
     return f" {word} {time}" if time else ""
 
 
-def _find_lost_commit(outcome: Outcome) -> Finding | None:
-    """Return the first violation of P1s, unless the findings concern a write that reappeared."""
-    if outcome.has_returned:
-        return None
-    return next((f for f in outcome.findings if f.property == "P1s" and not f.doubt_reason), None)
+def _describe_absence_of_loss(outcome: Outcome) -> str:
+    """Say how much evidence supports the absence of a lost commit."""
+    count = sum(result.comparisons for result in outcome.properties if result.property.name == "P1s")
+    if not count:
+        return "loss not checked (no commit could be compared with a later epoch)"
+    return f"no loss detected ({format_count(count, 'commit')} compared with later epochs)"
 
 
 def _describe_unavailability(incident: Incident | None) -> str:

@@ -1,7 +1,7 @@
 """Describes the lifecycle of a transaction or lock in sentences, for terminals, CI reports, pages and diagrams.
 
 Each sentence states what changed since the previous event. The step that caused the change is named only where the
-change alone would be unclear: for a crash, a lost copy, and the root cause.
+change alone would be unclear: for a crash, a lost or recovered copy, and the root cause.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import pairwise, starmap
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.checker.result import Standing
+from zabcheck.checker.dsl.report_data import ACKNOWLEDGED, Standing
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
@@ -214,7 +214,7 @@ class _ChangeDescriber:
             if new.active and new.role != old.role
         ]
         gained = [
-            (actor, f"has {self._subject} {new.place}")
+            (actor, self._describe_place(new.place))
             for actor, old, new in changed
             if new.place not in ("", old.place)
         ]
@@ -235,9 +235,11 @@ class _ChangeDescriber:
         effect = _join_clauses(clauses, status) if clauses else self._split_subject(status)
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         crashes = any(new.down and not old.down for _, old, new in changed)
+        recovers = any(old.down and not new.down and new.place != old.place for _, old, new in changed)
         needs_cause = (
             lost
             or crashes
+            or recovers
             or stays_active
             or after.is_always_shown
             or after.number == self._root_cause_number
@@ -246,6 +248,9 @@ class _ChangeDescriber:
         return sanitize_line(
             self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)
         )
+
+    def _describe_place(self, place: str) -> str:
+        return f"acknowledges {self._subject}" if place == ACKNOWLEDGED else f"has {self._subject} {place}"
 
     def _split_subject(self, sentence: str) -> _Clause:
         """Split off the actor whose name starts a sentence. Models supply their steps and statuses only as text."""

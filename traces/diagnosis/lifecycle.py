@@ -1,7 +1,7 @@
 """Reconstructs the lifecycle of one transaction or lock: each server's role, and which servers held a copy.
 
-Only observed facts are used. An acknowledgement shows that a server has the transaction on disk, a restart shows
-which transactions it recovered, and establishing an epoch commits the leader's whole history.
+Only observed facts are used. A server has the transaction on disk if it recorded the write or loaded it from disk; an
+acknowledgement does not show that. Establishing an epoch commits the leader's whole history.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from zabcheck.checker.result import Standing
+from zabcheck.checker.dsl.report_data import ACKNOWLEDGED, Standing
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.event import (
     Activated,
@@ -81,6 +81,7 @@ class LifecycleAction(Enum):
     RECEIVE_PROPOSAL = "receives the proposal", "receive the proposal"
     PROPOSE = "proposes the transaction", "propose the transaction"
     PERSIST = "writes the transaction to disk", "write the transaction to disk"
+    ACKNOWLEDGE = "acknowledges the transaction", "acknowledge the transaction"
     COMMIT = "counts a quorum of ACKs", "count a quorum of ACKs"
     # Steps of clients are never merged, so they need no plural.
     CLAIM = "{}", ""
@@ -134,7 +135,7 @@ class LifecycleTracker:
         path: str | None,
     ) -> None:
         self._is_quorum = is_quorum
-        # Servers that had the transaction on disk at any time.
+        # Servers that logged or acknowledged the transaction at any time.
         self._acknowledged: set[int] = set()
         self._zxid = zxid
         self._path = path
@@ -310,7 +311,7 @@ class LifecycleTracker:
             self._set_location(actor, "")
             self._record_step(event, actor, LifecycleAction.RECEIVE_SNAP)
         elif event.mode != "trunc" and leader_has and not learner_has and event.zxid >= self._zxid:
-            self._set_location(actor, MEMORY if event.mode == "diff" else SNAPSHOT)
+            self._set_location(actor, MEMORY)
             self._record_step(event, actor, LifecycleAction.RECEIVE_BY_SYNC, self._leader)
 
     def on_first_proposal(self, event: FirstProposal) -> None:
@@ -321,7 +322,7 @@ class LifecycleTracker:
             self._record_step(event, actor, LifecycleAction.RECEIVE_PROPOSAL)
 
     def on_proposed(self, event: Record | Proposed | Sent) -> None:
-        """Give the leader an in-memory copy. Its own disk write is inferred later."""
+        """Give the leader an in-memory copy."""
         if (
             self._is_tracked_zxid(event.zxid)
             and not self._status
@@ -332,34 +333,38 @@ class LifecycleTracker:
             self._record_step(event, self._leader, LifecycleAction.PROPOSE)
 
     def on_logged(self, event: Logged) -> None:
-        self._record_ack(event, event.zxid, event.server)
+        actor = LifecycleActor.from_sid(event.server)
+        if self._is_tracked_zxid(event.zxid) and event.server is not None:
+            self._acknowledged.add(event.server)
+            if not self._actor_states.get(actor, Standing()).durable:
+                self._set_location(actor, DISK)
+                self._record_step(event, actor, LifecycleAction.PERSIST)
 
     def on_ack_counted(self, event: Counted) -> None:
         self._record_ack(event, event.zxid, event.sender)
 
     def _record_ack(self, event: Base, zxid: int | None, sid: int | None) -> None:
-        """Record that server ``sid`` has the transaction on disk, if ``zxid`` is the tracked zxid."""
+        """Record that server ``sid`` has acknowledged the transaction, if ``zxid`` is the tracked zxid."""
         if not self._is_tracked_zxid(zxid) or sid is None:
             return
         actor = LifecycleActor.from_sid(sid)
         self._acknowledged.add(sid)
-        if not self._actor_states.get(actor, Standing()).durable:
-            self._set_location(actor, DISK)
-            self._record_step(event, actor, LifecycleAction.PERSIST)
+        if self._actor_states.get(actor, Standing()).place in ("", MEMORY):
+            self._set_location(actor, ACKNOWLEDGED)
+            self._record_step(event, actor, LifecycleAction.ACKNOWLEDGE)
 
     def on_committed(self, event: Committed | Sent) -> None:
         """Mark the transaction as committed.
 
-        If the observed acknowledgements are not a quorum, the leader's own was needed, so the leader has it on
-        disk.
+        If the observed acknowledgements are not a quorum, the leader's own was needed.
         """
         if self._is_tracked_zxid(event.zxid) and not self._status:
             if (
                 self._leader
-                and self._has_transaction(self._leader)
+                and self._actor_states.get(self._leader, Standing()).place == MEMORY
                 and not self._is_quorum(frozenset(self._acknowledged))
             ):
-                self._set_location(self._leader, DISK)
+                self._set_location(self._leader, ACKNOWLEDGED)
             self._status = COMMITTED
             self._record_step(
                 event,

@@ -7,6 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from zabcheck.model.properties import RECORDING_GLOSSARY
+from zabcheck.traces.event import Operation
 from zabcheck.traces.results.finding import load_renderer
 from zabcheck.traces.results.status import Status
 
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 # Final statuses of a transaction that the initial history of a later epoch omits.
 LOST = "lost"  # it had been committed
 DISCARDED = "discarded"  # it had not been committed
+
+GUARANTEES = ("P1s", "P2")
 
 Verdict = Literal["conforms", "violates", "inconclusive"]
 PropertyVerdict = Literal["holds", "violated", "inconclusive", "not decidable"]
@@ -62,11 +65,13 @@ class PropertyOutcome:
 
     property: TraceProperty
     verdict: PropertyVerdict
-    """``"not decidable"`` means that the recording has no evidence for the property"""
+    """``"not decidable"`` means that the recording has too little evidence for the property"""
     checked: int
     """the number of times that the property was evaluated"""
     alias_checks: tuple[tuple[str, int], ...] = ()
     """each former name of the property, with the number of those checks that it covers"""
+    comparisons: int = 0
+    """for a guarantee, the passed checks that compared evidence from before and after an epoch change"""
 
     def derive_aliases(self) -> dict[str, PropertyOutcome]:
         """Return the outcome under each former name. An alias without any check of its own does not hold."""
@@ -152,7 +157,7 @@ class Outcome:
         """The overall result: the most severe that any evidence shows."""
         incident, replicas, reports = self.incident, self.replicas, self.server_reports
         conditions = {
-            Status.DATA_LOSS: self.has_lost or (self.violates("P1s") and not self.has_returned),
+            Status.DATA_LOSS: self.has_lost or self.lost_commit,
             Status.DIVERGED: (replicas and replicas.is_diverged) or (reports and reports.is_diverged),
             Status.VIOLATION: self.verdict == "violates" or (reports and reports.is_split_brain),
             Status.OUTAGE: (incident and incident.needs_help) or (reports and reports.is_outage),
@@ -183,9 +188,22 @@ class Outcome:
         return followed or (self.incident is not None and self.incident.loss is not None)
 
     @property
+    def lost_commit(self) -> Finding | None:
+        """The first violation of P1s, except for a discarded proposal that a client only read where it was kept."""
+        definite = [finding for finding in self.findings if not finding.doubt_reason]
+        kept = {finding.zxid for finding in definite if finding.property == "P2"}
+
+        def is_read_of_kept_proposal(finding: Finding) -> bool:
+            reply = finding.events[0] if finding.events else None
+            return finding.zxid in kept and isinstance(reply, Operation) and reply.zxid != finding.zxid
+
+        return next((f for f in definite if f.property == "P1s" and not is_read_of_kept_proposal(f)), None)
+
+    @property
     def has_returned(self) -> bool:
         """Whether the findings concern a discarded transaction that some server nevertheless has."""
-        return self.followed is not None and self.followed.moments[-1].status == DISCARDED
+        is_discarded = self.followed is not None and self.followed.moments[-1].status == DISCARDED
+        return is_discarded and self.lost_commit is None
 
     @property
     def first(self) -> Finding | None:

@@ -85,6 +85,7 @@ class ValidationContext:
         self.last_events: dict[str, Base] = {}  # by track
         self.log_tracks: dict[int | None, str] = {}  # by sid
         self._check_counts: Counter[str] = Counter()
+        self._comparison_counts: Counter[str] = Counter()
         self._alias_check_counts: Counter[str] = Counter()
         self._violation_counts: Counter[str] = Counter()
         self._inconclusive_counts: Counter[str] = Counter()
@@ -97,6 +98,11 @@ class ValidationContext:
         self._check_counts[property_name] += 1
         if alias:
             self._alias_check_counts[alias] += 1
+
+    def record_comparison(self, property_name: str) -> None:
+        """Count a passed check of a guarantee that compared evidence from before and after an epoch change."""
+        self.record_pass(property_name)
+        self._comparison_counts[property_name] += 1
 
     def record_passes(self, property_name: str, count: int) -> None:
         """Count several passed checks that were decided together."""
@@ -161,7 +167,7 @@ class ValidationContext:
             self._violation_counts[name] = doubts.count(None)
             self._inconclusive_counts[name] = len(doubts) - doubts.count(None)
             if not doubts:
-                self._check_counts[name] = 0
+                self._check_counts[name] = self._comparison_counts[name] = 0
 
     def skip_checks(self, find_missing_evidence: Callable[[Finding], Doubt | None]) -> None:
         """Withdraw the findings whose evidence is missing, and add an anomaly for each property and kind of reason."""
@@ -188,6 +194,9 @@ class ValidationContext:
 
     def get_check_count(self, property_name: str) -> int:
         return self._check_counts[property_name]
+
+    def get_comparison_count(self, property_name: str) -> int:
+        return self._comparison_counts[property_name]
 
     def get_alias_check_count(self, alias: str) -> int:
         """Return the number of checks that were recorded under a former property name."""

@@ -431,7 +431,7 @@ class DiskConsistencyRule(Rule):
             return
         (min_end, shortest), (max_end, longest) = min(ends, key=itemgetter(0)), max(ends, key=itemgetter(0))
         if min_end == max_end:
-            self.context.record_pass(DISCARDED_STAYS_DISCARDED)
+            self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
             self.context.record_pass(TOTAL_ORDER)
             return
         others = (history for _, history in ends if history is not longest and history is not shortest)

@@ -1,22 +1,22 @@
-"""Checks that committed transactions survive: in every history that reaches a later epoch, and on a quorum of disks.
+"""Checks that commits survive: in each later epoch's initial history, on the disks that reach one, and on a quorum.
 
 Three kinds of evidence prove a commit. An activation commits the epoch's initial history. A successful reply proves
-that the client's write, or the write that it read, was committed. A leader's own trace or DEBUG log lists its commits.
-A disk may have been copied before the leader's log ends, so commits of the third kind are only required in histories
-that continue into later epochs.
+that the client's write, or the write that it read, was committed. A server's own trace or DEBUG log lists its commits.
+A disk may have been copied before that log ends, so commits of the third kind are not required on a quorum of disks.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.traces.event import (
-    Activated,
     Committed,
     Hex,
     Operation,
+    Proposed,
     Record,
     SyncInputs,
     SyncReceived,
@@ -31,7 +31,7 @@ from zabcheck.traces.results.details.disks import (
 )
 from zabcheck.traces.results.details.doubts import Doubt, StaleDiskCopies
 from zabcheck.traces.results.details.kinds import FindingKind
-from zabcheck.traces.results.details.logs import UnderReplicatedCommit
+from zabcheck.traces.results.details.logs import CommitOmittedByEpoch, UnderReplicatedCommit
 from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.disk_consistency import LOG_GAP_BUG
@@ -41,23 +41,32 @@ from zabcheck.traces.rules.zxid_ranges import ZxidSet
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.traces.event import Base
+    from zabcheck.traces.event import Activated, Base
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule, DiskHistory
+    from zabcheck.traces.rules.initial_histories import InitialHistory
     from zabcheck.traces.rules.logs.epochs import EpochRule
 
 COMMIT_DURABILITY = "P1s"
 INTEGRITY = "Integrity"
 
 
+class Commit(NamedTuple):
+    """The evidence that a transaction was committed."""
+
+    events: tuple[Base, ...]
+    epoch: int = 0  # the epoch that started with the transaction, if that is the evidence
+    needs_quorum: bool = True  # whether the final disks must already have it
+
+
 class DurabilityRule(Rule):
-    """Looks up every transaction that is known to be committed in the final history of each disk."""
+    """Looks up every transaction that is known to be committed in the later epochs and in each disk's final history."""
 
     properties = (
         declare_property(
             COMMIT_DURABILITY,
-            "transaction logs, with server logs or a client history",
+            "server logs or a client history, with a later leader's log or with transaction logs",
             "Every later history contains the transaction. If an epoch started with the transaction or a client "
             "observed it, a quorum also has it on disk.",
         ),
@@ -74,9 +83,11 @@ class DurabilityRule(Rule):
         super().__init__(context)
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
-        # By zxid, the first reply that proves it.
-        self._client_commit_evidence: dict[int, tuple[Base, ...]] = {}
-        self._last_commit_by_epoch: dict[int, tuple[Activated, Committed]] = {}
+        # By zxid, the reply to its write, or else to the first read.
+        self._client_commits: dict[int, Commit] = {}
+        # By epoch: its highest logged commit, and the activation if the epoch's leader logged it.
+        self._last_commit_by_epoch: dict[int, tuple[Activated | None, Committed]] = {}
+        self._epochs_with_logged_proposals: set[int] = set()
         # By learner: its latest reconnection to a leader whose proposals it already has.
         self._rejoins: dict[int | None, SyncInputs] = {}
         # Rejoins that ended in TRUNC.
@@ -85,6 +96,7 @@ class DurabilityRule(Rule):
     def get_handlers(self) -> EventHandlers:
         return {
             Operation: self._on_operation,
+            Proposed: lambda event: self._epochs_with_logged_proposals.add(event.zxid >> 32),
             Committed: self._on_committed,
             SyncInputs: self._on_sync_inputs,
             SyncReceived: self._on_sync_received,
@@ -93,15 +105,19 @@ class DurabilityRule(Rule):
     def _on_operation(self, event: Operation) -> None:
         """Record the zxids that a successful client reply proves to be committed."""
         if event.ok:
-            for zxid in (event.zxid, event.mzxid):
-                if zxid:
-                    self._client_commit_evidence.setdefault(int(zxid), (event,))
+            if event.zxid:
+                self._client_commits[int(event.zxid)] = Commit((event,))
+            if event.mzxid:
+                self._client_commits.setdefault(int(event.mzxid), Commit((event,)))
 
     def _on_committed(self, event: Committed) -> None:
-        """Record the latest commit of an active leader in its own epoch."""
-        activation = self.context.roles.get(event.server).activation
-        if activation is not None and event.zxid >> 32 == activation.epoch:
-            self._last_commit_by_epoch[int(activation.epoch)] = (activation, event)
+        """Record the highest commit of an epoch, preferably as its leader logged it."""
+        epoch, activation = event.zxid >> 32, self.context.roles.get(event.server).activation
+        if activation is not None and activation.epoch != epoch:
+            activation = None
+        known = self._last_commit_by_epoch.get(epoch)
+        if known is None or event.zxid > known[1].zxid or (activation and event.zxid == known[1].zxid):
+            self._last_commit_by_epoch[epoch] = (activation, event)
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         """Record a learner that rejoins an active leader with proposals of that leader's epoch."""
@@ -115,25 +131,34 @@ class DurabilityRule(Rule):
             self._same_epoch_truncations.append((inputs, event))
 
     def finish(self) -> None:
-        """Check every committed transaction against every final history."""
+        """Check every committed transaction against the later epochs and every final history."""
         finals = self._disk_rule.get_final_histories()
         self._check_epochs_activated(finals)
-        evidence_by_zxid = dict(self._client_commit_evidence)
-        for epoch, leadership in self._epoch_rule.get_activations().items():
-            if leadership.initial_zxid is not None:
-                self.context.discarded.add_range(leadership.initial_zxid + 1, epoch << 32)
-            if leadership.initial_zxid and leadership.activated:
-                events = (leadership.first_sync_inputs or leadership.vote, leadership.activated)
-                evidence_by_zxid[leadership.initial_zxid] = tuple(event for event in events if event)
-        for zxid, evidence in sorted(evidence_by_zxid.items()):
-            is_transaction = zxid & 0xFFFFFFFF != 0  # counter 0 only marks the start of an epoch
-            if is_transaction and self._check_in_later_histories(zxid, evidence, finals):
-                self._check_on_quorum_of_disks(zxid, evidence, finals)
-        for activation, commit in self._last_commit_by_epoch.values():
-            if commit.zxid not in evidence_by_zxid:
-                self._check_in_later_histories(commit.zxid, (activation, commit), finals)
+        commits = {
+            commit.zxid: Commit((activation, commit) if activation else (commit,), needs_quorum=False)
+            for activation, commit in self._last_commit_by_epoch.values()
+        } | self._client_commits
+        for history in self._epoch_rule.initial_histories.ordered:
+            self.context.discarded.add_range(history.zxid + 1, history.epoch << 32)
+            # The earliest evidence is compared with the most epochs.
+            if history.zxid in commits:
+                commits[history.zxid] = commits[history.zxid]._replace(needs_quorum=True)
+            else:
+                commits[history.zxid] = Commit(history.events, history.epoch)
+        for zxid, commit in sorted(commits.items()):
+            if unpack_zxid(zxid).counter:  # counter 0 only marks the start of an epoch
+                self._check_commit(zxid, commit, finals)
         self._report_discarded_commits()
         self.context.findings[:] = map(self._attach_truncation_cause, self.context.findings)
+
+    def has_unexplained_omission(self) -> bool:
+        """Return whether an epoch omits a server's last transaction, and no log would show a commit of it."""
+        return any(
+            vote.zxid >> 32 not in self._epochs_with_logged_proposals
+            and unpack_zxid(vote.zxid).counter
+            and self._epoch_rule.initial_histories.find_omitting(vote.zxid)
+            for vote in self._epoch_rule.list_initial_votes()
+        )
 
     def _attach_truncation_cause(self, finding: Finding) -> Finding:
         """Attribute an otherwise unexplained lost commit to a TRUNC from the transaction's own leader, if any."""
@@ -184,21 +209,33 @@ class DurabilityRule(Rule):
             doubt=self._epoch_rule.explain_missing_activation(epoch),
         )
 
-    def _check_in_later_histories(
-        self, zxid: int, evidence: tuple[Base, ...], finals: Mapping[int, DiskHistory]
-    ) -> bool:
-        """Check that every history which reaches a later epoch contains a commit; return false if one does not."""
-        lacking = [history for history in finals.values() if history.contains(zxid) is False]
-        diverged = [history for history in lacking if history.has_later_epoch(zxid >> 32)]
-        # The lookup only counts as a check if some disk may have the transaction.
-        may_be_on_disk = len(lacking) < len(finals)
-        if diverged:
-            self.context.discarded.add_range(zxid, zxid + 1)
-            violation = self._build_loss_violation(zxid, evidence, diverged[0])
-            self.context.record_failure(COMMIT_DURABILITY, violation, check_count=int(may_be_on_disk))
-        elif may_be_on_disk:
-            self.context.record_pass(COMMIT_DURABILITY)
-        return not diverged
+    def _check_commit(self, zxid: int, commit: Commit, finals: Mapping[int, DiskHistory]) -> None:
+        """Check one commit. A loss is reported once, by the first kind of evidence that shows it beyond doubt."""
+        context, histories = self.context, self._epoch_rule.initial_histories
+        later_disks = [history for history in finals.values() if history.has_later_epoch(zxid >> 32)]
+        if lacking := next((history for history in later_disks if history.contains(zxid) is False), None):
+            context.discarded.add_range(zxid, zxid + 1)
+            violation = self._build_loss_violation(zxid, commit.events, lacking)
+            context.record_failure(COMMIT_DURABILITY, violation)
+            if not violation.doubt:
+                return
+        if omitting := histories.find_omitting(zxid, commit.epoch):
+            context.record_failure(COMMIT_DURABILITY, self._build_omission_violation(zxid, commit, omitting))
+        elif not lacking:
+            if histories.find_containing(zxid, commit.epoch) or any(
+                history.contains(zxid) for history in later_disks
+            ):
+                context.record_comparison(COMMIT_DURABILITY)
+            if commit.needs_quorum:
+                self._check_on_quorum_of_disks(zxid, commit.events, finals)
+
+    def _build_omission_violation(self, zxid: int, commit: Commit, history: InitialHistory) -> Violation:
+        return Violation(
+            CommitOmittedByEpoch(Hex(zxid), history.activation.server, history.epoch, Hex(history.zxid)),
+            events=(*commit.events, *history.events),
+            known_bug=self._match_known_bug(zxid),
+            zxid=zxid,
+        )
 
     def _check_on_quorum_of_disks(
         self, zxid: int, evidence: tuple[Base, ...], finals: Mapping[int, DiskHistory]

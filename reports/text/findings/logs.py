@@ -199,6 +199,28 @@ def _describe_too_few_newleaders(detail: logs.TooFewNewleaders) -> FindingText:
 
 
 @describe_finding.register
+def _describe_commit_omitted_by_epoch(detail: logs.CommitOmittedByEpoch) -> FindingText:
+    return FindingText(
+        observed=f"{detail.zxid} was committed, but server {detail.leader} established epoch {detail.epoch} "
+        f"from {detail.initial_zxid}",
+        allowed=f"an initial history that contains {detail.zxid}, because every epoch starts with all committed "
+        "transactions",
+        guard=f"{detail.initial_zxid} >= {detail.zxid}",
+    )
+
+
+@describe_finding.register
+def _describe_discarded_proposal_kept(detail: logs.DiscardedProposalKept) -> FindingText:
+    return FindingText(
+        observed=f"server {detail.server} has {detail.zxid} in epoch {detail.current_epoch}, although epoch "
+        f"{detail.omitting_epoch} started without that proposal",
+        allowed=f"no proposal of an earlier epoch after {detail.initial_zxid}, where the initial history of epoch "
+        f"{detail.omitting_epoch} ends",
+        guard=f"{detail.zxid} <= {detail.initial_zxid}",
+    )
+
+
+@describe_finding.register
 def _describe_acked_epoch_lost(detail: logs.AckedEpochLost) -> FindingText:
     activations, newleaders = detail.activation_count, detail.newleader_count
     return FindingText(

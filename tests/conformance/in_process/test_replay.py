@@ -67,7 +67,7 @@ CASES = [
     Case("ZOOKEEPER-2307", "EpochFiles", seen="EpochFiles"),
     Case("ZOOKEEPER-2355", "MemDisk"),
     Case("ZOOKEEPER-2418", "ProposalConsistent"),
-    Case("ZOOKEEPER-2845", "P1s"),
+    Case("ZOOKEEPER-2845", "P1s", seen="P1s"),
     Case("ZOOKEEPER-3642", "MemDisk"),
     Case("ZOOKEEPER-3911", "AckDurability"),
     Case("ZOOKEEPER-4646", "AckDurability"),

@@ -65,6 +65,10 @@ FINDINGS = [
     ),
     logs.UnconnectedSupporters(epoch=Hex(0x1), unconnected=frozenset({1}), connected=frozenset({3})),
     logs.AckedHistoryLost(server=1, epoch=0, initial_zxid=Hex(0x100000002), zxid_after_restart=Hex(0x0)),
+    logs.CommitOmittedByEpoch(zxid=Hex(0x200000001), leader=3, epoch=4, initial_zxid=Hex(0x100000001)),
+    logs.DiscardedProposalKept(
+        server=2, zxid=Hex(0x200000001), current_epoch=4, omitting_epoch=3, initial_zxid=Hex(0x100000001)
+    ),
     logs.TooFewNewleaders(server=1, activation_count=2, newleader_count=1),
     logs.AckedEpochLost(server=1, vote_epoch=0, activation_count=2, newleader_count=1),
     logs.WrongSyncDecision(

@@ -42,7 +42,8 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     index = numbers.index(lifecycle.turning_point or 0)
     root_cause = lifecycle.moments[index]
     assert (root_cause.time, root_cause.status) == ("16:04:35", "committed")
-    assert [s.durable for s in root_cause.standings] == [False, False, True, False]
+    assert [s.place for s in root_cause.standings] == ["in memory", "", "acknowledged", ""]
+    assert not any(s.durable for s in root_cause.standings)  # an ACK does not show a write to disk
     events = {number: shown.event for number, shown in enumerate(lost.shown, 1)}
     truncation = next(
         position
@@ -50,7 +51,11 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
         if isinstance(event, SyncReceived) and (event.server, event.mode) == (1, "trunc")
     )
     assert truncation < index
-    assert [s.place for s in lifecycle.moments[truncation - 1].standings[:3]] == ["on disk", "", "in memory"]
+    assert [s.place for s in lifecycle.moments[truncation - 1].standings[:3]] == [
+        "acknowledged",
+        "",
+        "in memory",
+    ]
     golden(f"{lifecycle.subject}: {lifecycle.meaning}")
     golden("\n".join(f"{'*' if step is root_cause else '-'} {step.happening}" for step in lifecycle.moments))
     assert lifecycle.moments[-1].status == "lost"

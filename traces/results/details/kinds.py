@@ -28,6 +28,8 @@ class FindingKind(Enum):
     ACKED_HISTORY_LOST = auto()
     TOO_FEW_NEWLEADERS = auto()
     ACKED_EPOCH_LOST = auto()
+    COMMIT_OMITTED_BY_EPOCH = auto()
+    DISCARDED_PROPOSAL_KEPT = auto()
     WRONG_SYNC_DECISION = auto()
     UNMATCHED_SYNC = auto()
     UNKNOWN_LEARNER_ZXID = auto()

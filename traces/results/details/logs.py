@@ -190,6 +190,27 @@ class TooFewNewleaders(FindingDetail, frozen=True):
     newleader_count: int
 
 
+class CommitOmittedByEpoch(FindingDetail, frozen=True):
+    """A committed transaction that the initial history of a later epoch omits."""
+
+    kind = FindingKind.COMMIT_OMITTED_BY_EPOCH
+    zxid: Hex
+    leader: int | None
+    epoch: int
+    initial_zxid: Hex
+
+
+class DiscardedProposalKept(FindingDetail, frozen=True):
+    """A server that has joined an epoch, with a proposal that this epoch or an earlier one started without."""
+
+    kind = FindingKind.DISCARDED_PROPOSAL_KEPT
+    server: int | None
+    zxid: Hex
+    current_epoch: int
+    omitting_epoch: int
+    initial_zxid: Hex
+
+
 class AckedEpochLost(FindingDetail, frozen=True):
     """A server that voted with an older epoch than one whose NEWLEADER it must have acknowledged before."""
 

@@ -10,8 +10,9 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
+from functools import cached_property
 from itertools import accumulate
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import (
     Activated,
@@ -45,9 +46,10 @@ from zabcheck.traces.results.details.logs import (
     WrongFirstVote,
 )
 from zabcheck.traces.rules.base import MAX_CITED_EVENTS, Rule, Violation, declare_property
+from zabcheck.traces.rules.initial_histories import InitialHistories, InitialHistory
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
@@ -71,11 +73,13 @@ class LoggedLeadership:
     activated: Activated | None = None
 
     @property
-    def initial_zxid(self) -> int | None:
-        """The last zxid of the epoch's initial history, if the log shows it."""
-        if self.first_sync_inputs is not None:
-            return int(self.first_sync_inputs.last_processed)
-        return None if self.vote is None else int(self.vote.zxid)
+    def initial_history(self) -> InitialHistory | None:
+        """The end of the epoch's initial history, if the log shows it and the activation."""
+        activated, inputs, vote = self.activated, self.first_sync_inputs, self.vote
+        # Before the fix of ZOOKEEPER-790, a leader moves its last zxid into the new epoch ahead of the activation.
+        if activated and inputs and inputs.last_processed >> 32 < activated.epoch:
+            return InitialHistory(activated, int(inputs.last_processed), inputs)
+        return InitialHistory(activated, int(vote.zxid), vote) if activated and vote else None
 
 
 @dataclass
@@ -91,14 +95,6 @@ class Incarnation:
     leadership: LoggedLeadership | None = None
     truncated: bool = False  # received TRUNC or SNAP since `initial_vote`
     pending_trunc: SyncReceived | None = None  # the server has not reloaded its database since this TRUNC
-
-
-class _InitialHistory(NamedTuple):
-    """The last zxid that an activation committed, and the event that shows that zxid."""
-
-    activation: Activated
-    zxid: int
-    evidence: Base
 
 
 class EpochRule(Rule):
@@ -374,14 +370,7 @@ class EpochRule(Rule):
 
         A vote carries the epoch on disk, so only activations up to that epoch are known to precede the restart.
         """
-        supported = [
-            _InitialHistory(leadership.activated, leadership.initial_zxid, evidence)
-            for _, leadership in sorted(self._activations.items())
-            if leadership.activated
-            and sid in leadership.activated.supporters
-            and leadership.initial_zxid is not None
-            and (evidence := leadership.first_sync_inputs or leadership.vote)
-        ]
+        supported = [each for each in self.initial_histories.ordered if sid in each.activation.supporters]
         highest_zxids = list(accumulate((history.zxid for history in supported), max))
         for loaded, start, vote in restarts:
             count = bisect_right(supported, vote.epoch, key=lambda history: history.activation.epoch)
@@ -481,6 +470,16 @@ class EpochRule(Rule):
     def get_activations(self) -> Mapping[int, LoggedLeadership]:
         """Return the leadership of each activated epoch."""
         return self._activations
+
+    @cached_property
+    def initial_histories(self) -> InitialHistories:
+        """The initial history of each activated epoch. Read it only after the last event."""
+        return InitialHistories(filter(None, (each.initial_history for each in self._activations.values())))
+
+    def list_initial_votes(self) -> Iterator[Notified]:
+        """Yield the votes with which the servers proposed themselves, which show their current epoch and last zxid."""
+        for sid, votes in self._initial_votes.items():
+            yield from (vote for vote, _ in votes if vote.leader == sid)
 
 
 def _get_epoch(activation: Activated) -> Hex:

@@ -58,6 +58,8 @@ CONTIGUITY_FINDINGS = (
     | CROSS_SEGMENT_FINDINGS
     | {
         FindingKind.TRUNC_IGNORED,
+        FindingKind.COMMIT_OMITTED_BY_EPOCH,
+        FindingKind.DISCARDED_PROPOSAL_KEPT,
         FindingKind.VOTE_DIFFERS_FROM_DISK,
         FindingKind.VOTE_ZXID_DECREASED,
         FindingKind.SYNC_DIFFERS_FROM_VOTE,

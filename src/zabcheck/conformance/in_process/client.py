@@ -6,6 +6,7 @@ The client is connected to the leader that proposes its write, and gets a reply 
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.in_process.writes import SESSION_ID, get_znode_path
@@ -13,6 +14,7 @@ from zabcheck.formats.zxids import pack_zxid
 from zabcheck.traces.readers.client_history import format_line
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.model.transaction import Txn
@@ -23,29 +25,27 @@ HISTORY_FILE = "client.jsonl"
 class InProcessClient:
     """A simulated client that tracks pending writes and appends each acknowledged one to its history file."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, clock: Callable[[], float] = time.time) -> None:
         self._path = folder / HISTORY_FILE
-        # Logical start time by (leader, zxid).
-        self._pending: dict[tuple[int, int], int] = {}
-        self._clock = 0
+        # Start time by (leader, zxid).
+        self._pending: dict[tuple[int, int], float] = {}
+        self._clock = clock
 
     def on_proposed(self, leader: int, txn: Txn) -> None:
         """Record the start of a write that ``leader`` has proposed."""
-        self._clock += 1
-        self._pending[leader, pack_zxid(txn.zxid)] = self._clock
+        self._pending[leader, pack_zxid(txn.zxid)] = self._clock()
 
     def on_applied(self, server: int, txn: Txn) -> None:
         """Record a successful reply if the server that applied ``txn`` is the leader that proposed it."""
         start = self._pending.pop((server, pack_zxid(txn.zxid)), None)
         if start is None:
             return
-        self._clock += 1
         entry = {
             "client": "client",
             "op": "create",
             "server": server,
             "start": start,
-            "end": self._clock,
+            "end": self._clock(),
             "ok": True,
             "path": get_znode_path(txn.value.cxid),
             "value": str(txn.value.cxid),

@@ -7,6 +7,7 @@ and messages pass through the wire encoding. A crashed server is replaced by a n
 from __future__ import annotations
 
 from dataclasses import fields, replace
+from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.conformance.in_process.client import InProcessClient
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
 
 # Base of the ports in the advertised configuration. Nothing listens on them.
 FIRST_PORT = 2000
+# The logical clock advances with every recorded event, so the timestamps give the order of the run.
+TICKS_PER_SECOND = 100_000
 
 
 class InProcessEnsemble(State):
@@ -69,7 +72,8 @@ class InProcessEnsemble(State):
             for sid in scope.sids
         }
         self.processes: dict[int, InProcessServer] = {}
-        self.client = InProcessClient(folder)
+        self._ticks = count()
+        self.client = InProcessClient(folder, self._read_clock)
         for sid in scope.sids:
             self._install_traced_channels(sid)
             self._create_process(sid)
@@ -85,6 +89,9 @@ class InProcessEnsemble(State):
                 self.act(sid, lambda _me, _out: None)
         self.finish_step()
 
+    def _read_clock(self) -> float:
+        return next(self._ticks) / TICKS_PER_SECOND
+
     def _install_traced_channels(self, receiver: int) -> None:
         """Replace a server's incoming links and mailboxes with ones that trace received messages."""
         for sender in self.links[receiver]:
@@ -96,7 +103,7 @@ class InProcessEnsemble(State):
         configuration = self._configurations[sid]
         configuration.snap_dir.mkdir(parents=True, exist_ok=True)
         (configuration.snap_dir.parent / "myid").write_text(f"{sid}\n", encoding="ascii")
-        process = InProcessServer(configuration, self.scope)
+        process = InProcessServer(configuration, self.scope, self._read_clock)
         self.processes[sid], self.servers[sid] = process, process.me
 
     def requested(self, number: int) -> TxnEntry:

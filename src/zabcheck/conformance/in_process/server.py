@@ -17,6 +17,7 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.implementation.peer_configuration import PeerConfiguration
@@ -58,14 +59,16 @@ class CoarseStorageHistory(FineStorageHistory):
 
 
 class InProcessServer:
-    """One incarnation of an in-process server. It recovers only from its files, and its clock is fixed at 0."""
+    """One incarnation of an in-process server. It recovers only from its files."""
 
-    def __init__(self, configuration: PeerConfiguration, scope: Scope) -> None:
+    def __init__(
+        self, configuration: PeerConfiguration, scope: Scope, clock: Callable[[], float] = lambda: 0.0
+    ) -> None:
         self.folder = configuration.snap_dir
         self.database = Database()
         history_class = FineStorageHistory if scope.tells_files_apart else CoarseStorageHistory
         self._stored = PersistentServer(
-            configuration, self.database, scope, COMMITTED_LOG_SIZE, history_class, lambda: 0.0
+            configuration, self.database, scope, COMMITTED_LOG_SIZE, history_class, clock
         )
         self.tracer = self._stored.tracer
         self.me = me = self._stored.me

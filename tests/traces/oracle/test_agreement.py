@@ -1,0 +1,53 @@
+"""The validator agrees with the model on replayed runs. `python -m tests.traces.oracle` tries many more."""
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from tests.traces.oracle.agreement import list_disagreements
+from tests.traces.oracle.runs import (
+    CATALOGED_FAULTS,
+    CORRECT_SCOPES,
+    FAULTS,
+    make_correct_run,
+    make_violating_run,
+)
+
+IN_EVERY_CI_RUN = ("ZOOKEEPER-2845", "ZOOKEEPER-4643")
+
+
+def test_only_the_abstract_election_keeps_a_fault_from_being_replayed():
+    assert [str(fault) for fault in CATALOGED_FAULTS if fault not in FAULTS] == ["recency-unchecked P1s"]
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param(fault, marks=[pytest.mark.always] * (fault.variant in IN_EVERY_CI_RUN))
+        for fault in FAULTS
+    ],
+    ids=str,
+)
+def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path):
+    for seed in (0, 1):
+        run = make_violating_run(fault, seed)
+        assert list_disagreements(run, tmp_path / str(seed), fault.guarantee) == []
+
+
+@pytest.mark.parametrize("scope", CORRECT_SCOPES)
+def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
+    runs = (make_correct_run(scope, seed) for seed in range(100))
+    assert list_disagreements(next(run for run in runs if run.carries_commit), tmp_path) == []
+
+
+@pytest.mark.parametrize(
+    ("scope", "seed"),
+    [
+        pytest.param("timeouts", 1, id="TRUNC spares an unapplied commit"),
+        pytest.param("no history", 20, id="the ACK of a spared commit still counts"),
+        pytest.param("no history", 6, id="an empty server crashes during SNAP"),
+    ],
+)
+def test_an_unusual_correct_run_has_no_finding(scope, seed, tmp_path):
+    assert list_disagreements(make_correct_run(scope, seed), tmp_path) == []

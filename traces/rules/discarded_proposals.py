@@ -1,0 +1,140 @@
+"""Checks that a server which has joined an epoch keeps no proposal that this or an earlier epoch started without.
+
+A server writes ``currentEpoch`` only after TRUNC or SNAP has removed such proposals. Its votes, its log events and its
+data directory each show a current epoch together with a transaction that the server has.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.traces.event import ElectionBegan, EpochSet, Hex, Loaded, Logged, SyncReceived
+from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.results.details.logs import DiscardedProposalKept
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base, Record, Snapshot
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.logs.epochs import EpochRule
+
+
+class KeptTransaction(NamedTuple):
+    """Evidence that a server had a transaction while ``epoch`` was its current epoch."""
+
+    server: int | None
+    epoch: int
+    zxid: int
+    events: tuple[Base, ...]
+
+
+@dataclass
+class KnownHistory:
+    """What the log events of one server process show about its disk."""
+
+    epoch_set: EpochSet | None = None
+    # By epoch, the last transaction that the server has shown since `epoch_set`, and that no TRUNC or SNAP followed.
+    last_by_epoch: dict[int, Loaded | ElectionBegan | Logged] = field(default_factory=dict)
+
+
+class DiscardedProposalRule(Rule):
+    """Compares the transactions that each server keeps with the initial histories of the epochs that it has joined."""
+
+    properties = (
+        declare_property(
+            DISCARDED_STAYS_DISCARDED,
+            "a new leader's log, with the log or data directory of a server that joins it",
+            "A server that has stored an epoch has no proposal that the epoch started without.",
+            depends_on_membership=False,
+        ),
+    )
+
+    def __init__(
+        self, context: ValidationContext, epoch_rule: EpochRule, disk_rule: DiskConsistencyRule
+    ) -> None:
+        super().__init__(context)
+        self._epoch_rule = epoch_rule
+        self._disk_rule = disk_rule
+        self._known = context.roles.create_incarnation_state(lambda _: KnownHistory())
+        # By server, current epoch and the transaction's epoch. An epoch omits a suffix, so the last one suffices.
+        self._kept: dict[tuple[int | None, int, int], KeptTransaction] = {}
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Loaded: self._on_transaction,
+            ElectionBegan: self._on_transaction,
+            Logged: self._on_transaction,
+            SyncReceived: self._on_sync_received,
+            EpochSet: self._on_epoch_set,
+        }
+
+    def _on_transaction(self, event: Loaded | ElectionBegan | Logged) -> None:
+        known, epoch = self._known.get(event.server), event.zxid >> 32
+        if is_unset(event.zxid):
+            return
+        last = known.last_by_epoch.get(epoch)
+        if last is None or event.zxid > last.zxid:
+            known.last_by_epoch[epoch] = event
+        if known.epoch_set and epoch < known.epoch_set.epoch:
+            events = known.epoch_set, event
+            self._add(KeptTransaction(event.server, int(known.epoch_set.epoch), event.zxid, events))
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        if event.mode != "diff":
+            self._known.get(event.server).last_by_epoch.clear()
+
+    def _on_epoch_set(self, event: EpochSet) -> None:
+        known = self._known.get(event.server)
+        for last in known.last_by_epoch.values():
+            self._add(KeptTransaction(event.server, int(event.epoch), last.zxid, (last, event)))
+        known.epoch_set, known.last_by_epoch = event, dict(sorted(known.last_by_epoch.items())[-1:])
+
+    def _add(self, kept: KeptTransaction) -> None:
+        """Record a kept transaction, unless it is of the current epoch or a later one of its epoch is known."""
+        epoch, counter = unpack_zxid(kept.zxid)
+        if counter and epoch < kept.epoch:
+            key = kept.server, kept.epoch, epoch
+            if key not in self._kept or self._kept[key].zxid < kept.zxid:
+                self._kept[key] = kept
+
+    def _list_votes_and_disks(self) -> Iterator[KeptTransaction]:
+        for vote in self._epoch_rule.list_initial_votes():
+            if not (is_unset(vote.zxid) or is_unset(vote.epoch)):
+                yield KeptTransaction(vote.server, int(vote.epoch), vote.zxid, (vote,))
+        for sid, history in self._disk_rule.get_final_histories().items():
+            files, snapshot = history.epoch_files, history.snapshot
+            # A SNAP leaves discarded proposals in the log, so only the records after the newest snapshot count.
+            if files and files.current and snapshot and snapshot.zxid == history.snapshot_zxids[-1]:
+                last_entries: tuple[Snapshot | Record, ...] = (snapshot, *history.last_by_epoch.values())
+                for entry in last_entries:
+                    yield KeptTransaction(sid, files.current, entry.zxid, (files, entry))
+
+    def finish(self) -> None:
+        for kept in self._list_votes_and_disks():
+            self._add(kept)
+        histories = self._epoch_rule.initial_histories
+        reported = {
+            (f.server, f.zxid) for f in self.context.findings if f.property == DISCARDED_STAYS_DISCARDED
+        }
+        for server, epoch, zxid, events in self._kept.values():
+            omitting = histories.find_omitting(zxid)
+            if omitting is None or omitting.epoch > epoch:
+                if (containing := histories.find_containing(zxid)) and containing.epoch <= epoch:
+                    self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
+            elif (server, zxid) not in reported:
+                reported.add((server, Hex(zxid)))
+                violation = Violation(
+                    DiscardedProposalKept(server, Hex(zxid), epoch, omitting.epoch, Hex(omitting.zxid)),
+                    events=(*omitting.events, *events),
+                    doubt=self.context.find_evidence_gap("disk", server)
+                    if events[-1].track.endswith("/disk")
+                    else None,
+                    zxid=zxid,
+                )
+                self.context.record_failure(DISCARDED_STAYS_DISCARDED, violation)

@@ -1,0 +1,69 @@
+"""The initial histories of the established epochs, against which both guarantees are checked.
+
+A leader logs only the last zxid of its initial history. The epoch omits every transaction between that zxid and its own
+first one. Whether it has the older transactions follows from the epochs before it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.zxids import unpack_zxid
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from zabcheck.traces.event import Activated, Base
+
+
+class InitialHistory(NamedTuple):
+    """The last zxid that an activation committed, and the event that shows that zxid."""
+
+    activation: Activated
+    zxid: int
+    evidence: Base
+
+    @property
+    def epoch(self) -> int:
+        return int(self.activation.epoch)
+
+    @property
+    def events(self) -> tuple[Base, ...]:
+        return self.evidence, self.activation
+
+
+class InitialHistories:
+    """Finds the epochs that start with or without a transaction, in logarithmic time unless commits were lost."""
+
+    def __init__(self, histories: Iterable[InitialHistory]) -> None:
+        self.ordered = sorted(histories, key=lambda history: history.epoch)
+        self._epochs = [history.epoch for history in self.ordered]
+        # By index: the next history that ends at a lower zxid. A correct ensemble has none.
+        self._next_shorter: dict[int, int] = {}
+        pending: list[int] = []
+        for index, history in enumerate(self.ordered):
+            while pending and history.zxid < self.ordered[pending[-1]].zxid:
+                self._next_shorter[pending.pop()] = index
+            pending.append(index)
+
+    def find_omitting(self, zxid: int, after: int = 0) -> InitialHistory | None:
+        """Return the first epoch that starts without a transaction, among those after its own and ``after``."""
+        index = bisect_right(self._epochs, max(unpack_zxid(zxid).epoch, after))
+        while index < len(self.ordered):
+            if self.ordered[index].zxid < zxid:
+                return self.ordered[index]
+            index = self._next_shorter.get(index, len(self.ordered))
+        return None
+
+    def find_containing(self, zxid: int, after: int = 0) -> InitialHistory | None:
+        """Return the next epoch after the transaction's own and ``after``, if it is known to start with it.
+
+        That is unknown if its history ends in an epoch between them, whose activation no log shows.
+        """
+        previous = max(unpack_zxid(zxid).epoch, after)
+        index = bisect_right(self._epochs, previous)
+        if index == len(self.ordered):
+            return None
+        history = self.ordered[index]
+        return history if zxid <= history.zxid and unpack_zxid(history.zxid).epoch <= previous else None
