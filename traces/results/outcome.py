@@ -191,11 +191,15 @@ class Outcome:
     def lost_commit(self) -> Finding | None:
         """The first violation of P1s, except for a discarded proposal that a client only read where it was kept."""
         definite = [finding for finding in self.findings if not finding.doubt_reason]
-        kept = {finding.zxid for finding in definite if finding.property == "P2"}
+        # A finding on P2 names only the last of an epoch's kept proposals.
+        kept = sorted(finding.zxid for finding in definite if finding.property == "P2" and finding.zxid)
+        last_kept = {zxid >> 32: zxid for zxid in kept}
 
         def is_read_of_kept_proposal(finding: Finding) -> bool:
-            reply = finding.events[0] if finding.events else None
-            return finding.zxid in kept and isinstance(reply, Operation) and reply.zxid != finding.zxid
+            reply, zxid = finding.events[0] if finding.events else None, finding.zxid or 0
+            return (
+                isinstance(reply, Operation) and reply.zxid != zxid and zxid <= last_kept.get(zxid >> 32, -1)
+            )
 
         return next((f for f in definite if f.property == "P1s" and not is_read_of_kept_proposal(f)), None)
 
