@@ -8,6 +8,7 @@ from tests.traces.oracle.runs import (
     CATALOGED_FAULTS,
     CORRECT_SCOPES,
     FAULTS,
+    Fault,
     make_correct_run,
     make_violating_run,
 )
@@ -33,6 +34,13 @@ def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path
     for seed in (0, 1):
         run = make_violating_run(fault, seed)
         assert list_disagreements(run, tmp_path / str(seed), fault.guarantee) == []
+
+
+@needs_core
+@pytest.mark.slow
+def test_a_commit_is_compared_with_both_activations_of_an_epoch(tmp_path):
+    run = make_violating_run(Fault("ZOOKEEPER-790", "P1s"), 122801)
+    assert list_disagreements(run, tmp_path, "P1s") == []
 
 
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)

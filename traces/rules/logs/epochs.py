@@ -133,7 +133,8 @@ class EpochRule(Rule):
     def __init__(self, context: ValidationContext) -> None:
         super().__init__(context)
         self._incarnations = context.roles.create_incarnation_state(lambda _: Incarnation())
-        self._activations: dict[int, LoggedLeadership] = {}  # by epoch
+        self._activations: dict[int, LoggedLeadership] = {}  # by epoch; the first one read
+        self._initial_histories: list[InitialHistory] = []  # of every activation
         # The remaining tables are keyed by sid.
         self._votes_after_load: dict[int, list[tuple[Loaded, ElectionBegan, Notified]]] = defaultdict(list)
         self._highest_epochs: dict[int, tuple[int, Base]] = {}
@@ -312,6 +313,8 @@ class EpochRule(Rule):
         self._check_supporters(event, leadership, None if incarnation.leadership else LogStartMissing())
         self._check_epoch_monotonic(event, epoch)
         leadership.activated = event
+        if history := leadership.initial_history:
+            self._initial_histories.append(history)
         if is_first:
             self._activations[epoch] = leadership
             for sid in event.supporters:
@@ -473,8 +476,8 @@ class EpochRule(Rule):
 
     @cached_property
     def initial_histories(self) -> InitialHistories:
-        """The initial history of each activated epoch. Read it only after the last event."""
-        return InitialHistories(filter(None, (each.initial_history for each in self._activations.values())))
+        """The initial history of each activation. Read it only after the last event."""
+        return InitialHistories(self._initial_histories)
 
     def list_initial_votes(self) -> Iterator[Notified]:
         """Yield the votes with which the servers proposed themselves, which show their current epoch and last zxid."""
