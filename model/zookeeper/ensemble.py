@@ -152,9 +152,19 @@ class State:
             while (task := find_next_task(me)) is not None:
                 self.let(me, task)
         if self.scope.revision > 1 and me.phase is Phase.BROADCAST:
-            # Clients can read these transactions, so they are committed, whatever the handlers have reported.
-            for txn in me.tree.log:
-                self.ghosts.committed.add(txn)
+            self._observe_commits(me)
+
+    def _observe_commits(self, me: Server) -> None:
+        """Count what a serving server has applied as committed, whatever the handlers have reported.
+
+        A proposal that the latest epoch has already discarded is not lost but kept, which violates P2.
+        """
+        ghosts = self.ghosts
+        for txn in me.tree.log:
+            if txn not in ghosts.committed and (
+                txn.zxid.epoch >= ghosts.established_epoch or txn in ghosts.initial_history
+            ):
+                ghosts.committed.add(txn)
 
     def let(self, me: Server, action: Callable[[Server, EnsembleOutbox], None]) -> None:
         """Run one handler on a server, without the follow-up work of `act`."""

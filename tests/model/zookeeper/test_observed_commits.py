@@ -43,3 +43,10 @@ def test_p1s_is_exercised_although_no_commit_is_reported(monkeypatch, revision, 
     )
     result = check_p1s(revision)
     assert (result.verdict, "P1s" in result.vacuous) == ("holds", is_vacuous)
+
+
+@pytest.mark.slow
+def test_a_discarded_proposal_that_is_served_violates_p2_and_not_p1s():
+    options = Options(properties=("P1s", "P2"), all_violations=True, cache=False)
+    result = check(shipped("failover"), {"election": "coarse"}, options, variant="no-trunc")
+    assert verdicts(result) == {"P1s": "holds", "P2": "violated"}
