@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote, StopCause, StopReason
-from zabcheck.checker.dsl.report_data import KnownBug, Remark, RemarkKind, Standing, Suggestion
+from zabcheck.checker.dsl.report_data import ACKNOWLEDGED, KnownBug, Remark, RemarkKind, Standing, Suggestion
 from zabcheck.checker.dsl.scope import format_title
 
 if TYPE_CHECKING:
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 # Reports import only this module of the checker, so it also exports the types that results contain.
 __all__ = [
+    "ACKNOWLEDGED",
     "SUITE_NAME",
     "ActResult",
     "BaselineComparison",
