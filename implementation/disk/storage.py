@@ -51,7 +51,6 @@ class Storage:
         self._snap_retain_count = configuration.snap_retain_count
         self._snapshot_size_factor = configuration.snapshot_size_factor
         self._uses_epoch_marker = uses_epoch_marker
-        self._last_appended_epoch = 0
         self._lock_fds: list[int] = []
         try:
             for directory in dict.fromkeys((configuration.snap_dir, configuration.log_dir)):
@@ -163,12 +162,6 @@ class Storage:
     def append(self, txns: Iterable[Txn]) -> None:
         """Append transactions to the log and sync it once."""
         for txn in txns:
-            if txn.zxid.epoch != self._last_appended_epoch:
-                self._last_appended_epoch = txn.zxid.epoch
-                # A learner logs a DIFF before it updates currentEpoch, and can crash between the two.
-                current = read_epoch_files(self.snap_dir)[1] if self._uses_epoch_marker else None
-                if current is not None and txn.zxid.epoch > current:
-                    self.write_epoch_marker()
             self._log.append(txn)
         self._log.commit()
 
