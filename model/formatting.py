@@ -1,4 +1,4 @@
-"""Formats server names and transactions for violation messages and step descriptions."""
+"""Formats counts, server names and transactions for violation messages and step descriptions."""
 
 from __future__ import annotations
 
@@ -14,6 +14,15 @@ def join_with_and(items: Iterable[object]) -> str:
     """Join items as ``1, 2 and 3``; return an empty string if there are none."""
     *others, last = tuple(map(str, items)) or ("",)
     return f"{', '.join(others)} and {last}" if others else last
+
+
+def format_count(number: float, noun: str = "") -> str:
+    """Format a count with thousands separators and a pluralized noun: ``12,345 states``."""
+    digits = f"{number:,.0f}"
+    if not noun:
+        return digits
+    plural = "ies" if noun.endswith("y") else noun[-1] + "s"
+    return f"{digits} {noun if digits == '1' else noun[:-1] + plural}"
 
 
 def format_server_name(server: object) -> str:

@@ -4,18 +4,10 @@ from __future__ import annotations
 
 import math
 
+from zabcheck.model.formatting import format_count as format_count  # noqa: PLC0414 - findings need it too
 from zabcheck.model.formatting import join_with_and as join_with_and  # noqa: PLC0414 - models need it too
 
 _BINARY_UNITS = ("bytes", "KiB", "MiB", "GiB", "TiB")
-
-
-def format_count(number: float, noun: str = "") -> str:
-    """Format a count with thousands separators and a pluralized noun: ``12,345 states``."""
-    digits = f"{number:,.0f}"
-    if not noun:
-        return digits
-    plural = "ies" if noun.endswith("y") else noun[-1] + "s"
-    return f"{digits} {noun if digits == '1' else noun[:-1] + plural}"
 
 
 def format_approximate(number: float) -> str:

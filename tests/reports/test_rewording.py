@@ -9,11 +9,11 @@ from tests.traces import outages
 from zabcheck import validate
 from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.commands.validate import summarize_outcome
-from zabcheck.reports.text.findings import render
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.tty.summary import Field, describe_incomplete
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.incident import ErrorCause
+from zabcheck.traces.rules import ack_tracker
 from zabcheck.traces.rules.server_state import REASON_BY_CAUSE
 
 
@@ -51,7 +51,7 @@ def test_advice_depends_on_the_cause_only(build_logs, cause, advice, wording, tm
 
 
 def test_summary_restates_findings_only_without_a_lifecycle(monkeypatch):
-    monkeypatch.setattr(render, "describe_under_replication", lambda *_, **__: "reworded")
+    monkeypatch.setattr(ack_tracker, "describe_under_replication", lambda *_, **__: "reworded")
     outcome = validate(str(files("zabcheck") / "recordings" / "lost-write.zip"))
     loss = next(finding for finding in outcome.findings if finding.property == "P1s").observed
     assert "reworded" in outcome.remarks

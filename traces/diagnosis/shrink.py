@@ -38,7 +38,7 @@ def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
     """
     events = finding.events
     if (
-        finding.doubt
+        finding.doubt_reason
         or len(events) > MAX_SHRUNK_EVENTS
         or not _reproduces_finding(validator, events, finding)
     ):
@@ -63,6 +63,6 @@ def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding:
     fresh = Validator(validator.members, detect_gaps=False)
     fresh.feed(sorted([*context, *events], key=lambda other: (rank.get(other.track, 0), other.seq)))
     return any(
-        other.property == finding.property and other.observed == finding.observed and not other.doubt
+        other.property == finding.property and other.detail == finding.detail and not other.doubt_reason
         for other in fresh.build_outcome().findings
     )

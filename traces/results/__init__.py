@@ -5,5 +5,5 @@ has a *doubt*, a gap in the evidence that could explain it. An *anomaly* is wort
 no property. An *incident* is the state of the ensemble at the end of the logs.
 
 May import `zabcheck.traces.event`, `zabcheck.traces.track`, the model, and result types of the checker; never the
-rules. `finding.load_renderer` is the only import of `zabcheck.reports`, and it is lazy.
+rules.
 """

@@ -1,4 +1,4 @@
-"""Every kind of finding, anomaly and doubt has a renderer, whose sentences are pinned by a golden file."""
+"""Every kind of finding, anomaly and doubt describes itself, in sentences that are pinned by a golden file."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ import pytest
 
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.messages import Role, Vote
-from zabcheck.reports.text.findings import render
 from zabcheck.traces.event import Alarm, Hex
 from zabcheck.traces.results.details import anomalies, clients, disks, doubts, logs, packets, steps
 from zabcheck.traces.results.details.kinds import FindingDetail, FindingKind
@@ -302,7 +301,8 @@ def test_each_alarm_has_an_anomaly_kind() -> None:
     [(FindingDetail, FINDINGS), (anomalies.AnomalyDetail, ANOMALIES), (doubts.Doubt, DOUBTS)],
 )
 def test_each_detail_class_has_a_sample(base: type, samples: list[object]) -> None:
-    assert {type(sample) for sample in samples} == set(base.__subclasses__())
+    # Findings are deduplicated on their details, so each must be hashable.
+    assert {type(sample) for sample in set(samples)} == set(base.__subclasses__())
 
 
 def test_renders_findings(golden) -> None:
@@ -323,7 +323,7 @@ def test_renders_doubts(golden) -> None:
 
 def test_renders_under_replication_remarks(golden) -> None:
     for is_lost, has_others in ((True, False), (False, False), (False, True)):
-        golden(render.describe_under_replication(ONE_COPY, is_lost=is_lost, has_other_violations=has_others))
+        golden(logs.describe_under_replication(ONE_COPY, is_lost=is_lost, has_other_violations=has_others))
 
 
 def test_importing_the_validator_does_not_import_reports() -> None:
