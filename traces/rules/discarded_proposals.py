@@ -132,7 +132,7 @@ class DiscardedProposalRule(Rule):
                 violation = Violation(
                     DiscardedProposalKept(server, Hex(zxid), epoch, omitting.epoch, Hex(omitting.zxid)),
                     events=(*omitting.events, *events),
-                    doubt=self.context.find_evidence_gap("disk", server)
+                    doubt=self.context.gaps.find("disk", server)
                     if events[-1].track.endswith("/disk")
                     else None,
                     zxid=zxid,

@@ -254,7 +254,7 @@ class DurabilityRule(Rule):
                 CommitOnTooFewDisks(Hex(zxid), holders),
                 events=(*evidence, *(history.last_record for history in lacking if history.last_record)),
                 server=lacking[0].server,
-                doubt=self.context.find_evidence_gap("disk", *(history.server for history in lacking))
+                doubt=self.context.gaps.find("disk", *(history.server for history in lacking))
                 or self._explain_stale_disk_copies(holders, lacking),
                 zxid=zxid,
             ),
@@ -277,7 +277,7 @@ class DurabilityRule(Rule):
             events=(*evidence, *(record for record in (before, after) if record)),
             server=history.server,
             known_bug=LOG_GAP_BUG if is_gap_within_epoch else self._match_known_bug(zxid),
-            doubt=self.context.find_evidence_gap("disk", history.server),
+            doubt=self.context.gaps.find("disk", history.server),
             zxid=zxid,
         )
 

@@ -295,7 +295,7 @@ def test_skips_election_with_sequence_gap(golden) -> None:
     validator.feed(event for event in events if not (isinstance(event, Notified) and event.sender == 1))
     outcome = validator.build_outcome()
     assert outcome.findings == ()
-    gap = validator.context.find_evidence_gap("log", 3)
+    gap = validator.context.gaps.find("log", 3)
     assert gap.seq - gap.expected_seq == 2
     golden("\n".join(outcome.notes))
     (decisions,) = (j for j in outcome.properties if j.property.name == "DecisionSupport")

@@ -308,7 +308,7 @@ class ElectionRule(Rule):
                 expected_rounds=frozenset(notification.round for notification in expected),
             ),
             events=(*filter(None, [replay.start_event]), *_keep_last_per_sender(peer_votes), event),
-            doubt=self.context.find_evidence_gap("log", event.server),
+            doubt=self.context.gaps.find("log", event.server),
         )
 
     def _build_unsupported_decision_violation(
@@ -329,7 +329,7 @@ class ElectionRule(Rule):
                 has_quorum=has_quorum(server, server.recvset),
             ),
             events=(start_event, *_keep_last_per_sender(received), event),
-            doubt=self.context.find_evidence_gap("log", event.server),
+            doubt=self.context.gaps.find("log", event.server),
         )
 
 

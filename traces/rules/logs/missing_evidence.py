@@ -130,9 +130,9 @@ class MissingEvidenceRule(Rule):
         for sid, mentions in self._logs.first_mentions.items():
             if sid not in self.members.recorded_observers:
                 for event in mentions.values():
-                    if doubt := self.context.explain_outside_log(sid, event):
+                    if doubt := self.context.gaps.explain_outside_log(sid, event):
                         return doubt
-        return next(iter(self.context.possible_log_gaps.values()), None)
+        return next(iter(self.context.gaps.possible_in_logs.values()), None)
 
     def _find_different_server_list(self, finding: Finding) -> Doubt | None:
         """Return a doubt if the server's log suggests that it had other voters, which could explain the finding."""

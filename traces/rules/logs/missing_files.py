@@ -62,4 +62,4 @@ class MissingFileDetector:
             return
         if index < len(created) and created[index] < event.zxid:
             doubt = MissingTransactionLog(event.server or 0, created[index])
-            self._context.evidence_gaps.setdefault(("disk", event.server), doubt)
+            self._context.gaps.add("disk", event.server, doubt)

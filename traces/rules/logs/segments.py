@@ -151,7 +151,7 @@ class LogSegmentRule(Rule):
 
     def _begin_segment_after_gap(self, event: Base, gap: Doubt) -> None:
         self.segments[event.server or 0].append(LogSegment(event.seq, gap))
-        self.context.possible_log_gaps.setdefault(event.server or 0, gap)
+        self.context.gaps.possible_in_logs.setdefault(event.server or 0, gap)
         self.context.roles.mark_possible_gap(event.server)
 
     def _record_omission(self, event: Base, *, ends_segment: bool = True) -> None:
@@ -161,7 +161,7 @@ class LogSegmentRule(Rule):
         omission = LinesOmitted(event.server or 0, event.at)
         self.omissions.setdefault(omission.server, omission)
         self._omission_count += 1
-        self.context.possible_log_gaps.setdefault(omission.server, omission)
+        self.context.gaps.possible_in_logs.setdefault(omission.server, omission)
         if ends_segment:
             self._begin_segment_after_gap(event, omission)
 
@@ -231,4 +231,4 @@ class LogSegmentRule(Rule):
         if self._omission_count >= MIN_OMISSIONS_FOR_FILTERING:
             first = next(iter(self.omissions.values()))
             for sid in self.segments:
-                self.context.possible_log_gaps.setdefault(sid, self.omissions.setdefault(sid, first))
+                self.context.gaps.possible_in_logs.setdefault(sid, self.omissions.setdefault(sid, first))

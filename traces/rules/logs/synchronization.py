@@ -167,11 +167,11 @@ class SynchronizationRule(Rule):
 
     def finish(self) -> None:
         """Compare the learners' logs with the leaders' logs, where the logs involved are complete."""
-        if not any(self.context.find_evidence_gap("log", sid) for sid in self.members.before_zxid().voters):
+        if not any(self.context.gaps.find("log", sid) for sid in self.members.before_zxid().voters):
             for learner, received in self._syncs_by_learner.items():
                 self._check_syncs_match_decisions(learner, received)
         for learner, decisions in self._decisions_by_learner.items():
-            if learner in self.members.voters and not self.context.find_evidence_gap("log", learner):
+            if learner in self.members.voters and not self.context.gaps.find("log", learner):
                 election_zxids = frozenset(self._election_zxids[learner])
                 for decision in decisions:
                     self._check_reported_zxid(learner, decision.inputs, election_zxids)
@@ -213,10 +213,10 @@ class SynchronizationRule(Rule):
         the log of an idle follower ends early without being incomplete.
         """
         voters = self.members.before_zxid().voters
-        if not leaders or sync.server in self.context.possible_log_gaps:
+        if not leaders or sync.server in self.context.gaps.possible_in_logs:
             leaders = leaders | set(voters)
         for sid in sorted(leaders if sync.server in voters else leaders | set(voters)):
-            doubt = self.context.explain_outside_log(sid, sync)
+            doubt = self.context.gaps.explain_outside_log(sid, sync)
             if doubt and (sid in leaders or not isinstance(doubt, LogEndsEarlier)):
                 return doubt
         return None
@@ -227,7 +227,7 @@ class SynchronizationRule(Rule):
         is_known = reported in election_zxids
         if self.members.config_history and learner in self._took_role_without_election and not is_known:
             return  # a reconfiguration can assign a new role without an election
-        if not election_zxids and not self.context.explain_outside_log(learner, inputs):
+        if not election_zxids and not self.context.gaps.explain_outside_log(learner, inputs):
             return  # the learner's log omits its elections, so it has no zxid to compare
         self.check(
             SYNC_AGREEMENT,
@@ -236,7 +236,7 @@ class SynchronizationRule(Rule):
                 UnknownLearnerZxid(inputs.server, learner, inputs.peer_last, election_zxids),
                 events=(inputs,),
                 server=learner,
-                doubt=self.context.explain_outside_log(learner, inputs),
+                doubt=self.context.gaps.explain_outside_log(learner, inputs),
             ),
         )
 

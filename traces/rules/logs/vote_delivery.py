@@ -174,7 +174,7 @@ class VoteDeliveryRule(Rule):
             self._end_incarnation(sid)
         for (_, sender), votes in self._observed_votes.items():
             log = self._vote_logs.get(sender)
-            if log is None or self.context.find_evidence_gap("log", sender):
+            if log is None or self.context.gaps.find("log", sender):
                 continue
             logged = [index for index, vote in enumerate(votes) if log.contains(vote)]
             if not logged:
@@ -197,7 +197,7 @@ class VoteDeliveryRule(Rule):
                 events=(vote,),
                 server=sender,
                 # After a restart or on a new host, a server may repeat the votes of its unlogged past.
-                doubt=self.context.explain_outside_log(sender, vote),
+                doubt=self.context.gaps.explain_outside_log(sender, vote),
             ),
         )
 
