@@ -52,8 +52,11 @@ class DictOrderError(ContractError):
     path: Path
 
 
-def restart_on_dict_order(run: Callable[[], T]) -> T:
-    """Call ``run``, which builds its own evaluator, again whenever the order of another dict proves significant."""
+def restart_on_dict_order(run: Callable[[], T], rerun: Callable[[], T] | None = None) -> T:
+    """Call ``run``, which builds its own evaluator, again whenever the order of another dict proves significant.
+
+    ``rerun`` replaces it in the repeated calls.
+    """
     _restartable_runs.append(None)
     try:
         while True:
@@ -63,6 +66,7 @@ def restart_on_dict_order(run: Callable[[], T]) -> T:
                 if error.path in error.ordered_paths:
                     raise
                 error.ordered_paths.add(error.path)
+                run = rerun or run
     finally:
         _restartable_runs.pop()
 

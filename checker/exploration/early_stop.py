@@ -1,8 +1,7 @@
-"""Runs each phase of a check under the watchdog, and builds the result of a check that stopped in that phase."""
+"""The results of a check that a limit or Ctrl-C stops: before the search, during it, or while its result is built."""
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -11,17 +10,11 @@ from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.scope import list_main_bounds, list_options
 from zabcheck.checker.exploration.problem import Options, SearchStats, read_peak_memory
 from zabcheck.checker.exploration.verdicts import build_result
-from zabcheck.checker.exploration.watchdog import (
-    RESULT_GRACE,
-    enforce_limits,
-    poll_deadline,
-    raise_stop,
-    run_within_limits,
-)
+from zabcheck.checker.exploration.watchdog import poll_deadline
 from zabcheck.checker.result import CheckResult, Progress, Remark, RemarkKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Container
 
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.evaluation.evaluator import PathStep, State
@@ -39,24 +32,17 @@ def compute_memory_share(options: Options) -> float:
     return max(0.97, 1 - MEMORY_HEADROOM / (options.limits.memory or 1))
 
 
-def run_query_within_limits(query: Query, engine: str | None, run: Callable[[], CheckResult]) -> CheckResult:
-    """Return ``run()``, or a result without states if a limit is reached outside `search_within_limits`."""
-    started = time.monotonic()
-
-    def on_stop(reason: StopReason) -> CheckResult:
-        scope = query.varied_scope
-        return replace(
-            build_empty_result(query.model.name, query.options, engine, reason, time.monotonic() - started),
-            scope={f.name: getattr(scope, f.name) for f in list_options(type(scope))} | dict(query.files),
-            variants=query.variants,
-            bounds=list_main_bounds(scope),
-            chosen=query.chosen,
-            subject=query.subject,
-            remarks=query.remarks,
-        )
-
-    with enforce_limits(query.options.limits):
-        return run_within_limits(run, on_stop, memory_share=compute_memory_share(query.options))
+def build_unstarted_result(
+    query: Query, engine: str | None, reason: StopReason, seconds: float
+) -> CheckResult:
+    """Return `build_empty_result` with the scope and variants of ``query``."""
+    scope = query.varied_scope
+    return replace(
+        build_empty_result(query.model.name, query.options, engine, reason, seconds),
+        scope={f.name: getattr(scope, f.name) for f in list_options(type(scope))},
+        variants=query.variants,
+        bounds=list_main_bounds(scope),
+    )
 
 
 def build_empty_result(
@@ -92,15 +78,23 @@ def build_empty_result(
     )
 
 
-class _FurthestProgress:
-    """Keeps the reported counts from falling while a search that has restarted repeats its earlier work."""
+class SearchProgress:
+    """Listens to the search of ``problem`` in place of the caller's listener, and keeps the counts for a stop."""
 
     def __init__(self, problem: Problem) -> None:
-        self._problem = problem
+        self._problem, self._listener = problem, problem.options.on_progress
+        # The report with the most states.
         self.progress = Progress()
+        problem.options = replace(problem.options, on_progress=self._on_progress)
 
-    def update(self, progress: Progress) -> Progress:
-        """Record ``progress`` and return the report to show in its place."""
+    def _on_progress(self, progress: Progress) -> None:
+        progress = self._update(progress)
+        if self._listener:
+            self._listener(progress)
+        poll_deadline()  # earlier than the problem's own, because it includes loading the model
+
+    def _update(self, progress: Progress) -> Progress:
+        """Record ``progress`` and return the report to show, whose counts do not fall when the search restarts."""
         furthest, reason = self.progress, self._problem.restart_reason
         if progress.distinct_states >= furthest.distinct_states:
             self.progress = progress
@@ -127,78 +121,46 @@ class _FurthestProgress:
             search_notes=[SearchNote(NoteKind.RESTARTED, detail=reason, states=states), *stats.search_notes],
         )
 
-
-def search_within_limits(
-    problem: Problem,
-    engine: str | None,
-    search: Callable[[], SearchStats],
-    build: Callable[[SearchStats], CheckResult],
-) -> CheckResult:
-    """Run ``search`` and ``build`` its result. A preempted search has the counts of its last progress report."""
-    options, furthest = problem.options, _FurthestProgress(problem)
-
-    def on_progress(progress: Progress) -> None:
-        progress = furthest.update(progress)
-        if options.on_progress:
-            options.on_progress(progress)
-        poll_deadline()  # earlier than the problem's own, because it includes loading the model
-
-    def on_stop(reason: StopReason) -> SearchStats:
-        latest = furthest.progress
-        levels = [size for size in latest.states_by_depth if size]
+    def build_stats(self, engine: str | None, reason: StopReason) -> SearchStats:
+        """Return the statistics of a preempted search, which are those of its last report."""
+        options, levels = self._problem.options, [size for size in self.progress.states_by_depth if size]
+        generated = self.progress.generated_states
         return SearchStats(
-            engine or "native",
-            options.workers,
-            options.store,
-            levels,
-            latest.generated_states,
-            stop_reason=reason,
+            engine or "native", options.workers, options.store, levels, generated, stop_reason=reason
         )
 
-    def search_and_build_result() -> CheckResult:
-        stats = run_within_limits(
-            search, on_stop, grace=SEARCH_GRACE, memory_share=share, caps_allocations=False, save=save
-        )
-        return _build_result_within_limits(problem, furthest.restore_counts(stats), build)
 
-    problem.options, share = replace(options, on_progress=on_progress), compute_memory_share(options)
-    save = problem.checkpoints.save_stopped_search
-    # The outer region lets the partial result be built after an inner one was preempted.
-    return run_within_limits(search_and_build_result, raise_stop, grace=RESULT_GRACE + 0.25, save=save)
+def memoize_paths(stats: SearchStats) -> Container[str]:
+    """Make each hit of ``stats`` rebuild its path only once, and return a live view of the names that have one."""
+    paths: dict[str, tuple[State, list[PathStep]]] = {}
+
+    def memoize(name: str, hit: PropertyHit) -> PropertyHit:
+        return replace(hit, build_path=lambda: paths.get(name) or paths.setdefault(name, hit.build_path()))
+
+    stats.hits = {name: memoize(name, hit) for name, hit in stats.hits.items()}
+    return paths.keys()
 
 
-def _build_result_within_limits(
-    problem: Problem, stats: SearchStats, build: Callable[[SearchStats], CheckResult]
+def build_partial_result(
+    problem: Problem, stats: SearchStats, rebuilt: Container[str], reason: StopReason
 ) -> CheckResult:
-    """Build the result. If a limit is reached first, leave out the violations whose path was not rebuilt.
+    """Build the result without the violations whose path was not ``rebuilt`` before a limit was reached.
 
     The native engine repeats the search to rebuild a path, which can take as long as the search did.
     """
-    paths: dict[str, tuple[State, list[PathStep]]] = {}
-
-    def memoize_path(name: str, hit: PropertyHit) -> PropertyHit:
-        return replace(hit, build_path=lambda: paths.get(name) or paths.setdefault(name, hit.build_path()))
-
-    def on_stop(reason: StopReason) -> CheckResult:
-        properties, witness = problem.model.properties, problem.options.witness
-        dropped = [
-            name
-            for name in stats.hits
-            if name not in paths and (name == witness or properties[name].kind is not PropertyKind.GOAL)
-        ]
-        hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
-        stopped = replace(stats, hits=hits, undecided_run=None, stop_reason=stats.stop_reason or reason)
-        result = build_result(problem, stopped)
-        if not dropped:
-            return result
-        text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"
-        warning = Remark(RemarkKind.WARNING, text)
-        return replace(
-            result, remarks=(str(warning), *result.remarks), typed_remarks=(warning, *result.typed_remarks)
-        )
-
-    stats.hits = {name: memoize_path(name, hit) for name, hit in stats.hits.items()}
-    save = problem.checkpoints.save_stopped_search
-    return run_within_limits(
-        lambda: build(stats), on_stop, grace=RESULT_GRACE, caps_allocations=False, save=save
+    properties, witness = problem.model.properties, problem.options.witness
+    dropped = [
+        name
+        for name in stats.hits
+        if name not in rebuilt and (name == witness or properties[name].kind is not PropertyKind.GOAL)
+    ]
+    hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
+    stopped = replace(stats, hits=hits, undecided_run=None, stop_reason=stats.stop_reason or reason)
+    result = build_result(problem, stopped)
+    if not dropped:
+        return result
+    text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"
+    warning = Remark(RemarkKind.WARNING, text)
+    return replace(
+        result, remarks=(str(warning), *result.remarks), typed_remarks=(warning, *result.typed_remarks)
     )

@@ -70,7 +70,9 @@ def build_election_query(query: Query) -> Query:
         checkpoint=None,
         resume=None,
     )
-    return replace(query, model=voter.model, scope=composition.make_voter_scope(query.scope), options=options)
+    # A checkpoint of either part determines the revision of both.
+    scope = replace(composition.make_voter_scope(query.scope), revision=query.scope.revision)
+    return replace(query, model=voter.model, scope=scope, options=options)
 
 
 def build_zab_query(query: Query) -> Query:

@@ -10,6 +10,7 @@ import struct
 import subprocess
 import sys
 import time
+import traceback
 from importlib import import_module
 
 import pytest
@@ -19,6 +20,7 @@ from tests.cli.conftest import COUNTER, ROOT
 from zabcheck.checker import native_available
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, request_stop
+from zabcheck.checker.run import run_search
 from zabcheck.cli import commands
 from zabcheck.cli.exit_status import suggest_memory_remedy
 from zabcheck.traces.ingest.recording import open_recording
@@ -81,6 +83,38 @@ def run_limited(zabcheck, tmp_path):
 def test_check_stops_in_any_function_of_the_model(run_limited, model_file, phase):
     report = run_limited("check", model_file(HANGING_MODELS[phase]))
     assert report["verdict"] == ("undecided" if phase in ("import", "scope") else "incomplete")
+
+
+def test_check_stops_in_a_variant(run_limited, model_file):
+    model = model_file(f"{COUNTER}\nmodel.variant('stuck', 'Hangs.')(lambda scope: {HANG})")
+    assert run_limited("check", model, "--variant", "stuck")["verdict"] == "undecided"
+    result = api.check(model, options=api.Options(limits=api.Limits(seconds=0.05)), variant="stuck")
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.TIME_LIMIT)
+
+
+def test_check_stops_waiting_for_a_checkpoint_in_a_pipe(run_limited, counter, tmp_path):
+    os.mkfifo(tmp_path / "pipe")
+    assert run_limited("check", counter, "--resume", tmp_path / "pipe")["verdict"] == "undecided"
+
+
+def test_check_stops_if_even_its_partial_result_hangs(model_file, monkeypatch):
+    for module in ("run", "exploration.early_stop"):
+        monkeypatch.setattr(f"zabcheck.checker.{module}.build_result", interrupt_and_hang)
+    result = api.check(model_file(COUNTER + SMALL))
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.INTERRUPTED)
+
+
+@pytest.mark.parametrize("command", ["check", "simulate"])
+def test_one_limit_wraps_the_search(zabcheck, counter, monkeypatch, command):
+    callers = []
+
+    def record_callers(*arguments):
+        callers.extend(frame.name for frame in traceback.extract_stack())
+        return run_search(*arguments)
+
+    monkeypatch.setattr("zabcheck.checker.run.run_search", record_callers)
+    zabcheck(command, counter)
+    assert callers.count("run_within_limits") == 1
 
 
 @pytest.mark.parametrize("command", ["simulate", "refine", "check --most 1..2"])

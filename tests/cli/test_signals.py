@@ -245,7 +245,7 @@ def test_listener_stops_search_after_a_signal() -> None:
 @pytest.fixture
 def terminating_counter(model_file, monkeypatch):
     """Return a function that writes a counter whose step from 5 receives SIGTERMs and then blocks, if armed."""
-    monkeypatch.setattr("zabcheck.checker.exploration.early_stop.SEARCH_GRACE", 0)
+    monkeypatch.setattr("zabcheck.checker.run.SEARCH_GRACE", 0)
     monkeypatch.setenv("STUCK", "1")
 
     def write(signal_count):

@@ -36,6 +36,16 @@ def test_commands_printed_after_resuming_keep_the_revision(tmp_path):
     assert "--revision 1" in details
 
 
+@pytest.mark.parametrize("option", ["", "--revision 1"])
+def test_a_checkpoint_of_the_election_part_resumes_in_its_revision(option):
+    query = "check failover --compose --servers 2 --workers 1 --max-depth 3"
+    run(f"{query} --revision 1 --checkpoint search")
+    _, result = run_json(f"{query} {option} --resume search")
+    assert [part["verdict"] for part in result["composition"]] == ["incomplete", "not checked"]
+    assert (result["scope"]["revision"], result["remarks"].count(NOTE)) == (1, 0 if option else 1)
+    assert result["notes"][0].startswith("resumed")
+
+
 def test_a_checkpoint_of_53db6445_does_not_resume_in_a_later_revision(tmp_path):
     path = unpack("failover", tmp_path, RELEASE / "checkpoints")
     with pytest.raises(CheckpointError, match="revision was 1 and is now 2"):

@@ -225,9 +225,11 @@ class CommandParser(argparse.ArgumentParser):
         if word is None:
             self.parse(arguments)  # prints the help, or raises a more specific error
             self.error("the following arguments are required: MODEL")
-        model = run_phase("loading the model", lambda: load_model(word))
         self._help_hint = f"see `{self.prog} {shlex.quote(word)} --help`"
-        return model, self.parse_for_model(model, arguments)
+        # A scope option may validate its value with the model's code.
+        return run_phase(
+            "loading the model", lambda: (model := load_model(word), self.parse_for_model(model, arguments))
+        )
 
     def parse_for_model(self, model: Model[Any], arguments: Sequence[str]) -> argparse.Namespace:
         """Parse ``arguments`` with the scope options of an already loaded model."""

@@ -42,27 +42,16 @@ def scan_limits(arguments: Sequence[str]) -> Limits:
     return Limits()
 
 
-def with_deadline(command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str]], T]:
-    """Decorate a command's entry point, so that all its calls of `run_within_limits` share one deadline."""
+def with_limits(command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str]], T]:
+    """Decorate the entry point of a command that is not divided into phases, so that a limit stops it anywhere."""
 
     @wraps(command)
     def run(arguments: Sequence[str]) -> T:
         with enforce_limits(scan_limits(arguments)):
-            return command(arguments)
-
-    return run
-
-
-def with_limits(command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str]], T]:
-    """Like `with_deadline`, but also preempt the code outside those calls."""
-
-    @with_deadline
-    @wraps(command)
-    def run(arguments: Sequence[str]) -> T:
-        # Child processes, such as servers, would inherit a cap on allocations.
-        return run_within_limits(
-            lambda: command(arguments), stop_command, grace=COMMAND_GRACE, caps_allocations=False
-        )
+            # Child processes, such as servers, would inherit a cap on allocations.
+            return run_within_limits(
+                lambda: command(arguments), stop_command, grace=COMMAND_GRACE, caps_allocations=False
+            )
 
     return run
 

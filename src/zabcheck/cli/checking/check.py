@@ -11,21 +11,24 @@ from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
+from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.search_runner import (
     UNSTARTED_NOTE,
     add_output_options,
     benefits_from_composition,
     find_trace_query,
-    run_and_report,
-    search_and_report,
+    open_reports,
+    report_result,
+    search,
 )
 from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, CommandStopped, print_stderr
-from zabcheck.cli.limits import build_optional, with_limits
+from zabcheck.cli.limits import build_optional, run_phase, scan_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
 from zabcheck.cli.output import check_destination, defer_error, write_file
 from zabcheck.cli.signals import InterruptHandler
@@ -68,21 +71,19 @@ def build_parser() -> CommandParser:
         "--html, --export and --diagram show the first"
     )
     add_option(parser, "--all-violations", help_text)
-    search = parser.add_argument_group("search")
-    add_engine_option(search)
+    group = parser.add_argument_group("search")
+    add_engine_option(group)
     help_text = "number of threads; does not affect the result (default: one per CPU, or one per MPI rank)"
-    add_option(search, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
+    add_option(group, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
     help_text = "store a fingerprint of each visited state, or the exact state (default: fingerprint)"
-    add_option(search, "--store", help_text, choices=("fingerprint", "exact"), default="fingerprint")
-    add_option(search, "--symmetry", "enable symmetry reduction; needs the native engine and fingerprints")
+    add_option(group, "--store", help_text, choices=("fingerprint", "exact"), default="fingerprint")
+    add_option(group, "--symmetry", "enable symmetry reduction; needs the native engine and fingerprints")
     help_text = (
         "check the election and Zab separately, which reaches larger bounds (model failover; safety only)"
     )
-    add_option(search, "--compose", help_text)
-    add_option(search, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
-    add_option(
-        search, "--no-cache", "do not read or write cached transition tables and automatic checkpoints"
-    )
+    add_option(group, "--compose", help_text)
+    add_option(group, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
+    add_option(group, "--no-cache", "do not read or write cached transition tables and automatic checkpoints")
     add_search_limits(parser)
     checkpoints = parser.add_argument_group("checkpoints")
     add_option(checkpoints, "--checkpoint FILE", "write a checkpoint every few minutes and on an early stop")
@@ -94,15 +95,13 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Run one exhaustive search, a sweep if a bound is a range, or the suite, and return the exit status."""
-    if build_parser().find_model_argument(arguments) is None:
-        return _run_suite(arguments)
-    command_lines = expand_ranges(build_parser(), arguments)
-    if len(command_lines) > 1:
+    has_model = build_parser().find_model_argument(arguments) is not None
+    if has_model and len(command_lines := expand_ranges(build_parser(), arguments)) > 1:
         return run_sweep([build_parser() for _ in command_lines], command_lines)
-    return _run_search(arguments)
+    with enforce_limits(scan_limits(arguments)):
+        return _run_search(arguments) if has_model else _run_suite(arguments)
 
 
-@with_limits
 def _run_suite(arguments: Sequence[str]) -> int:
     build_parser().parse_known_args(arguments)  # --help lists no model's bounds
     with InterruptHandler(merges_repeats=True):
@@ -110,7 +109,9 @@ def _run_suite(arguments: Sequence[str]) -> int:
 
         args, queries = parse_suite(build_parser(), arguments)
     test_file = _check_test_destination(args)
-    result, query = run_and_report(args, lambda: search_suite(args, queries))
+    writer, charts = open_reports(args)
+    result, query = search_suite(args, queries)
+    report_result(args, query, result, writer, charts)
     _write_requested_test(test_file, result, args, query)
     return STATUS_BY_VERDICT[result.verdict]
 
@@ -120,13 +121,14 @@ def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query
     check_destination(args.checkpoint, "--checkpoint")
     if args.resume is not None:
         try:
-            Path(args.resume).open("rb").close()
+            run_phase("opening the checkpoint", lambda: Path(args.resume).open("rb").close())  # a pipe blocks
         except OSError as error:
             raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
-    return args, build_query(model, args)
+    query = build_query(model, args)
+    args.query_words = (*args.query_words, *format_flags(query.adopted).split())  # for the printed commands
+    return args, query
 
 
-@with_limits
 def _run_search(arguments: Sequence[str]) -> int:
     try:
         with InterruptHandler(merges_repeats=True):
@@ -143,7 +145,9 @@ def _run_search(arguments: Sequence[str]) -> int:
                 "zabcheck: note: this search is unlikely to finish. To check safety by composition, run:"
             )
             print_stderr(f"  {format_command(args, '--compose')}")
-    result = search_and_report(args, query)
+    writer, charts = open_reports(args)
+    result = search(args, query)
+    report_result(args, query, result, writer, charts)
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
             defer_error(UsageError(note.detail))

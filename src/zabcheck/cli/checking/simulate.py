@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser
 from zabcheck.checker.exploration.simulation import Simulation
+from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.cli.arguments import CommandParser, add_option
-from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
+from zabcheck.cli.checking.search_runner import add_output_options, open_reports, report_result, search
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
-from zabcheck.cli.limits import run_phase, with_limits
+from zabcheck.cli.limits import run_phase, scan_limits
 from zabcheck.cli.options import add_engine_option, add_query_options, add_time_limit, build_query
 from zabcheck.cli.output import check_destination, continue_on_error, open_stream
 
@@ -52,14 +53,17 @@ def build_parser() -> CommandParser:
     return parser
 
 
-@with_limits
 def run(arguments: Sequence[str]) -> int:
     """Run the random walks, report the result, and return the exit status."""
-    model, args = build_parser().parse_and_load_model(arguments)
-    query = build_query(model, args)
-    run_phase("recording a walk", lambda: _record_walk(args, query))
-    simulation = Simulation(seed=args.seed, walks=args.walks, length=args.length)
-    return STATUS_BY_VERDICT[search_and_report(args, query, simulation).verdict]
+    with enforce_limits(scan_limits(arguments)):
+        model, args = build_parser().parse_and_load_model(arguments)
+        query = build_query(model, args)
+        run_phase("recording a walk", lambda: _record_walk(args, query))
+        simulation = Simulation(seed=args.seed, walks=args.walks, length=args.length)
+        writer, charts = open_reports(args)
+        result = search(args, query, simulation)
+        report_result(args, query, result, writer, charts, simulation)
+    return STATUS_BY_VERDICT[result.verdict]
 
 
 def _record_walk(args: argparse.Namespace, query: Query) -> None:
