@@ -11,6 +11,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.message_flow import list_actors
+from zabcheck.checker.dsl.report_data import ProblemStatus
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 
 if TYPE_CHECKING:
@@ -63,7 +64,8 @@ def _collect_events(
         is_shown = step is not None and step.transition in spec.always_shown
         if not is_unchanged or is_shown or (step and step.fault):
             words = step.words if step else ""
-            events.append(LifecycleEvent(number, words, standings, status, is_always_shown=is_shown))
+            has_problem = isinstance(status, ProblemStatus)
+            events.append(LifecycleEvent(number, words, standings, str(status), "", has_problem, is_shown))
     return tuple(events)
 
 

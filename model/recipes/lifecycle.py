@@ -22,7 +22,7 @@ def summarize_client(s: State, c: Id) -> Standing:
     activity, owned = _describe_role(client), nodes and f"owns {nodes}"
     role = f"{activity} ({owned})" if activity and owned else activity or owned
     lost = "" if client.open or not role else ", but its session has expired"
-    return Standing(role + lost, active=bool(client.beliefs))
+    return Standing(role + lost, active=bool(client.beliefs), is_implied=bool(owned) and not activity)
 
 
 def _describe_role(client: Client) -> str:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Standing
+from zabcheck.checker.dsl.report_data import ProblemStatus
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.ensemble import make_initial_configuration
@@ -30,7 +31,7 @@ def describe_commit_status(state: State, txn: Txn) -> str:
     if txn not in state.ghosts.committed:
         return ""
     disks = describe_under_replication(state, txn)
-    return f"committed, but on {disks}" if disks else "committed"
+    return ProblemStatus(f"committed, but on {disks}") if disks else "committed"
 
 
 def explain_zxid(txn: Txn) -> str:

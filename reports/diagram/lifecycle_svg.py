@@ -164,10 +164,7 @@ class _LifecycleRenderer:
             edge = render_element("rect", "edge", x=-MARGIN, y=top, width=4, height=bottom - top)
             self._parts[background_index:background_index] = [highlight, edge]
         if event.status and event.status != (previous or self._lifecycle.moments[0]).status:
-            earlier = previous.status if previous else ""
-            # By the convention of `LifecycleEvent.status`, a comma introduces a problem.
-            is_good = "," not in event.status and (not earlier or earlier.startswith(event.status))
-            self._draw_status_line(sanitize_line(event.status), "good" if is_good else "broken")
+            self._draw_status_line(sanitize_line(event.status), "broken" if event.has_problem else "good")
 
     def _build_cells(self, previous: LifecycleEvent | None, event: LifecycleEvent) -> list[_Cell]:
         """Build each lane's cell from the change since the previous row. The last row repeats every role."""

@@ -1,7 +1,7 @@
 """Describes the lifecycle of a transaction or lock in sentences, for terminals, CI reports, pages and diagrams.
 
-Each sentence states what changed since the previous event. The step that caused the change is named only where the
-change alone would be unclear: for a crash, a lost or recovered copy, and the root cause.
+For a model, each sentence states what changed since the previous event. The step that caused the change is
+named only where the change alone would be unclear: for a crash, a lost or recovered copy, and the root cause.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import pairwise, starmap
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.checker.result import ACKNOWLEDGED, Standing
+from zabcheck.checker.result import Standing
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
@@ -92,6 +92,8 @@ def format_root_cause(lifecycle: Lifecycle) -> str:
 
 def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent, str]]:
     """Return the events to display, each with its sentence. Minor events of a long lifecycle are merged."""
+    if lifecycle.is_recorded:
+        return [(event, sanitize_line(event.happening)) for event in lifecycle.moments]
     events = list(lifecycle.moments)
     for is_minor in (_changes_only_roles, _loses_nothing):
         if len(events) > MAX_UNMERGED_EVENTS:
@@ -100,10 +102,8 @@ def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent
     initial_states = tuple(s if s.active or s.place else Standing() for s in events[0].standings)
     empty = replace(events[0], standings=(Standing(),) * len(initial_states), status="")
     first = describer.describe_change(empty, replace(events[0], standings=initial_states))
-    # A recording's first event can be the faulty step itself rather than an initial state.
-    is_faulty_step = events[0].happening and events[0].number == lifecycle.turning_point
     sentences = [
-        f"initially, {first}" if first and not is_faulty_step else first,
+        f"initially, {first}" if first else "",
         *starmap(describer.describe_change, pairwise(events)),
     ]
     dated = [events[0], *(_backdate_merged_event(lifecycle, describer, *pair) for pair in pairwise(events))]
@@ -166,15 +166,10 @@ def _merge_minor_events(
 
 
 def _loses_nothing(before: LifecycleEvent, after: LifecycleEvent) -> bool:
-    """Return whether the status is unchanged, no actor crashes or loses its copy, and no recorded client acts."""
-    is_client_event = bool(after.time) and after.by_client
-    return (
-        before.status == after.status
-        and not is_client_event
-        and not any(
-            (new.down and not old.down) or (old.place and not new.place)
-            for old, new in zip(before.standings, after.standings, strict=True)
-        )
+    """Return whether the status is unchanged, and no actor crashes or loses its copy."""
+    return before.status == after.status and not any(
+        (new.down and not old.down) or (old.place and not new.place)
+        for old, new in zip(before.standings, after.standings, strict=True)
     )
 
 
@@ -214,23 +209,21 @@ class _ChangeDescriber:
             if new.active and new.role != old.role
         ]
         gained = [
-            (actor, self._describe_place(new.place))
+            (actor, f"has {self._subject} {new.place}")
             for actor, old, new in changed
             if new.place not in ("", old.place)
         ]
         others = [
             (actor, new.role)
             for actor, old, new in changed
-            if new.role not in ("", old.role) and not new.active
+            if new.role not in ("", old.role)
+            and not (new.active or (new.is_implied and after.is_always_shown))
         ]
         status = "" if after.status == before.status else after.status or f"no longer {before.status}"
         if after.happening and after.number == self._root_cause_number and not lost:
             active = gained = others = []
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
-        if after.is_always_shown:
-            # The step already says which nodes it creates or deletes.
-            others = [(actor, role) for actor, role in others if not role.startswith("owns ")]
         clauses = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
         effect = _join_clauses(clauses, status) if clauses else self._split_subject(status)
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
@@ -248,9 +241,6 @@ class _ChangeDescriber:
         return sanitize_line(
             self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)
         )
-
-    def _describe_place(self, place: str) -> str:
-        return f"acknowledges {self._subject}" if place == ACKNOWLEDGED else f"has {self._subject} {place}"
 
     def _split_subject(self, sentence: str) -> _Clause:
         """Split off the actor whose name starts a sentence. Models supply their steps and statuses only as text."""

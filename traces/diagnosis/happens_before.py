@@ -2,8 +2,8 @@
 
 Edges come from matching a cause with its effect: a vote is cast before it is received, a notification is captured
 before it is received, a leader chooses DIFF, TRUNC or SNAP before the learner receives it, and a write is proposed
-between the client's request and the response. An edge is sound only if its cause is unambiguous, so causes that
-occur more than once are discarded. The relation is therefore incomplete.
+between the client's request and the response, and before it is logged. An edge is sound only if its cause is
+unambiguous, so causes that occur more than once are discarded. The relation is therefore incomplete.
 
 Each edge gives a lower bound on the offset between two clocks. Edges in both directions give an interval, as in
 NTP. If the interval contains zero the clocks are assumed to agree; otherwise its midpoint is the skew.
@@ -20,9 +20,11 @@ from zabcheck.traces.event import (
     Base,
     ElectionBegan,
     LogFileOpened,
+    Logged,
     NotificationSent,
     Notified,
     Operation,
+    Proposed,
     Record,
     Sent,
     SyncReceived,
@@ -147,6 +149,10 @@ class HappensBefore:
                 self._add_effect(timed, "asked", event.zxid)
                 if ("proposed", event.zxid) not in self._causes:
                     self._add_cause(timed, "proposed", event.zxid)
+        elif isinstance(event, Proposed):
+            self._add_cause(timed, "proposal", event.zxid, event.body)
+        elif isinstance(event, Logged):
+            self._add_effect(timed, "proposal", event.zxid, event.body)
         elif isinstance(event, LogFileOpened):
             self._log_file_openings.setdefault(event.zxid, timed)
         elif isinstance(event, Record):

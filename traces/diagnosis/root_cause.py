@@ -12,7 +12,6 @@ from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
     LifecycleAction,
-    LifecycleActor,
     LifecycleStep,
     LifecycleTracker,
     ProcessStopped,
@@ -21,7 +20,7 @@ from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
 from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.results.incident import format_log_time
-from zabcheck.traces.results.outcome import RelevantEvent
+from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -41,6 +40,8 @@ MAX_STEPS_PER_SIDE = 20
 MAX_CONTEXT_STEPS = 3
 # Each step stores the state of every client. With more clients, only those in the first findings are followed.
 MAX_LOCK_CLIENTS = 20
+# Steps that no rule rejects, but that leave a server's log at odds with the history that the ensemble chooses.
+SUSPECT_ACTIONS = (LifecycleAction.VOTE_BEHIND_LOG, LifecycleAction.RECEIVE_DIFF)
 
 
 def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
@@ -68,12 +69,13 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
         moments=lifecycle_events,
         meaning=meaning,
         turning_point=lifecycle_events[faulty].number,
-        reason=findings[0].observed if steps[faulty].actors else "",
+        reason=_explain_faulty_step(steps[faulty], findings[0]),
         expected=findings[0].allowed,
         clock=_format_date_and_zone(
             next((step.time for step in steps if step.time is not None), None),
             timeline.happens_before.utc_offset,
         ),
+        is_recorded=True,
     )
     return replace(outcome, findings=tuple(findings), followed=lifecycle, shown=shown)
 
@@ -83,6 +85,12 @@ def add_finding_events(outcome: Outcome) -> Outcome:
     return replace(outcome, shown=_merge_displayed_events([], outcome.findings[:MAX_FINDINGS], None))
 
 
+def _explain_faulty_step(step: LifecycleStep, finding: Finding) -> str:
+    if step.action is LifecycleAction.VIOLATE:  # the step is the finding's own sentence
+        return f"this violates {finding.property}"
+    return f"{'probably this step; ' * (step.action in SUSPECT_ACTIONS)}{finding.observed}"
+
+
 def _track_lifecycle(
     findings: Sequence[Finding], timeline: Timeline
 ) -> tuple[str, str, str, LifecycleTracker]:
@@ -90,12 +98,11 @@ def _track_lifecycle(
 
     Returns the subject's kind (empty for a lock), its name, a short description of it, and the finished tracker.
     """
-    members = timeline.recording.members
     lock_path = next((event.of for event in findings[0].events if isinstance(event, Claim)), None)
     zxid = next((finding.zxid for finding in findings if finding.zxid is not None), None)
     entries = _collect_lifecycle_inputs(timeline, zxid)
     if lock_path is not None:
-        tracker = LifecycleTracker((), members.is_quorum, None, lock_path)
+        tracker = LifecycleTracker((), None, lock_path)
         clients = _select_lock_clients(findings, (event for _, event in entries), lock_path)
         entries = [
             (time, event)
@@ -105,7 +112,7 @@ def _track_lifecycle(
         kind, name, description = "", lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
-        tracker = LifecycleTracker(members.sids, members.for_zxid(zxid or 0).is_quorum, zxid, path)
+        tracker = LifecycleTracker(timeline.recording.members.sids, zxid, path)
         kind, name = ("transaction", f"{zxid}") if zxid else ("", "")
         description = f"a write to {path}" if path else ""
     for time, event in entries:
@@ -133,11 +140,11 @@ def _build_lifecycle_events(
     return tuple(
         LifecycleEvent(
             number=event_numbers[step.events[0].track, step.events[0].seq] if index else 0,
-            happening=step.description if index or step.affects_subject else "",
+            happening=step.description,
             standings=tuple(step.actor_states.get(actor, Standing()) for actor in actors),
             status=step.status,
             time=format_log_time(step.time).rpartition(" ")[2],
-            by_client=any(actor.kind == "client" for actor in step.actors),
+            has_problem=step.status == LOST,
         )
         for index, step in enumerate(steps)
     )
@@ -244,19 +251,13 @@ def _compute_finding_time(finding: Finding, timeline: Timeline) -> float:
 def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tuple[list[LifecycleStep], int]:
     """Return the steps to report and the index of the faulty step among them.
 
-    The faulty step is the last one that contains an event of the finding ``cause``, or else the last one up to
-    ``time`` in which that finding's server gained or lost the transaction. If there is neither, the finding is
-    inserted as a step of its own. The result keeps the steps that affect the subject and a few steps before each.
+    The faulty step is the one with the event at which the finding ``cause`` arose, unless one of `SUSPECT_ACTIONS`
+    precedes the violation of a guarantee. If there is neither, the finding is inserted at ``time`` as a step of its
+    own. The result keeps the steps that affect the subject and a few steps before each.
     """
-    steps = tracker.steps
-    decisive = (cause.cause,) if cause.cause else cause.events
-    matching = [step for step in steps if any(event in decisive for event in step.events)]
-    server_steps = [
-        step
-        for step in steps
-        if step.affects_subject and LifecycleActor.from_sid(cause.server) in step.actors
-    ]
-    faulty = next(reversed(matching or [step for step in server_steps if (step.time or 0) <= time]), None)
+    steps, decisive = tracker.steps, cause.cause or cause.events[-1]
+    suspect_actions = SUSPECT_ACTIONS if cause.property in GUARANTEES and not cause.cause else ()
+    faulty = next((step for step in steps if decisive in step.events or step.action in suspect_actions), None)
     if faulty is None:
         index = sum((step.time or 0) <= time for step in steps)
         states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")

@@ -94,7 +94,7 @@ def test_verb_agrees_with_the_other_actors(standing: Standing, count: int, sente
 def test_faulty_first_step_is_not_called_initial() -> None:
     events = (LifecycleEvent(0, "server 1 votes twice", (Standing(),)),)
     assert (
-        format_lifecycle(Lifecycle("", ("s1",), events, turning_point=0), 80)[1].strip()
+        format_lifecycle(Lifecycle("", ("s1",), events, turning_point=0, is_recorded=True), 80)[1].strip()
         == "server 1 votes twice"
     )
 

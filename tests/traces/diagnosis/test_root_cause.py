@@ -42,7 +42,12 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     index = numbers.index(lifecycle.turning_point or 0)
     root_cause = lifecycle.moments[index]
     assert (root_cause.time, root_cause.status) == ("16:04:35", "committed")
-    assert [s.place for s in root_cause.standings] == ["in memory", "", "acknowledged", ""]
+    assert [s.place for s in root_cause.standings] == [
+        "in memory",
+        "",
+        "in memory",
+        "",
+    ]  # no ACK of the leader is seen
     assert not any(s.durable for s in root_cause.standings)  # an ACK does not show a write to disk
     events = {number: shown.event for number, shown in enumerate(lost.shown, 1)}
     truncation = next(

@@ -93,6 +93,6 @@ def judge_timeline(run: Run, outcome: Outcome) -> Iterator[str]:
         for lane, standing in zip(outcome.followed.lanes, moment.standings, strict=True):
             if standing.durable and not run.has_stored(int(lane.split()[1]), zxid):
                 yield f"{lane} never has {zxid} on disk"
-        if servers := re.fullmatch("servers? (.*) receives? TRUNC", moment.happening):
+        if servers := re.fullmatch("servers? (.*) receives? a TRUNC that removes it", moment.happening):
             sids = map(int, re.findall(r"\d+", servers[1]))
             yield from (f"server {sid} receives no TRUNC" for sid in sids if not run.has_truncated(sid))
