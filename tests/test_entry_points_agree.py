@@ -1,8 +1,9 @@
-"""The Python API, the command line, the gate and the pytest fixtures give the same results for the same queries."""
+"""The Python API, the command line, the gate, the pytest fixtures and the explorer agree on the same input."""
 
 from __future__ import annotations
 
 import json
+import shutil
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,19 +11,21 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import zabcheck
-from zabcheck.checker import check
+from zabcheck.checker import UsageError, check
+from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.main import main
 from zabcheck.format_versions import RESULT
 from zabcheck.model_loader import load_model
+from zabcheck.reports.commands.validate import build_validation_document
 from zabcheck.reports.json import serialize_check_result
 from zabcheck.testing.check_fixture import CheckFixture
 from zabcheck.testing.recording_fixture import RecordingFixture
+from zabcheck.traces.event import Recording
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
 
 HERE = Path(__file__).parent
-RECORDING = HERE / "data/recordings/zxid-rollover.tar.gz"
 # Keys of a result that depend on how the search ran.
 VOLATILE_KEYS = {
     "seconds",
@@ -138,33 +141,88 @@ def test_gate_agrees_with_api() -> None:
         values = query.options | {"model": query.model, "expect": expect}
         values.pop("property", None)
         tables.append("[[check]]\n" + "".join(f"{name} = {json.dumps(v)}\n" for name, v in values.items()))
-    tables.append(f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"\n')
     Path("zabcheck.toml").write_text("".join(tables))
     status = main(["gate", "--json", "gate.json", "--quiet"])
     cells = json.loads(Path("gate.json").read_bytes())["cells"]
     assert [cell["status"] for cell in cells] == [
-        *("undecided" if query.verdict == "incomplete" else "passed" for query in QUERIES),
-        "passed",
+        "undecided" if query.verdict == "incomplete" else "passed" for query in QUERIES
     ]
     assert status == 3
 
 
-@pytest.mark.slow
-def test_api_cli_and_fixture_agree_on_validation() -> None:
-    outcome = zabcheck.validate(RECORDING)
-    assert outcome.verdict == "conforms"
-    assert main(["validate", str(RECORDING), "--json", "result.json", "--quiet"]) == 0
+# (source, options, status). A source without a directory is exported from a counterexample.
+RECORDINGS = {
+    "healthy": ("data/recordings/zxid-rollover.tar.gz", {}, "healthy"),
+    "data loss": ("../src/zabcheck/recordings/lost-write.zip", {}, "data loss"),
+    "outage": ("../src/zabcheck/recordings/no-quorum.zip", {"release": "3.8.0"}, "outage"),
+    "events": ("compatibility/inputs/two-leaders.jsonl", {}, "violation"),
+    "export": ("run.jsonl", {}, "violation"),
+    "export with a model": ("run.jsonl", {"model": "two-phase-commit"}, "violation"),
+    "ITF": ("run.itf.json", {}, "violation"),
+    "ITF with a release": ("run.itf.json", {"release": "3.8.0"}, "violation"),
+}
+
+
+def write_recording(source: str) -> str:
+    """Put a recording into the working directory, and return its name."""
+    if "/" in source:
+        return Path(shutil.copy(HERE / source, ".")).name
+    assert main(["check", "two-phase-commit", "--variant", "hasty", "--export", source, "--quiet"]) == 1
+    return source
+
+
+def serialize_outcome(outcome, name: str) -> dict[str, Any]:
+    """Return the JSON report of an outcome, without the keys that describe the ensemble."""
+    document = build_validation_document(outcome, Recording(track="recording", seq=0), (name,))
+    del document["release"], document["servers"]
+    return normalize(json.loads(json.dumps(document)))
+
+
+@pytest.mark.parametrize("case", RECORDINGS)
+def test_api_cli_fixture_and_explorer_agree_on_validation(case: str) -> None:
+    source, options, status = RECORDINGS[case]
+    name = write_recording(source)
+    expected = serialize_outcome(zabcheck.validate(name, **options), name)
+    assert expected["status"] == status
+
+    arguments = [name, *(f"--{option}={value}" for option, value in options.items())]
+    main(["validate", *arguments, "--json", "result.json", "--quiet"])
     from_cli = json.loads(Path("result.json").read_bytes())
-    from_fixture = RecordingFixture(RECORDING, {}).conforms()
-    for result in (outcome, from_fixture):
-        aliases = {
-            name: alias.verdict
-            for checked in result.properties
-            for name, alias in checked.derive_aliases().items()
-        }
-        assert (
-            from_cli["properties"]
-            == {checked.property.name: checked.verdict for checked in result.properties} | aliases
-        )
-        assert (from_cli["remarks"], from_cli["notes"]) == (list(result.remarks), list(result.notes))
-        assert (from_cli["events"], from_cli["reason"]) == (result.events, result.reason)
+    assert normalize({key: from_cli[key] for key in expected}) == expected
+    assert serialize_outcome(RecordingFixture(Path(name), options).outcome, name) == expected
+    if "model" not in options and not name.endswith(".json"):  # the explorer opens only recordings
+        assert serialize_outcome(load_endpoints(arguments)[0]._outcome, name) == expected  # noqa: SLF001
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", RECORDINGS)
+def test_gate_agrees_with_api_on_validation(case: str) -> None:
+    source, options, _ = RECORDINGS[case]
+    name = write_recording(source)
+    expected = serialize_outcome(zabcheck.validate(name, **options), name)
+    table = options | {"recordings": name, "expect": "conforms"}
+    Path("zabcheck.toml").write_text("[[validate]]\n" + "".join(f'{k} = "{v}"\n' for k, v in table.items()))
+    main(["gate", "--json", "gate.json", "--quiet"])
+    (cell,) = json.loads(Path("gate.json").read_bytes())["cells"]
+    assert cell["reason"] == f"{expected['status']}: {expected['headline']}"
+
+
+def test_entry_points_agree_that_a_step_log_needs_a_model(capsys: pytest.CaptureFixture[str]) -> None:
+    Path("steps.jsonl").write_text('{"action": "elect", "node": 1}\n')
+    message = "'steps.jsonl' is a trace of a model, but no model was given"
+    with pytest.raises(UsageError, match=message):
+        zabcheck.validate("steps.jsonl")
+    with pytest.raises(UsageError, match=message):
+        load_endpoints(["steps.jsonl"])
+    with pytest.raises(pytest.fail.Exception, match=message):
+        RecordingFixture(Path("steps.jsonl"), {}).healthy()
+    assert main(["validate", "steps.jsonl"]) == 2
+    assert message in capsys.readouterr().err
+
+
+def test_api_and_cli_agree_that_an_itf_trace_cannot_be_redacted(capsys: pytest.CaptureFixture[str]) -> None:
+    name, message = write_recording("run.itf.json"), "--redact does not support the ITF trace of a model"
+    with pytest.raises(UsageError, match=message):
+        zabcheck.validate(name, redact=True)
+    assert main(["validate", name, "--redact"]) == 2
+    assert message in capsys.readouterr().err

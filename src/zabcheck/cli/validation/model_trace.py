@@ -5,22 +5,14 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import validate_trace
 from zabcheck.argument_types import IntegerParser, parse_seconds
 from zabcheck.checker.errors import UsageError
-from zabcheck.cli.arguments import add_option, get_scope_overrides
-from zabcheck.cli.exit_status import redraw_status_line
-from zabcheck.option_parsing import parse_limits
-from zabcheck.traces.log_entry import MatchOptions
+from zabcheck.cli.arguments import add_option
 
 if TYPE_CHECKING:
-    import argparse
     from collections.abc import Sequence
 
-    from zabcheck.checker.dsl.model import Model
     from zabcheck.cli.arguments import CommandParser
-    from zabcheck.cli.signals import InterruptHandler
-    from zabcheck.traces.results.outcome import Outcome
 
 # By argparse destination.
 MODEL_ONLY_OPTIONS = ("variant", "unlogged", "logged", "clock_skew", "max_states")
@@ -74,23 +66,3 @@ def reject_ensemble_options(parser: CommandParser, arguments: Sequence[str]) -> 
             raise UsageError(
                 f"--model cannot be combined with {name}", hint=f"{name} applies to recordings of ZooKeeper"
             )
-
-
-def validate_with_model(
-    model: Model[Any], paths: Sequence[str], args: argparse.Namespace, interrupts: InterruptHandler
-) -> Outcome:
-    """Validate the trace in ``paths``. Ctrl-C ends the search with a partial result."""
-    with interrupts:
-        listener = interrupts.wrap_listener(redraw_status_line)
-        try:
-            return validate_trace(
-                paths,
-                model,
-                get_scope_overrides(args),
-                args.variant,
-                MatchOptions(tuple(args.unlogged), tuple(args.logged), args.clock_skew or 0),
-                parse_limits(vars(args)),
-                lambda: listener("matching steps"),
-            )
-        finally:
-            redraw_status_line("")
