@@ -1,5 +1,6 @@
 """The rules do linear work. Work is the number of Python lines executed, which does not depend on machine load."""
 
+import re
 import sys
 
 import pytest
@@ -10,6 +11,7 @@ from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.rule_engine import Validator
 
 SIZE = 6
+PACKAGES = re.compile("/traces/(history|incidents|rules)/")
 # These kinds grow in the readers or in the replica comparison, which the benchmark covers.
 OTHER_KINDS = ("rotated-logs", "zip-members", "snapshots", "log-files")
 
@@ -23,7 +25,7 @@ def count_lines(members, events):
         return on_line
 
     validator, previous = Validator(members), sys.gettrace()
-    sys.settrace(lambda frame, *_: on_line if "/rules/" in frame.f_code.co_filename else None)
+    sys.settrace(lambda frame, *_: on_line if PACKAGES.search(frame.f_code.co_filename) else None)
     try:
         validator.feed(events)
         validator.build_outcome()
@@ -36,11 +38,12 @@ def count_lines(members, events):
 def test_each_further_item_costs_the_same(name, tmp_path, monkeypatch):
     # Some work grows until it reaches a limit. These values reach the limits with small inputs.
     for limit in (
-        "base.MAX_FINDINGS",
-        "logs.synchronization.MAX_CITED_EVENTS",
-        "timeline.clocks.MAX_MESSAGES",
+        "rules.base.MAX_FINDINGS",
+        "rules.logs.synchronization.MAX_CITED_EVENTS",
+        "history.clocks.MAX_MESSAGES",
+        "history.reducer.MAX_ATTEMPTS",
     ):
-        monkeypatch.setattr(f"zabcheck.traces.rules.{limit}", 2)
+        monkeypatch.setattr(f"zabcheck.traces.{limit}", 2)
     kind, counts = INPUT_KINDS[name], []
     for size in (SIZE, 2 * SIZE, 3 * SIZE):
         folder = tmp_path / str(size)

@@ -1,6 +1,10 @@
 """Reconstructs what a recording shows about each server, before any property is checked.
 
-`gaps` keeps the account of missing evidence.
+`reducer` turns the events of one log into an immutable `server.ServerHistory`, whose periods say when the server
+served and under which leader. No other module decides that. `tracker` applies the reducer to all logs, aligns their
+clocks (`clocks`) and counts their `warnings`. `gaps` keeps the account of missing evidence.
 
-May import `event`, `membership`, `results` and `readers` of `zabcheck.traces`.
+An *incarnation* is one run of a server process. A gap in a log may hide a restart, so it also ends the incarnation.
+
+May import `event`, `membership`, `results` and `readers` of `zabcheck.traces`, and msgspec.
 """

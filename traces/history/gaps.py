@@ -22,8 +22,8 @@ class EvidenceGaps:
         self.first_events: dict[str, Base] = {}  # by track
         self.last_events: dict[str, Base] = {}  # by track
         self.log_tracks: dict[int | None, str] = {}  # by sid
-        # By pair of sids: the second server's log clock minus the first's, in seconds. Set after the last event.
-        self.clock_offsets: dict[tuple[int | None, int | None], float] = {}
+        # By two sids: the second server's log clock minus the first's, in seconds. Set after the last event.
+        self.clock_offsets: dict[int, dict[int, float]] = {}
 
     def add(self, source: str, server: int | None, doubt: Doubt) -> None:
         """Record a known gap, unless the server's source already has one."""
@@ -53,7 +53,7 @@ class EvidenceGaps:
             return self.possible_in_logs.get(server)
         time = event.wall
         if event.track.endswith("/log"):
-            time += self.clock_offsets.get((event.server, server), 0.0)
+            time += self.clock_offsets.get(event.server or 0, {}).get(server, 0.0)
         start, end = self.get_log_span(server)
         if end is not None and end < time:
             return LogEndsEarlier(server, event.at)

@@ -71,6 +71,7 @@ def _build_standalone_incident(
         out=sids if is_down else (),
         complaints=tuple(status.list_complaints()) if is_down else (),
         is_standalone=True,
+        outage_start=status.leaderless_since if is_down else None,
         anonymous=inventory.anonymous,
         unaccounted=(UnaccountedServer(status.server, reason),) if reason else (),
     )
@@ -172,10 +173,12 @@ def _build_ensemble_incident(
     split_brain = find_rival_leaders(groups, statuses, members, inventory)
     rivals = {sid for head, others in (split_brain.groups if split_brain else ()) for sid in (head, *others)}
     followers = ({status.server for status in following} | vouched) - {leader}
+    outage_start = _find_quorum_loss_time(unavailable, down, members) if is_outage else None
     return Incident(
         leader=leader,
         is_outage=is_outage,
-        since=format_log_time(_find_quorum_loss_time(unavailable, down, members) if is_outage else since),
+        since=format_log_time(outage_start if is_outage else since),
+        outage_start=outage_start,
         followers=tuple(sorted(followers - departed.keys())),
         parted=tuple(
             (sid, format_log_time(statuses[leader or 0].to_reference_time(departed[sid])))

@@ -21,10 +21,7 @@ from zabcheck.traces.event import (
     Event,
     FirstProposal,
     LearnerCame,
-    Left,
-    Looking,
     Missing,
-    NewleaderReceived,
     Notified,
     Operation,
     PhaseEntered,
@@ -33,12 +30,11 @@ from zabcheck.traces.event import (
     Sent,
     Started,
     SyncInputs,
-    SyncReceived,
     SyncSent,
     Unreached,
     UptodateReceived,
-    VoteTimeout,
 )
+from zabcheck.traces.history.steps import NON_ADVANCING_EVENTS, PREDECESSORS
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.doubts import LinesOmitted, LogStartMissing, PossibleRotationGap
 from zabcheck.traces.rules.base import Rule
@@ -49,22 +45,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
-# The events that a server's main thread logs, each with those that may directly precede it.
-PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
-    Looking: (Started, Left, ElectionBegan),
-    ElectionBegan: (Looking,),
-    VoteTimeout: (ElectionBegan,),
-    # A reconfiguration can assign a new role without an election. Two roles in a row contradict each other.
-    RoleTaken: (ElectionBegan, Left, RoleTaken),
-    SyncReceived: (RoleTaken,),
-    NewleaderReceived: (SyncReceived, NewleaderReceived),
-    UptodateReceived: (SyncReceived, NewleaderReceived),
-    FirstProposal: (SyncReceived, NewleaderReceived, UptodateReceived),
-    Activated: (RoleTaken,),
-    Left: (RoleTaken, SyncReceived, NewleaderReceived, UptodateReceived, Activated),
-}
-# These events repeat, or occur at several points, so they are never a predecessor.
-NON_ADVANCING_EVENTS = (VoteTimeout, FirstProposal)
 # Not subscribed to, for speed.
 BULK_NON_LOG_EVENTS = frozenset({Operation, Record, Sent})
 # With this many omissions in a recording, its logs are taken to be filtered, including those that show none.

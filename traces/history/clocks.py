@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.event import FirstProposal, Notified, SyncReceived, SyncSent
+
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
-    from zabcheck.traces.event import Base, FirstProposal, Notified, SyncReceived, SyncSent
+    from zabcheck.traces.event import Base
 
 # All time zones differ by multiples of this.
 ZONE_STEP_SECONDS = 900
@@ -35,23 +37,19 @@ class ClockAligner:
         self._last_received: defaultdict[int, MessageTimes] = defaultdict(dict)
         self._first_proposals: defaultdict[int, MessageTimes] = defaultdict(dict)
 
-    def on_notified(self, event: Notified) -> None:
-        """Record a vote. A server's notification to itself marks the time of sending."""
-        if event.state == "looking":
-            key = event.sender, event.round, event.leader, event.zxid, event.epoch
-            if event.sender == event.server:
-                _record(self._first_sent, event, key, overwrite=False)
-            else:
-                _record(self._last_received, event, key, overwrite=True)
-
-    def on_sync_sent(self, event: SyncSent) -> None:
-        _record(self._first_sent, event, (event.learner, event.mode, event.zxid), overwrite=False)
-
-    def on_sync_received(self, event: SyncReceived) -> None:
-        _record(self._last_received, event, (event.server, event.mode, event.zxid), overwrite=True)
-
-    def on_first_proposal(self, event: FirstProposal) -> None:
-        _record(self._first_proposals, event, event.zxid, overwrite=False)
+    def add(self, event: Base) -> None:
+        """Record the message that an event shows, if any. A server's vote to itself marks the time of sending."""
+        match event:
+            case Notified(state="looking"):
+                key = event.sender, event.round, event.leader, event.zxid, event.epoch
+                is_own = event.sender == event.server
+                _record(self._first_sent if is_own else self._last_received, event, key, overwrite=not is_own)
+            case SyncSent():
+                _record(self._first_sent, event, (event.learner, event.mode, event.zxid), overwrite=False)
+            case SyncReceived():
+                _record(self._last_received, event, (event.server, event.mode, event.zxid), overwrite=True)
+            case FirstProposal():
+                _record(self._first_proposals, event, event.zxid, overwrite=False)
 
     def align(self, sids: Iterable[int]) -> list[dict[int, float]]:
         """Partition the servers into groups with known offsets, in seconds ahead of the group's first server."""

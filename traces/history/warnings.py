@@ -1,21 +1,18 @@
-"""Counts one server's warnings in bounded memory, and assigns bursts of warnings to leaderless intervals."""
+"""Counts one server's warnings in bounded memory."""
 
 from __future__ import annotations
 
 import re
-from bisect import bisect_left
 from collections import defaultdict, deque
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, get_args
 
-from zabcheck.traces.event import SymptomName
+from zabcheck.traces.event import Alarm, SymptomName, Warned
 from zabcheck.traces.results.timeline import SymptomSummary, WarningBurst
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator
 
-    from zabcheck.traces.event import Warned
-    from zabcheck.traces.results.timeline import LeaderlessInterval
 
 SEVERITY_RANK = {symptom: rank for rank, symptom in enumerate(get_args(SymptomName))}
 # A burst ends at a longer pause between two lines, or after `MAX_BURST_SECONDS`.
@@ -25,9 +22,6 @@ MAX_BURST_SECONDS = 30.0
 MAX_BURSTS = 500
 # Per server. Further causes are counted together.
 MAX_DISTINCT_ERRORS = 50
-# A warning is listed with an interval that starts at most this long after it.
-LOOKBACK_SECONDS = 30.0
-MAX_BURSTS_PER_INTERVAL = 20
 # Errors that differ only in ids, ports or sizes have the same cause. A pseudonym's number identifies its cause.
 VARIABLE_PART_PATTERN = re.compile(r"0x[0-9a-f]+|(?<!message-)(?<!\d)\d+")
 
@@ -61,14 +55,23 @@ class WarningHistory:
     def __init__(self, server: int) -> None:
         self.server = server
         self.is_truncated = False
-        self.last_warning: Warned | None = None
+        self._last_warning: Warned | None = None
         # By symptom and, for errors, cause. The cause is ``None`` beyond `MAX_DISTINCT_ERRORS`.
         self._totals: dict[tuple[SymptomName, str | None], _Tally] = {}
         self._bursts: defaultdict[SymptomName, deque[_Tally]] = defaultdict(lambda: deque(maxlen=MAX_BURSTS))
 
-    def add(self, event: Warned) -> None:
-        """Count a warning."""
-        self.last_warning = event
+    def add(self, event: Warned | Alarm) -> None:
+        """Count a warning, or an OutOfMemoryError that was not already the exception of the preceding line."""
+        if isinstance(event, Alarm):
+            last = self._last_warning
+            if event.what != "out of memory" or (
+                last and (last.symptom, last.wall) == (event.what, event.wall)
+            ):
+                return
+            event = Warned(
+                event.what, event.text, track=event.track, seq=event.seq, wall=event.wall, at=event.at
+            )
+        self._last_warning = event
         cause: str | None = (
             VARIABLE_PART_PATTERN.sub("", event.text or "") if event.symptom == "error" else ""
         )
@@ -109,25 +112,3 @@ class WarningHistory:
                 yield WarningBurst(
                     self.server, symptom, start, end, burst.count, burst.max_milliseconds, burst.first.at
                 )
-
-
-def attach_warnings(
-    intervals: Sequence[LeaderlessInterval], bursts: Iterable[WarningBurst]
-) -> Iterator[LeaderlessInterval]:
-    """Yield the intervals with their warnings. A burst belongs to the first interval that ends after its start."""
-    ends = [interval.end for interval in intervals]
-    attached = defaultdict(list)
-    for burst in bursts:
-        index = bisect_left(ends, burst.start)
-        if index < len(intervals) and burst.end >= intervals[index].start - LOOKBACK_SECONDS:
-            attached[index].append(burst)
-    for index, interval in enumerate(intervals):
-        ranked = sorted(
-            attached[index],
-            key=lambda burst: (
-                SEVERITY_RANK[burst.symptom],
-                burst.server != interval.old_leader,
-                -(burst.max_milliseconds or 0),
-            ),
-        )
-        yield replace(interval, warnings=tuple(ranked[:MAX_BURSTS_PER_INTERVAL]))
