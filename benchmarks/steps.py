@@ -10,17 +10,19 @@ including those that reached the time limit.
 from __future__ import annotations
 
 import argparse
-import time
 from collections import Counter
 from random import Random
+from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Any
 
+import zabcheck
 from zabcheck.checker import Limits, Model
 from zabcheck.model.zab import Scope as ZabScope
 from zabcheck.model.zab import model as zab
 from zabcheck.model.zookeeper import Scope, model
+from zabcheck.traces import jsonl
+from zabcheck.traces.results.trace_match import ModelTraceOutcome
 from zabcheck.traces.step_matching.recorder import hide_steps, record_walk
-from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -56,13 +58,13 @@ def main() -> None:
                     walk = record_walk(declared, scope, seed, given.steps, observed)
                     random = Random(seed)
                     events = hide_steps(walk, {n for n in range(len(walk)) if random.random() < share})
-                    began = time.perf_counter()
-                    outcome = validate_steps(
-                        declared, scope, events, Limits(seconds=given.seconds), properties=False
-                    )
-                    seconds += time.perf_counter() - began
+                    with NamedTemporaryFile(suffix=".jsonl", buffering=0) as file:
+                        file.write(jsonl.lines(events))
+                        limits = Limits(seconds=given.seconds)
+                        outcome = zabcheck.validate(file.name, model=declared, scope=scope, limits=limits)
+                    seconds += outcome.seconds
                     steps += len(walk)
-                    states += outcome.states
+                    states += outcome.match.states if isinstance(outcome, ModelTraceOutcome) else 0
                     verdicts[outcome.verdict] += 1
                 print(
                     f"{name:30} seen: {seen:8} {share:4.0%} missing {steps:6,} steps {states / steps:8.1f} states/step "

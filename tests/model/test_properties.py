@@ -14,7 +14,7 @@ from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import COMPONENTS, models, properties, shipped
 from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
-from zabcheck.traces.step_matching.adapter import REFINEMENT_PROPERTY
+from zabcheck.traces.step_matching.log_outcome import REFINEMENT_PROPERTY
 
 MODELS = [*models().values(), *map(shipped, COMPONENTS)]
 MODEL_PROPERTIES: list[Any] = [prop for model in MODELS for prop in model.properties.values()]

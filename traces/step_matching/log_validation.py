@@ -1,6 +1,6 @@
-"""Validates a step log against a model.
+"""Validates a trace against a model.
 
-The log conforms if some run of the model matches it and violates no invariant, step property or assertion. If the
+The trace conforms if some run of the model matches it and violates no invariant, step property or assertion. If the
 search for such a run is exhausted, further searches with fewer properties tell a violation from a step that the model
 does not allow. State constraints only bound an exhaustive search, so they do not apply.
 """
@@ -20,22 +20,23 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import raise_stop, run_within_limits
 from zabcheck.checker.suggestions import require_known
-from zabcheck.traces.log_entry import ALL_ACTIONS
+from zabcheck.traces.log_entry import ALL_ACTIONS, EXPORTERS
 from zabcheck.traces.step_matching.binding import EntryBinder
 from zabcheck.traces.step_matching.log_mismatch import explain_mismatch
-from zabcheck.traces.step_matching.log_reduction import MAX_REDUCED_ENTRIES, ReducedLogSearch
-from zabcheck.traces.step_matching.log_search import MAX_STALLED_STATES, POLL_INTERVAL, LogMatcher, LogSearch
+from zabcheck.traces.step_matching.matcher import LogMatcher
 from zabcheck.traces.step_matching.ordering import EntryOrder
-from zabcheck.traces.step_matching.search import SearchLimitError
+from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
+from zabcheck.traces.step_matching.search import POLL_INTERVAL, DovetailingSearch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Collection, Iterator
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.traces.log_entry import MatchOptions, StepLog
     from zabcheck.traces.step_matching.binding import BoundEntry
     from zabcheck.traces.step_matching.log_mismatch import EntryMismatch
-    from zabcheck.traces.step_matching.log_search import Node
+    from zabcheck.traces.step_matching.matcher import Node
+    from zabcheck.traces.step_matching.search import Poll, TraceSearch
 
 STALLED_STATES_BEFORE_REDUCTION = 5000
 
@@ -56,7 +57,7 @@ def _needs_restart(error: ContractError) -> bool:
 class LogValidation:
     """The validation of one log. After `run`, the attributes hold the result, which is partial if `stop` is set."""
 
-    def __init__(self, query: Query, log: StepLog, options: MatchOptions, poll: Callable[[], None]) -> None:
+    def __init__(self, query: Query, log: StepLog, options: MatchOptions, poll: Poll) -> None:
         self.query, self.log, self.options, self._poll = query, log, options, poll
         self.started = time.monotonic()
         model, scope = query.model, query.varied_scope
@@ -70,8 +71,9 @@ class LogValidation:
         )
         self.properties = [prop for prop in selection.checked if prop.kind in SAFETY_KINDS]
         self.matcher = LogMatcher(Evaluator(model, scope, self._selection))
-        self.binder = EntryBinder(self.matcher.evaluator)
+        self.binder = EntryBinder(self.matcher.evaluator, is_export=log.is_complete)
         self.unlogged = self._select_unlogged()
+        self._unlogged_steps = [step for name in self.unlogged for step in self.binder.instances[name]]
         self.order = EntryOrder(())
         self.states = 0
         # From an initial state to the furthest node reached.
@@ -81,6 +83,8 @@ class LogValidation:
         self.doubtful_properties: set[str] = set()
         # If a limit ended the search: the properties that a longer matching run violates.
         self.suspected_properties: list[str] = []
+        # If the trace conforms only in another order: the properties that the order of an export violates.
+        self.violated_as_listed: list[str] = []
         self.mismatch: EntryMismatch | None = None
         self.stop = log.stop
 
@@ -102,7 +106,7 @@ class LogValidation:
     def _bind_entries(self) -> Iterator[BoundEntry]:
         for number, entry in enumerate(self.log.entries):
             if number % POLL_INTERVAL == 0:
-                self._poll()
+                self._poll(number)
             yield self.binder.bind(entry)
 
     def run(self) -> None:
@@ -118,78 +122,90 @@ class LogValidation:
             evaluator = Evaluator(self.query.model, self.query.varied_scope, self._selection, ignores=False)
             self.matcher = LogMatcher(evaluator)
         self.order = EntryOrder(entries, self.options.clock_skew)
-        required = [prop.name for prop in self.properties]
-        is_reducible = (
-            len(self.order.tracks) > 1
-            and not (self.unlogged or self.order.uses_times)
-            and len(entries) <= MAX_REDUCED_ENTRIES
+        safe = self._create_search(self.order, [prop.name for prop in self.properties])
+        self._decide(safe)
+        conforms = not (self.stop or self.mismatch or self.violations)
+        if (
+            conforms
+            and safe.has_pruned_violation
+            and self.log.header
+            and self.log.header.made_by in EXPORTERS
+        ):
+            self._check_listed_order(entries)
+
+    def _decide(self, safe: DovetailingSearch) -> None:
+        """Run ``safe``, which requires all properties, and the further searches that its result calls for."""
+        is_reducible = len(self.order.tracks) > 1 and not (
+            self.unlogged or self.order.has_gaps or self.order.uses_times
         )
-        safe, self.stop = self._search(
-            required, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None
-        )
-        if self.stop and is_reducible:
-            if self._decide_by_reduction():
-                self.stop = None
+        self._run_search(safe, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None)
+        unsafe: TraceSearch | None = None  # ignores the properties
+        if safe.stop and is_reducible:
+            unsafe = self._search_reduced()
+            if unsafe and not (unsafe.is_matched and self._scan_run(unsafe.furthest[0].list_run())[0]):
+                self._conclude(unsafe, has_mismatch=not unsafe.is_matched)
                 return
-            safe, self.stop = self._search(required)
-        if not safe.is_matched and safe.has_pruned_violation:
-            unsafe, unsafe_stop = self._search((), tolerates_errors=True)
+            if safe.is_at_state_limit:
+                self._run_search(safe)
+        self.stop = safe.stop
+        if not safe.is_matched and (unsafe or safe.has_pruned_violation):
+            unsafe = unsafe or self._search(self.order, ())
             if unsafe.level > safe.level and self.stop:
                 self.suspected_properties = list(self._scan_run(unsafe.furthest[0].list_run())[0])
             elif unsafe.level > safe.level:
-                self._conclude(unsafe, has_mismatch=not (unsafe.is_matched or unsafe_stop))
+                self._conclude(unsafe, has_mismatch=not (unsafe.is_matched or unsafe.stop))
                 self._find_violations(unsafe.level)
                 return
         self._conclude(safe, has_mismatch=not safe.is_matched)
 
-    def _decide_by_reduction(self) -> bool:
-        """Return whether the reduced search shows that no run matches, or finds one that violates no property."""
-        max_states = self.query.options.limits.states or MAX_STALLED_STATES
-        search = ReducedLogSearch(self.matcher, self.order, max_states, self._poll)
-        try:
-            match = run_within_limits(search.run, raise_stop)
-            node = search.build_furthest_node()
-            if match is not None and any(map(self.matcher.find_violations, node.list_run())):
-                return False
-        except (
-            SearchLimitError,
-            StopSearch,
-            ContractError,
-        ):  # the unreduced search reports those that apply to it
-            return False
-        finally:
-            self.states += search.states
-        if match is None:
-            self.mismatch = explain_mismatch(self.matcher, self.order, [node], search.matched_positions, ())
-        self.matching_run = node.list_run()
-        return True
+    def _check_listed_order(self, entries: list[BoundEntry]) -> None:
+        """Keep a counterexample without positions from passing because its steps have a harmless interleaving."""
+        order = EntryOrder(entries, as_listed=True)
+        safe = self._create_search(order, [prop.name for prop in self.properties])
+        # The steps of a gap are not listed, and may never match at its place in the file.
+        self._run_search(safe, tolerates_errors=True, max_stalled=STALLED_STATES_BEFORE_REDUCTION)
+        if safe.has_pruned_violation and not (safe.is_matched or safe.stop):
+            unsafe = self._search(order, ())
+            if unsafe.is_matched:
+                self.violated_as_listed = list(self._scan_run(unsafe.furthest[0].list_run())[0])
+                self.doubtful_properties = set(self.violated_as_listed)
 
-    def _search(
-        self, required: Collection[str], *, tolerates_errors: bool = False, max_stalled: int | None = None
-    ) -> tuple[LogSearch, StopSearch | None]:
-        instances = [instance for name in self.unlogged for instance in self.binder.instances[name]]
-        search = LogSearch(
-            self.matcher, self.order, instances, required, self.query.options.limits.states, self._poll
-        )
+    def _create_search(self, order: EntryOrder, required: Collection[str]) -> DovetailingSearch:
+        max_states = self.query.options.limits.states
+        return DovetailingSearch(self.matcher, order, max_states, self._poll, self._unlogged_steps, required)
+
+    def _search(self, order: EntryOrder, required: Collection[str]) -> DovetailingSearch:
+        search = self._create_search(order, required)
+        self._run_search(search, tolerates_errors=True)
+        return search
+
+    def _search_reduced(self) -> PartialOrderSearch | None:
+        """Return the reduced search if it found a matching run, or showed that there is none."""
+        search = PartialOrderSearch(self.matcher, self.order, self.query.options.limits.states, self._poll)
+        self._run_search(search, tolerates_errors=True)
+        return None if search.stop else search
+
+    def _run_search(
+        self, search: TraceSearch, *, tolerates_errors: bool = False, max_stalled: int | None = None
+    ) -> None:
+        states_before, search.stop = search.states, None
         try:
             run_within_limits(lambda: search.run(max_stalled), raise_stop)  # a transition may never return
         except StopSearch as stop:
-            return search, stop
+            search.stop = stop
         except ContractError as error:
             # An exhaustive check never expands a violating state, so a transition may well fail there.
             if not tolerates_errors or _needs_restart(error):
                 raise
-            return search, StopSearch(error.message)
-        finally:
-            self.states += search.states
-        return search, None
+            search.stop = StopSearch(error.message)
+        self.states += search.states - states_before
 
-    def _conclude(self, search: LogSearch, *, has_mismatch: bool) -> None:
+    def _conclude(self, search: TraceSearch, *, has_mismatch: bool) -> None:
         if not search.furthest:
             return
         if has_mismatch:
             self.mismatch = explain_mismatch(
-                self.matcher, self.order, search.furthest, search.matched_positions, search.unlogged
+                self.matcher, self.order, search.furthest, search.matched_positions, self._unlogged_steps
             )
         self.matching_run = (self.mismatch.node if self.mismatch else search.furthest[0]).list_run()
 
@@ -200,7 +216,7 @@ class LogValidation:
             for position, node in enumerate(run):
                 for name, reason in self.matcher.find_violations(node).items():
                     found.setdefault(name, Violation(name, position, reason))
-        except ContractError as error:  # as in `_search`, tolerated after a violation
+        except ContractError as error:  # as in `_run_search`, tolerated after a violation
             if not found or _needs_restart(error):
                 raise
             return found, False
@@ -211,9 +227,9 @@ class LogValidation:
         found, is_complete = self._scan_run(self.matching_run)
         self.doubtful_properties = set(found) if is_complete else {prop.name for prop in self.properties}
         unavoidable = []
-        for name, violation in found.items():
-            search, stop = self._search((name,), tolerates_errors=True)
-            if stop is None and search.level < level:
+        for name, violation in found.items() if len(found) > 1 else ():
+            search = self._search(self.order, (name,))
+            if search.stop is None and search.level < level:
                 unavoidable.append(violation)
         # Different runs may violate different properties.
         self.violations = unavoidable or list(found.values())[:1]

@@ -1,7 +1,8 @@
-"""Splits a step log into tracks, and decides which track may take the next step.
+"""Splits a trace into tracks, and decides which track may take the next step.
 
 The lines of a file are in order. Times order the lines of different files, and of different nodes within a file in
-which every line has a time, as when per-node files were concatenated. All other orders are possible.
+which every line has a time, as when per-node files were concatenated. The entries of an event file without positions
+are ordered only within each actor's track, and after the initial state in its header. All other orders are possible.
 """
 
 from __future__ import annotations
@@ -14,29 +15,41 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.traces.log_entry import EntryKind
 from zabcheck.traces.step_matching.json_values import format_logged
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Sequence
 
+    from zabcheck.checker.dsl.model import Instance
     from zabcheck.traces.log_entry import LogEntry
     from zabcheck.traces.step_matching.binding import BoundEntry
-    from zabcheck.traces.step_matching.tracks import Cut
+
+# The number of entries consumed from each track.
+Cut = tuple[int, ...]
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _UNTIMED = Decimal("Infinity")
 
 
 class EntryOrder:
-    """The partial order of a log's entries. Times that differ by at most ``clock_skew`` give no order."""
+    """The partial order of a log's entries. Times that differ by at most ``clock_skew`` give no order.
 
-    def __init__(self, entries: Iterable[BoundEntry], clock_skew: float = 0) -> None:
+    With ``as_listed``, the tracks of an event file form one sequence, in the order of the file.
+    """
+
+    def __init__(
+        self, entries: Sequence[BoundEntry], clock_skew: float = 0, *, as_listed: bool = False
+    ) -> None:
         self._skew = Decimal(str(clock_skew))
         self._first_timed: LogEntry | None = None
-        files: dict[str, list[BoundEntry]] = {}
-        for bound in entries:
-            files.setdefault(bound.entry.file, []).append(bound)
-        self.tracks = [track for lines in files.values() for track in self._split_file(lines)]
+        sources: dict[tuple[str, str], list[BoundEntry]] = {}
+        for bound in entries if as_listed else sorted(entries, key=lambda bound: bound.entry.seq):
+            sources.setdefault((bound.entry.file, "" if as_listed else bound.entry.track), []).append(bound)
+        self.tracks = [track for lines in sources.values() for track in self._split_file(lines)]
+        has_actor_tracks = any(track for _, track in sources)
+        self._has_header_track = has_actor_tracks and not entries[0].entry.track
+        self.has_gaps = any(bound.entry.kind is EntryKind.GAP for bound in entries)
         self.final_cut = tuple(map(len, self.tracks))
         # A single track needs no times, so their format does not matter.
         self._times = [
@@ -45,6 +58,8 @@ class EntryOrder:
         ]
         # By track and position: the time of the next entry that has one.
         self._next_times = [_fill_backwards(times) for times in self._times]
+        # An event file is usually written in the order of the run, so that order is tried first.
+        self._line_numbers = {id(bound): n for n, bound in enumerate(entries)} if has_actor_tracks else {}
 
     @property
     def uses_times(self) -> bool:
@@ -81,12 +96,23 @@ class EntryOrder:
 
     def list_ready(self, cut: Cut) -> list[int]:
         """Return the tracks whose next entry need not wait for another track, the likeliest first."""
+        if self._has_header_track and not cut[0]:
+            return [0]
         ready = [t for t, end in enumerate(self.final_cut) if cut[t] < end]
-        if len(ready) > 1:
+        if self._line_numbers:
+            ready.sort(key=lambda t: self._line_numbers[id(self.tracks[t][cut[t]])])
+        elif len(ready) > 1:
             latest = min(self._next_times[t][cut[t]] for t in ready) + self._skew
             ready = [t for t in ready if (time := self._times[t][cut[t]]) is None or time <= latest]
             ready.sort(key=lambda t: (self._next_times[t][cut[t]], cut[t] / self.final_cut[t]))
         return ready
+
+    def list_gap_steps(self, cut: Cut) -> tuple[Instance, ...]:
+        """Return the steps of the actors whose next entry is a gap."""
+        ready = [self.tracks[t][cut[t]] for t in self.list_ready(cut)] if self.has_gaps else []
+        return tuple(
+            step for bound in ready if bound.entry.kind is EntryKind.GAP for step in bound.candidates
+        )
 
 
 def _fill_backwards(times: list[Decimal | None]) -> list[Decimal]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from xml.etree import ElementTree as ET
@@ -105,6 +106,41 @@ def test_a_recorded_walk_keeps_its_variant(zabcheck: Callable[..., Any]) -> None
     zabcheck("simulate", "kv.py", "--variant", "careless", "--servers", 3, "--release", 1, *walk)
     outcome = api.validate("walk.jsonl", model="kv.py")
     assert [finding.property for finding in outcome.findings] == ["one_leader"]
+
+
+def test_an_export_without_positions_has_the_same_report(zabcheck: Callable[..., Any]) -> None:
+    def validate() -> tuple[str, dict[str, Any]]:
+        result = zabcheck("validate", "run.jsonl", "--json", "r.json")
+        document = json.loads(Path("r.json").read_bytes())
+        del document["match"]["states"]
+        return re.sub("Searched:.*", "", result.out), document
+
+    zabcheck("check", "two-phase-commit", "--variant", "hasty", *CHECK, "--export", "run.jsonl")
+    text, document = validate()
+    stripped, count = re.subn(r',"position":\d+', "", Path("run.jsonl").read_text(encoding="utf-8"))
+    Path("run.jsonl").write_text(stripped, encoding="utf-8")
+    unordered_text, unordered = validate()
+    assert count == document["match"]["total_steps"]
+    assert (unordered_text, unordered.keys(), unordered["match"]) == (
+        text,
+        document.keys(),
+        document["match"],
+    )
+
+
+def test_a_walk_that_reaches_a_state_constraint_conforms(zabcheck: Callable[..., Any]) -> None:
+    constraint = "@model.constraint\ndef is_unwritten(s):\n    return not s.x\n"
+    Path("race.py").write_text(RACE + constraint, encoding="utf-8")
+    walk = ("--walks", 1, "--length", 5, "--engine", "interpreted", "--record", "walk.jsonl")
+    zabcheck("simulate", "race.py", *walk)
+    outcome = api.validate("walk.jsonl", model="race.py")
+    assert (outcome.verdict, outcome.events) == ("conforms", 1)
+    # Earlier releases also recorded the constraint's self-loop.
+    loop = {"kind": "step", "track": "environment/steps", "transition": "is_unwritten"}
+    recorded = Path("walk.jsonl").read_text(encoding="utf-8")
+    for keys in ({"seq": 0, "position": 1}, {"seq": 0}, {"seq": 1}):
+        Path("walk.jsonl").write_text(recorded + json.dumps(loop | keys), encoding="utf-8")
+        assert api.validate("walk.jsonl", model="race.py").verdict == "conforms"
 
 
 def test_a_trace_cannot_name_a_file_to_import(zabcheck: Callable[..., Any]) -> None:

@@ -257,7 +257,7 @@ def test_recorded_walk_conforms_unless_a_step_is_disabled(zabcheck: Callable[...
     step |= {"transition": "leader_process_ack", "arguments": {"leader": "1", "learner": "3"}}
     lines[15] = json.dumps(step)
     walk.write_text("\n".join(lines) + "\n")
-    outcome = zabcheck("validate", walk, "--verbose")
+    outcome = zabcheck("validate", walk)
     assert outcome.status == 1
     golden(mask_line_numbers(mask_measurements(outcome.out)))
 

@@ -1,7 +1,8 @@
-"""Verdicts on random step logs agree with a brute-force search that shares no code with the validator.
+"""Verdicts on random step logs and event files agree with a brute-force search that shares no code with the validator.
 
 Each model is a random table of a nondeterministic machine. The oracle works on the table, tries every permutation of
-the lines, and tracks the set of possible states.
+the lines, and tracks the set of possible states. For event files, it computes the reachable pairs of a position in each
+track and a state.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from itertools import permutations, product
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+import pytest
+
 import zabcheck
 from zabcheck.checker import Model, choose
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
@@ -20,8 +23,6 @@ from zabcheck.traces.step_matching import log_validation
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
 ACTIONS, NODES, VALUES = ("put", "get", "tick"), (1, 2), range(5)
 Line = dict[str, Any]
@@ -155,3 +156,70 @@ def test_agrees_with_brute_force(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         kinds["conforms" if safe == total else "unsafe" if is_unsafe else "rejected"] += 1
     assert min(kinds[kind] for kind in ("conforms", "unsafe", "rejected")) >= 20
     assert kinds["reduced"] >= 5
+
+
+def generate_tracks(machine: Machine, random: Random) -> dict[int, list[Line]]:
+    """Record a random walk by actor. A line is a step, perhaps corrupted or without its action, or a gap."""
+    tracks: dict[int, list[Line]] = {who: [] for who in NODES}
+    x = random.choice(machine.initial)
+    for _ in range(7):
+        enabled = [(a, who, y) for a, who in product(ACTIONS, NODES) for y in machine.table[a, who, x]]
+        if not enabled or random.random() < 0.15:
+            enabled = list(product(ACTIONS, NODES, VALUES))
+        action, who, x = random.choice(enabled)
+        optional = {"transition": action, "seen": {"x": str(x)}}
+        line = {"kind": "step"} | {key: value for key, value in optional.items() if random.random() < 0.7}
+        if random.random() < 0.1:
+            tracks[who][-1:] = [{"kind": "missing", "what": "steps"}]
+        else:
+            tracks[who].append(line)
+    return tracks
+
+
+def has_matching_run(
+    machine: Machine, tracks: dict[int, list[Line]], initial: list[int], *, is_safe: bool
+) -> bool:
+    reached = [(dict.fromkeys(NODES, 0), x) for x in initial if not is_safe or x != machine.bad_state]
+    for done, x in reached:
+        for who in (who for who in NODES if done[who] < len(tracks[who])):
+            line, advanced = tracks[who][done[who]], done | {who: done[who] + 1}
+            actions = [line["transition"]] if "transition" in line else ACTIONS
+            values = machine.advance({x}, actions, [who], is_safe=is_safe)
+            if line["kind"] == "missing":
+                found = [(advanced, x), *((done, y) for y in values)]
+            else:
+                found = [(advanced, y) for y in values if line.get("seen") in (None, {"x": str(y)})]
+            reached += [pair for pair in found if pair not in reached]
+    return any(all(done[who] == len(tracks[who]) for who in NODES) for done, _ in reached)
+
+
+@pytest.mark.parametrize("stalled_states", [-1, 5000], ids=["reduced first", "unreduced first"])
+def test_agrees_with_brute_force_on_event_files(stalled_states, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", stalled_states)
+    kinds, path = Counter[tuple[str, bool]](), tmp_path / "events.jsonl"
+    for seed in range(200):
+        random = Random(seed)
+        machine = Machine(random)
+        tracks = generate_tracks(machine, random)
+        events = [
+            line | {"track": f"s{who}/steps", "seq": seq}
+            for who, lines in tracks.items()
+            for seq, line in enumerate(lines)
+            if line != {"kind": "step"} or seq == len(lines) - 1  # otherwise the sequence number is skipped
+        ]
+        random.shuffle(events)
+        header, initial = {"kind": "recording", "track": "recording", "seq": 0}, machine.initial
+        if random.random() < 0.5:
+            initial = [random.choice(initial)]
+            header["initial"] = {"x": str(initial[0])}
+        path.write_text("\n".join(map(json.dumps, [header, *events])))
+        outcome = zabcheck.validate(path, model=machine.build_model())
+        is_safe, is_matched = (
+            has_matching_run(machine, tracks, initial, is_safe=each) for each in (True, False)
+        )
+        assert outcome.verdict == ("conforms" if is_safe else "violates"), seed
+        assert outcome.violates("Refinement") == (not is_matched), seed
+        kind = "conforms" if is_safe else "unsafe" if is_matched else "rejected"
+        kinds[kind, any(event["kind"] == "missing" for event in events)] += 1
+    assert len(kinds) == 6
+    assert min(kinds.values()) >= 5

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import itertools
 import json
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,8 +14,9 @@ import pytest
 import zabcheck
 from zabcheck import Limits, UsageError
 from zabcheck.checker import Model, require
+from zabcheck.traces import model_trace
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
-from zabcheck.traces.step_matching import log_search
+from zabcheck.traces.step_matching import search
 
 MODEL = Path(__file__).with_name("kv_model.py")
 ELECT = {"action": "elect", "args": {"server": 1}}
@@ -211,12 +213,19 @@ def test_searches_an_infinite_gap_fairly(monkeypatch: pytest.MonkeyPatch) -> Non
     # The second line matches only if the search returns to the gap before the first.
     save("t.jsonl", {"action": "look"}, {"state": {"seen": 7, "now": 40}})
     assert validate("t.jsonl", build_clock()).match.inferred_steps == {"tick": 40}
-    monkeypatch.setattr(log_search, "MAX_STALLED_STATES", 500)
+    monkeypatch.setattr(search, "MAX_STALLED_STATES", 500)
     save("t.jsonl", {"action": "look", "state": {"now": 5}}, {"action": "look", "state": {"now": 4}})
     for limits in (None, Limits(states=100)):
         outcome = validate("t.jsonl", build_clock(), limits=limits)
         assert (outcome.verdict, outcome.match.next_at) == ("inconclusive", "t.jsonl:2")
     assert validate("t.jsonl", build_clock(), logged="all").verdict == "violates"
+
+
+def test_a_search_without_progress_ends_unless_it_has_a_state_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(model_trace, "process_time", itertools.count(step=25).__next__)
+    save("t.jsonl", {"action": "look", "state": {"now": 1000}})
+    assert validate("t.jsonl", build_clock()).reason == "60 s passed without a further match"
+    assert validate("t.jsonl", build_clock(), limits=Limits(states=5000)).verdict == "conforms"
 
 
 def test_a_violation_that_may_be_avoidable_is_inconclusive() -> None:

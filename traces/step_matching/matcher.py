@@ -1,0 +1,131 @@
+"""Compares one entry of a trace with the steps that a model enables in one state."""
+
+from __future__ import annotations
+
+from traceback import walk_tb
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.primitives import BoundReached, NotEnabled, set_step_context
+from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, DirectAccessor, PathStep
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.traces.log_entry import EntryKind, Rendered
+from zabcheck.traces.step_matching.binding import decode_field
+from zabcheck.traces.step_matching.json_values import matches
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.evaluation.evaluator import Evaluator
+    from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.ordering import Cut
+
+
+class Node(NamedTuple):
+    """A cut and a state, with the step that first reached them."""
+
+    cut: Cut
+    ids: StateIds
+    parent: Node | None = None
+    step: PathStep | None = None  # `None` in an initial state, and after an observation or a stuttering step
+    bound: BoundEntry | None = None  # the entry consumed; `None` after an unlogged step, or one in a gap
+    inferred_count: int = 0
+
+    @property
+    def logged(self) -> BoundEntry | None:
+        """The entry consumed, unless it stands for unobserved steps."""
+        return None if self.bound is None or self.bound.entry.is_unobserved else self.bound
+
+    def list_run(self) -> list[Node]:
+        """Return the nodes from an initial state up to this one."""
+        run = [self]
+        while run[-1].parent is not None:
+            run.append(run[-1].parent)
+        return run[::-1]
+
+
+class Refusal(NamedTuple):
+    """A false guard of a transition."""
+
+    lines: tuple[int, ...]  # of the call stack; greater if the transition got further
+    is_bound: bool  # stated with `require_bound`
+
+
+class LogMatcher:
+    """Computes the successors of a state that agree with an entry, and the properties that a step violates."""
+
+    def __init__(self, evaluator: Evaluator) -> None:
+        self.evaluator = evaluator
+        self.memoized = MemoizedEvaluator(evaluator)
+        selection = evaluator.selection
+        self._invariants = [pair for pair in selection.predicates if pair[0].kind is PropertyKind.INVARIANT]
+        self._checks_steps = bool(selection.assertions or selection.step_properties)
+        # By (field index, value id, recorded text), since rendering a value takes longer than a memoized step.
+        self._rendered_matches: dict[tuple[int, int, str], bool] = {}
+
+    def iter_successors(
+        self, ids: StateIds, instances: Sequence[Instance]
+    ) -> Iterator[tuple[PathStep, StateIds]]:
+        for instance in instances:
+            for branch in self.memoized.get_effects(instance, ids).branches:
+                yield PathStep(instance, branch.choices), self.memoized.apply_branch(ids, branch)
+
+    def iter_candidates(self, ids: StateIds, bound: BoundEntry) -> Iterator[tuple[PathStep | None, StateIds]]:
+        """Yield the enabled steps that have the entry's action, arguments and choices."""
+        if bound.may_stutter:
+            yield None, ids
+        if bound.entry.kind is EntryKind.GAP:  # the search infers a gap's steps before it consumes the entry
+            return
+        for step, after in self.iter_successors(ids, bound.candidates):
+            if bound.entry.choices in (None, step.choices):
+                yield step, after
+
+    def iter_differences(self, ids: StateIds, bound: BoundEntry) -> Iterator[tuple[int, object, object]]:
+        """Yield the index, logged value and model value of each observed field that differs in the state ``ids``."""
+        for index, logged in bound.observations:
+            value = decode_field(self.evaluator, index, self.memoized.values[index][ids[index]], logged)
+            if not isinstance(logged, Rendered):
+                is_match = matches(logged, value)
+            elif (key := (index, ids[index], logged)) in self._rendered_matches:
+                is_match = self._rendered_matches[key]
+            else:
+                is_match = self._rendered_matches[key] = matches(logged, value)
+            if not is_match:
+                yield index, logged, value
+
+    def iter_matches(self, ids: StateIds, bound: BoundEntry) -> Iterator[tuple[PathStep | None, StateIds]]:
+        for step, after in self.iter_candidates(ids, bound):
+            if not any(self.iter_differences(after, bound)):
+                yield step, after
+
+    def list_refusals(self, ids: StateIds, instance: Instance) -> list[Refusal]:
+        """Return the false guard of each combination of choices that disables ``instance``."""
+        self.memoized.get_effects(instance, ids)  # reports an error in the transition with its location
+        refusals, accessor, choices = [], DirectAccessor(self.evaluator.schema), ChoiceEnumerator()
+        proxy = self.evaluator.schema.build_proxy(accessor)
+        previous = set_step_context(choices)
+        try:
+            for _ in choices.iterate_runs():
+                accessor.values = list(self.memoized.decode_state(ids))
+                try:
+                    instance.function(proxy, *instance.arguments)
+                except NotEnabled as disabled:
+                    lines = tuple(line for _, line in walk_tb(disabled.__traceback__))
+                    refusals.append(Refusal(lines, isinstance(disabled, BoundReached)))
+        finally:
+            set_step_context(previous)
+        return refusals
+
+    def find_violations(self, node: Node) -> dict[str, str]:
+        """Return the properties that a node's state or step violates, each with the reason that it gives, if any."""
+        violated: dict[str, str] = {}
+        for prop, instance in self._invariants:
+            if not (result := self.memoized.evaluate(prop, instance, node.ids)):
+                violated.setdefault(prop.name, str(result) if isinstance(result, str) else "")
+        if self._checks_steps and node.parent is not None and node.step is not None:
+            # Only the interpreter evaluates assertions and step properties.
+            after = self.evaluator.take_step(self.memoized.decode_state(node.parent.ids), node.step)
+            violated |= dict.fromkeys(sorted(after[self.evaluator.schema.failed_index] if after else ()), "")
+        return violated
