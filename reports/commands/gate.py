@@ -61,6 +61,8 @@ class GateResult:
     vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
     bounds: Mapping[str, Any] = field(default_factory=dict)
     hint: str = ""  # how to fix a check that could not run
+    explanation: str = ""  # of a violation or an outage
+    command: str = ""  # reproduces that from the gate file's directory
 
     @property
     def reason_with_hint(self) -> str:
@@ -83,7 +85,6 @@ class GateEntry:
     location: str  # FILE:LINE of the check's table
     expected: str
     result: GateResult
-    explanation: tuple[str, ...] = ()  # paragraphs that describe a failure
     command: str = ""  # reproduces an unsuccessful check
 
 
@@ -139,7 +140,7 @@ def summarize_gate(
 ) -> Summary:
     """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
     vacuous = sum(entry.result.status == "passed" and bool(entry.result.vacuous) for entry in entries)
-    explained = sum(bool(entry.explanation) for entry in entries)
+    explained = sum(entry.result.status != "passed" and bool(entry.result.explanation) for entry in entries)
     interrupted = sum(entry.result == NOT_RUN for entry in entries)
     is_shortened = explained > 1 or interrupted > SUMMARY_INTERRUPTED_CHECKS
     return Summary(
@@ -181,7 +182,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     order = list(STATUS_DESCRIPTIONS)
     entries = sorted(entries, key=lambda entry: order.index(entry.result.status))
     unsuccessful = [entry for entry in entries if entry.result.status != "passed"]
-    first_explained = next((entry for entry in entries if entry.explanation), None)
+    first_explained = next((entry for entry in unsuccessful if entry.result.explanation), None)
     interrupted = 0
     for entry in unsuccessful:
         if not verbose and entry.result == NOT_RUN:
@@ -190,10 +191,8 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
                 continue
         console.print()
         _print_comparison(console, entry)
-        if verbose:
-            _print_explanation(console, entry.explanation)
-        elif entry is first_explained:
-            _print_explanation(console, entry.explanation[:SUMMARY_PARAGRAPHS])
+        if verbose or entry is first_explained:
+            _print_explanation(console, entry.result.explanation, None if verbose else SUMMARY_PARAGRAPHS)
     if (omitted := interrupted - SUMMARY_INTERRUPTED_CHECKS) > 0:
         console.print()
         console.print(
@@ -233,10 +232,10 @@ def _print_marked_line(console: Console, entry: GateEntry, text: str) -> None:
     console.print(line, soft_wrap=True)
 
 
-def _print_explanation(console: Console, paragraphs: Sequence[str]) -> None:
-    if paragraphs:
+def _print_explanation(console: Console, text: str, max_paragraphs: int | None) -> None:
+    if text:
         console.print()
-    for line in "\n".join(paragraphs).splitlines():
+    for line in "\n".join(text.split("\n\n")[:max_paragraphs]).splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=2 + margin, hanging=2)
 

@@ -68,6 +68,16 @@ def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixtur
     assert main(["replay", str(folder / "run.json"), "--model", f"ci/{MODEL}"]) == 1
 
 
+def test_text_that_looks_like_a_report_stays_text() -> None:
+    model = Path("ci", MODEL)
+    sentence = "No resource manager has committed while another has aborted"
+    model.write_text(model.read_text("utf-8").replace(sentence, "Reproduce: it"), "utf-8")
+    assert run_gate(HASTY.format(MODEL, "holds"), "--junit", "gate.xml")[0] == 1
+    details = ET.parse("gate.xml").findtext(".//failure")  # noqa: S314 - trusted output
+    assert "Reproduce: it" in " ".join(details.split())
+    assert details.count("cd ci && ") == 1
+
+
 @pytest.mark.slow
 def test_file_name_cannot_inject_workflow_commands(capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path("ci", MODEL), "ci/a\n::error::b.py")

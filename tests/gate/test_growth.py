@@ -16,6 +16,8 @@ FAILED = GateResult(
     "failed",
     "Safe is violated",
     evidence={"README.txt": "Safe is violated", "picture.svg": '<svg class="diagram"/>'},
+    explanation="Safe is violated",
+    command="zabcheck check model.py",
 )
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option
-from zabcheck.cli.exit_status import print_stderr
+from zabcheck.cli.exit_status import gate_messages, print_stderr
 from zabcheck.cli.output import (
     check_destination,
     continue_on_error,
@@ -236,6 +236,18 @@ class ReportWriter:
                 from zabcheck.reports.diagram.export import EXPORTERS
 
                 self.save(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
+
+
+def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Suite:
+    """Return ``build(command)``. The gate adapts the command to its directory, so it gets that separately."""
+    from zabcheck.reports.ci_formats.suite import describe_problems
+    from zabcheck.reports.text.sanitize import sanitize_text
+
+    if (messages := gate_messages.get()) is None:
+        return build(command)
+    if (suite := build("")).has_failed:
+        messages.update(explanation=sanitize_text(describe_problems(suite)), command=command)
+    return suite
 
 
 def _build_evidence_files(

@@ -10,12 +10,12 @@ from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.reports.artifacts import DIAGRAM_NAME, FILE_LIST_HEADING, README_NAME
+from zabcheck.reports.artifacts import DIAGRAM_NAME, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
-from zabcheck.reports.ci_formats.suite import REPRODUCE_PREFIX, Case, Suite, join_paragraphs
+from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs
 from zabcheck.reports.commands.gate import GateEntry
 from zabcheck.reports.diagram.index import render_index_page
-from zabcheck.reports.text.sanitize import sanitize_text
+from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -76,9 +76,11 @@ class GateReport:
     def _iter_evidence_files(self) -> Iterator[tuple[str, bytes]]:
         for number, (check, result) in enumerate(self._results, 1):
             if result.status == "failed":
-                _, heading, file_list = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)
-                comparison = f"Expected: {check.expected.description}\nActual:   {result.description}"
-                readme = f"{comparison}\n\n{self._describe_failure(check, result)}{heading}{file_list}"
+                comparison = [f"Expected: {check.expected.description}", f"Actual:   {result.description}"]
+                readme = join_paragraphs(
+                    [join_paragraphs(comparison, command=self._format_command(check, result))],
+                    [result.evidence.get(README_NAME, "")],
+                )
                 files = {**result.evidence, README_NAME: sanitize_text(readme.rstrip(), len(readme)) + "\n"}
                 name = self._get_check_directory(number).name
                 yield from ((f"{name}/{file}", text.encode()) for file, text in files.items())
@@ -97,24 +99,16 @@ class GateReport:
         return self._evidence_directory / f"{number}-{slug[:MAX_SLUG_LENGTH].strip('-.')}"
 
     def _build_entry(self, check: GateCheck, result: GateResult) -> GateEntry:
-        """Split the details of an unsuccessful check into its explanation and its reproduce command."""
-        details = "" if result.status == "passed" else self._describe_failure(check, result)
-        paragraphs = [paragraph for paragraph in details.split("\n\n") if paragraph]
-        commands = [paragraph for paragraph in paragraphs if paragraph.startswith(REPRODUCE_PREFIX)]
+        command = "" if result.status == "passed" else self._format_command(check, result)
         return GateEntry(
-            check.title,
-            f"{self._path}:{check.line}",
-            check.expected.description,
-            result,
-            tuple(paragraph for paragraph in paragraphs if paragraph not in commands),
-            commands[-1].removeprefix(REPRODUCE_PREFIX) if commands else "",
+            check.title, f"{self._path}:{check.line}", check.expected.description, result, command
         )
 
     def _build_case(self, number: int, check: GateCheck, result: GateResult) -> Case:
         """Build the CI test case of a check. Duplicate titles are disambiguated by the expectation."""
         details, diagram_path = "", ""
         if result.status != "passed":
-            details = self._describe_failure(check, result)
+            details = join_paragraphs([result.explanation], command=self._format_command(check, result))
         elif result.bounds:
             details = f"Bounds: {format_flags(result.bounds)}"
         if result.status == "failed":
@@ -133,12 +127,11 @@ class GateReport:
             vacuous=result.status == "passed" and bool(result.vacuous),
         )
 
-    def _describe_failure(self, check: GateCheck, result: GateResult) -> str:
-        """Return the details of an unsuccessful check, with its reproduce command adapted to the working directory."""
-        details = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)[0] or join_paragraphs(
-            command=join(("zabcheck", *check.display_arguments))
-        )
-        return details.replace(REPRODUCE_PREFIX, REPRODUCE_PREFIX + self._cd_prefix)
+    def _format_command(self, check: GateCheck, result: GateResult) -> str:
+        """Return the command that reproduces a check from the working directory; empty if it cannot be shown."""
+        command = result.command if result.explanation else join(("zabcheck", *check.display_arguments))
+        command = command and self._cd_prefix + command
+        return command if replace_controls(command) == command else ""
 
 
 def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:
