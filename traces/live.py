@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.resync import add_resync_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events
@@ -28,7 +29,6 @@ from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN, sor
 from zabcheck.traces.readers.logs.tail import LINES_PER_POLL, LogTailer
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
-from zabcheck.traces.validate import add_ingest_remarks, list_ingest_problems
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -22,8 +22,9 @@ from tests.traces import (
     wire_mutations,
 )
 from tests.traces.mutation import MUTATIONS, Mutation
+from zabcheck.traces.decide.recording import merge_outcomes
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.rule_engine import Validator, merge_outcomes
+from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

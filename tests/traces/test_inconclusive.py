@@ -6,13 +6,13 @@ import pytest
 
 from tests.traces import outages
 from tests.traces.story import legal
+from zabcheck.traces.decide.recording import add_ingest_remarks, merge_outcomes
 from zabcheck.traces.event import Damaged, Looking
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.results.details.doubts import NoServerLog, SequenceGap
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason
-from zabcheck.traces.rule_engine import Validator, merge_outcomes
-from zabcheck.traces.validate import add_ingest_remarks
+from zabcheck.traces.rule_engine import Validator
 
 
 def build_outcome(events, unfinished=None):

@@ -9,12 +9,15 @@ one.
 from __future__ import annotations
 
 from dataclasses import replace
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
+    from zabcheck.traces.results.details.kinds import FindingDetail
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
 
@@ -24,9 +27,12 @@ MAX_SHRUNK_FINDINGS = 20
 MAX_SHRUNK_EVENTS = 64
 
 
-def shrink_findings(validator: Validator, outcome: Outcome) -> Outcome:
-    """Return the outcome with its first `MAX_SHRUNK_FINDINGS` findings shrunk."""
-    shrunk = (_shrink_finding(validator, finding) for finding in outcome.findings[:MAX_SHRUNK_FINDINGS])
+def shrink_findings(validator: Validator, outcome: Outcome, view: int = 0) -> Outcome:
+    """Shrink those of the first `MAX_SHRUNK_FINDINGS` findings that are in the view that ``validator`` has read."""
+    shrunk = (
+        _shrink_finding(validator, finding) if find_view_index(finding) == view else finding
+        for finding in outcome.findings[:MAX_SHRUNK_FINDINGS]
+    )
     return replace(outcome, findings=(*shrunk, *outcome.findings[MAX_SHRUNK_FINDINGS:]))
 
 
@@ -37,21 +43,22 @@ def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
     events.
     """
     events = finding.events
-    if (
-        finding.doubt_reason
-        or len(events) > MAX_SHRUNK_EVENTS
-        or not _reproduces_finding(validator, events, finding)
-    ):
+    if finding.doubt_reason or len(events) > MAX_SHRUNK_EVENTS:
         return finding
+    # A detail may quote other parts of the recording, so the reference is the one that its own events give.
+    details = _reproduce(validator, events, finding)
+    if not details:
+        return finding
+    reference = finding.detail if finding.detail in details else details[-1]
     for event in finding.events:
         candidate = tuple(other for other in events if other is not event)
-        if _reproduces_finding(validator, candidate, finding):
+        if reference in _reproduce(validator, candidate, finding):
             events = candidate
     return replace(finding, events=events, minimal=True)
 
 
-def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding: Finding) -> bool:
-    """Return whether fresh rules report the same finding for ``events`` alone.
+def _reproduce(validator: Validator, events: tuple[Base, ...], finding: Finding) -> list[FindingDetail]:
+    """Return the details of the violations like ``finding`` that fresh rules report for ``events`` alone.
 
     The start, role and disk image events of the same tracks are included, since other events are meaningless
     without them.
@@ -62,7 +69,5 @@ def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding:
     context = [other for other in validator.context_events if other.track in tracks and id(other) not in kept]
     fresh = Validator(validator.members, detect_gaps=False)
     fresh.feed(sorted([*context, *events], key=lambda other: (rank.get(other.track, 0), other.seq)))
-    return any(
-        other.property == finding.property and other.detail == finding.detail and not other.doubt_reason
-        for other in fresh.build_outcome().findings
-    )
+    identify = attrgetter("property", "kind", "server", "zxid", "doubt_reason")
+    return [other.detail for other in fresh.build_outcome().findings if identify(other) == identify(finding)]

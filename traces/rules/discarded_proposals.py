@@ -119,16 +119,14 @@ class DiscardedProposalRule(Rule):
         for kept in self._list_votes_and_disks():
             self._add(kept)
         histories = self._epoch_rule.initial_histories
-        reported = {
-            (f.server, f.zxid) for f in self.context.findings if f.property == DISCARDED_STAYS_DISCARDED
-        }
+        reported: set[tuple[int | None, int]] = set()
         for server, epoch, zxid, events in self._kept.values():
             omitting = histories.find_omitting(zxid)
             if omitting is None or omitting.epoch > epoch:
                 if (containing := histories.find_containing(zxid)) and containing.epoch <= epoch:
                     self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
             elif (server, zxid) not in reported:
-                reported.add((server, Hex(zxid)))
+                reported.add((server, zxid))
                 violation = Violation(
                     DiscardedProposalKept(server, Hex(zxid), epoch, omitting.epoch, Hex(omitting.zxid)),
                     events=(*omitting.events, *events),

@@ -7,8 +7,7 @@ A disk may have been copied before that log ends, so commits of the third kind a
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import cached_property, partial
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import unpack_zxid
@@ -18,31 +17,22 @@ from zabcheck.traces.event import (
     Operation,
     Proposed,
     Record,
-    SyncInputs,
-    SyncReceived,
 )
 from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.results.details.disks import (
     CommitMissingFromHistory,
     CommitOnTooFewDisks,
-    CommitTruncatedByLeader,
     RecordOfUnactivatedEpoch,
-    UnderReplicatedCommitLost,
 )
 from zabcheck.traces.results.details.doubts import Doubt, StaleDiskCopies
-from zabcheck.traces.results.details.kinds import FindingKind
-from zabcheck.traces.results.details.logs import CommitOmittedByEpoch, UnderReplicatedCommit
-from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG
+from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.disk_consistency import LOG_GAP_BUG
-from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from zabcheck.traces.event import Activated, Base
-    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.initial_histories import InitialHistory
@@ -88,18 +78,12 @@ class DurabilityRule(Rule):
         # By epoch: its highest logged commit, and the activation if the epoch's leader logged it.
         self._last_commit_by_epoch: dict[int, tuple[Activated | None, Committed]] = {}
         self._epochs_with_logged_proposals: set[int] = set()
-        # By learner: its latest reconnection to a leader whose proposals it already has.
-        self._rejoins: dict[int | None, SyncInputs] = {}
-        # Rejoins that ended in TRUNC.
-        self._same_epoch_truncations: list[tuple[SyncInputs, SyncReceived]] = []
 
     def get_handlers(self) -> EventHandlers:
         return {
             Operation: self._on_operation,
             Proposed: lambda event: self._epochs_with_logged_proposals.add(event.zxid >> 32),
             Committed: self._on_committed,
-            SyncInputs: self._on_sync_inputs,
-            SyncReceived: self._on_sync_received,
         }
 
     def _on_operation(self, event: Operation) -> None:
@@ -119,17 +103,6 @@ class DurabilityRule(Rule):
         if known is None or event.zxid > known[1].zxid or (activation and event.zxid == known[1].zxid):
             self._last_commit_by_epoch[epoch] = (activation, event)
 
-    def _on_sync_inputs(self, event: SyncInputs) -> None:
-        """Record a learner that rejoins an active leader with proposals of that leader's epoch."""
-        activation = self.context.roles.get(event.server).activation
-        if activation is not None and event.peer_last >> 32 == activation.epoch:
-            self._rejoins[event.learner] = event
-
-    def _on_sync_received(self, event: SyncReceived) -> None:
-        """Record a TRUNC with which a leader removes its own proposals from a rejoining learner."""
-        if (inputs := self._rejoins.pop(event.server, None)) and event.mode == "trunc":
-            self._same_epoch_truncations.append((inputs, event))
-
     def finish(self) -> None:
         """Check every committed transaction against the later epochs and every final history."""
         finals = self._disk_rule.get_final_histories()
@@ -139,7 +112,6 @@ class DurabilityRule(Rule):
             for activation, commit in self._last_commit_by_epoch.values()
         } | self._client_commits
         for history in self._epoch_rule.initial_histories.ordered:
-            self.context.discarded.add_range(history.zxid + 1, history.epoch << 32)
             # The earliest evidence is compared with the most epochs.
             if history.zxid in commits:
                 commits[history.zxid] = commits[history.zxid]._replace(needs_quorum=True)
@@ -148,8 +120,24 @@ class DurabilityRule(Rule):
         for zxid, commit in sorted(commits.items()):
             if unpack_zxid(zxid).counter:  # counter 0 only marks the start of an epoch
                 self._check_commit(zxid, commit, finals)
-        self._report_discarded_commits()
-        self.context.findings[:] = map(self._attach_truncation_cause, self.context.findings)
+
+    def is_discarded(self, zxid: int) -> bool:
+        """Return whether a log, capture or disk shows a later epoch without this transaction."""
+        return (
+            zxid in self.context.omitted_in_captures
+            or self._epoch_rule.initial_histories.find_omitting(zxid) is not None
+            or any(
+                history.has_later_epoch(zxid >> 32)
+                and history.contains(zxid) is False
+                and not self.context.gaps.find("disk", sid)
+                for sid, history in self._disk_rule.get_final_histories().items()
+            )
+        )
+
+    def has_all_histories(self) -> bool:
+        """Return whether every voter has a log and a disk. A commit or a kept proposal may appear in only one."""
+        observed = self.context.gaps.log_tracks.keys() & self._disk_rule.get_final_histories().keys()
+        return observed >= set(self.members.for_zxid(UNSET).voters)
 
     def has_unexplained_omission(self) -> bool:
         """Return whether an epoch omits a server's last transaction, and no log would show a commit of it."""
@@ -159,36 +147,6 @@ class DurabilityRule(Rule):
             and self._epoch_rule.initial_histories.find_omitting(vote.zxid)
             for vote in self._epoch_rule.list_initial_votes()
         )
-
-    def _attach_truncation_cause(self, finding: Finding) -> Finding:
-        """Attribute an otherwise unexplained lost commit to a TRUNC from the transaction's own leader, if any."""
-        zxid = finding.zxid
-        if finding.property != COMMIT_DURABILITY or zxid is None or finding.known_bug is not None:
-            return finding
-        for inputs, trunc in self._same_epoch_truncations:
-            if trunc.zxid < zxid <= inputs.peer_last and zxid >> 32 == inputs.peer_last >> 32:
-                return replace(
-                    finding,
-                    detail=CommitTruncatedByLeader(inputs.server, trunc.server, finding.detail),
-                    events=(*finding.events, inputs, trunc),
-                    known_bug=STALE_ACK_BUG,
-                    cause=trunc,
-                )
-        return finding
-
-    def _report_discarded_commits(self) -> None:
-        """Add a definite violation for each inconclusive under-replicated commit that a later epoch discarded."""
-        for finding in [*self.context.findings]:
-            commit = finding.detail
-            if (
-                isinstance(commit, UnderReplicatedCommit)
-                and finding.doubt_reason
-                and self.context.is_discarded(commit.zxid)
-            ):
-                lost = UnderReplicatedCommitLost(commit)
-                self.context.add_finding(
-                    replace(finding, property=COMMIT_DURABILITY, detail=lost, doubt_reason=None)
-                )
 
     def _check_epochs_activated(self, finals: Mapping[int, DiskHistory]) -> None:
         """Check that some leader activated each epoch that has records on disk."""
@@ -214,7 +172,6 @@ class DurabilityRule(Rule):
         context, histories = self.context, self._epoch_rule.initial_histories
         later_disks = [history for history in finals.values() if history.has_later_epoch(zxid >> 32)]
         if lacking := next((history for history in later_disks if history.contains(zxid) is False), None):
-            context.discarded.add_range(zxid, zxid + 1)
             violation = self._build_loss_violation(zxid, commit.events, lacking)
             context.record_failure(COMMIT_DURABILITY, violation)
             if not violation.doubt:
@@ -233,7 +190,6 @@ class DurabilityRule(Rule):
         return Violation(
             CommitOmittedByEpoch(Hex(zxid), history.activation.server, history.epoch, Hex(history.zxid)),
             events=(*commit.events, *history.events),
-            known_bug=self._match_known_bug(zxid),
             zxid=zxid,
         )
 
@@ -276,34 +232,10 @@ class DurabilityRule(Rule):
             ),
             events=(*evidence, *(record for record in (before, after) if record)),
             server=history.server,
-            known_bug=LOG_GAP_BUG if is_gap_within_epoch else self._match_known_bug(zxid),
+            known_bug=LOG_GAP_BUG if is_gap_within_epoch else None,
             doubt=self.context.gaps.find("disk", history.server),
             zxid=zxid,
         )
-
-    def _match_known_bug(self, zxid: int) -> str | None:
-        """Return the known bug that best explains the loss of a committed transaction, if any."""
-        if zxid in self._under_replicated_zxids:
-            return STALE_ACK_BUG
-        if self.context.get_verdict(ACK_DURABILITY) == "violated":
-            return "ZOOKEEPER-4646"
-        # A later leader was elected with a newer epoch but without this transaction.
-        return "ZOOKEEPER-4643" if zxid in self._zxids_skipped_by_votes else None
-
-    @cached_property
-    def _under_replicated_zxids(self) -> set[int | None]:
-        return {
-            item.zxid for item in self.context.findings if item.kind is FindingKind.UNDER_REPLICATED_COMMIT
-        }
-
-    @cached_property
-    def _zxids_skipped_by_votes(self) -> ZxidSet:
-        """The zxids between the last zxid and the epoch of a vote that won an election."""
-        zxids = ZxidSet()
-        for leadership in self._epoch_rule.get_activations().values():
-            if vote := leadership.vote:
-                zxids.add_range(vote.zxid + 1, vote.epoch << 32)
-        return zxids
 
     def _explain_stale_disk_copies(self, holders: frozenset[int], lacking: list[DiskHistory]) -> Doubt | None:
         """Return a doubt if disks copied in an earlier epoch than their logs reach could complete a quorum."""

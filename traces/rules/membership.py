@@ -6,6 +6,7 @@ alone, elections and activations stay unchecked, and other findings that depend 
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import RECONFIG
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.config_history import ConfigHistory
+    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 # The properties that count votes or ACKs.
@@ -46,7 +48,7 @@ VOTER_FINDINGS = frozenset(
 
 
 class MembershipRule(Rule):
-    """Collects configurations, and makes membership-dependent findings inconclusive if one is missing."""
+    """Collects configurations, and answers whether the quorums that a finding assumes are known."""
 
     def __init__(
         self,
@@ -59,13 +61,7 @@ class MembershipRule(Rule):
         self._membership_independent = {
             declared.name for rule in rules for declared in rule.properties if not declared.of_members
         }
-        self._oracle_independent = {
-            declared.name for rule in rules for declared in rule.properties
-        } - QUORUM_PROPERTIES
-        # The reason why the quorums are unknown: from the caller, or determined by `finish`.
-        self.doubt: Doubt | None = (
-            ExternalDoubt(unknown_membership_reason) if unknown_membership_reason else None
-        )
+        self._conflict = ExternalDoubt(unknown_membership_reason) if unknown_membership_reason else None
         self._configs: dict[int, Configured] = {}  # by version
         self._committed_versions: set[int] = set()
         # By version, the first record or packet that introduces it.
@@ -125,8 +121,11 @@ class MembershipRule(Rule):
             has_joiner=self._election_restart is not None,
         )
 
-    def _explain_missing_config(self) -> Doubt | None:
-        """Return a doubt for the first configuration that the recording needs but was not checked against."""
+    @cached_property
+    def doubt(self) -> Doubt | None:
+        """The reason why the quorums are unknown, such as a missing configuration. Read it after the last event."""
+        if self._conflict:
+            return self._conflict
         history = self.members.config_history
         known = {config.version for config in history.configurations} if history else set()
         # Votes that all carry the same version are no sign of a reconfiguration.
@@ -140,12 +139,14 @@ class MembershipRule(Rule):
             return UnknownEpochMembers(int(min(self._activations)))
         return None
 
-    def finish(self) -> None:
-        """Withdraw or doubt the findings that depend on quorums if the membership is not fully known."""
-        if self.doubt is None and (missing := self._explain_missing_config()):
-            self.doubt = missing
-            self.context.skip_checks(lambda finding: missing if finding.kind in VOTER_FINDINGS else None)
+    def find_missing(self, finding: Finding) -> Doubt | None:
+        """Return the missing configuration, if the finding only compares votes or supporters with the voters."""
+        return self.doubt if finding.kind in VOTER_FINDINGS and not self._conflict else None
+
+    def find_doubt(self, finding: Finding) -> Doubt | None:
+        """Return a doubt if other quorums than the assumed ones could make the finding legal."""
         if self.doubt:
-            self.context.mark_inconclusive(self.doubt, self._membership_independent)
-        elif self.members.may_use_oracle:
-            self.context.mark_inconclusive(OracleQuorum(), self._oracle_independent)
+            return None if finding.property in self._membership_independent else self.doubt
+        return (
+            OracleQuorum() if self.members.may_use_oracle and finding.property in QUORUM_PROPERTIES else None
+        )

@@ -6,11 +6,12 @@ import inspect
 
 import pytest
 
+from zabcheck.traces.decide.findings import Evidence, decide
 from zabcheck.traces.event import Started
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.results.details.doubts import LogStartMissing, NoServerLog
 from zabcheck.traces.results.details.logs import EpochDecreased
-from zabcheck.traces.rules.base import MAX_FINDINGS, Rule, ValidationContext, Violation
+from zabcheck.traces.rules.base import MAX_FINDINGS, Rule, ValidationContext, Violation, declare_property
 from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings
 
 NAME = "EpochsMonotone"
@@ -22,8 +23,15 @@ def context() -> ValidationContext:
     return ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3})))
 
 
+def decide_on(context, *names, **answers):
+    defaults = dict.fromkeys(("find_missing", "is_void", "find_doubt"), lambda _: None)
+    declarations = [declare_property(name, "") for name in names]
+    return decide(context, declarations, Evidence(**defaults | answers, incomplete=None), durability=None)
+
+
 def get_result(context: ValidationContext) -> tuple[str, int, int]:
-    return context.get_verdict(NAME), context.get_check_count(NAME), len(context.findings)
+    (result,) = decide_on(context, NAME).properties
+    return result.verdict, result.checked, len(context.findings)
 
 
 def test_passed_check_is_counted_without_building_a_violation(context: ValidationContext) -> None:
@@ -69,19 +77,24 @@ def test_findings_beyond_the_limit_are_only_counted(context: ValidationContext) 
     assert get_result(context) == ("violated", MAX_FINDINGS + 1, MAX_FINDINGS)
 
 
-def test_withdrawn_failure_does_not_become_a_pass(context: ValidationContext) -> None:
+@pytest.mark.parametrize("question", ["is_void", "find_missing"])
+def test_unsupported_failure_does_not_become_a_pass(context: ValidationContext, question) -> None:
     context.record_pass(NAME)
     context.record_failure(NAME, VIOLATION)
-    context.withdraw_findings(lambda _: True)
-    assert get_result(context) == ("not decidable", 0, 0)
+    decision = decide_on(context, NAME, **{question: lambda _: NoServerLog(1)})
+    assert (decision.properties[0].verdict, decision.properties[0].checked) == ("not decidable", 0)
+    assert (decision.findings, len(decision.skipped)) == ((), question == "find_missing")
 
 
-def test_mark_inconclusive_spares_exempt_properties(context: ValidationContext) -> None:
+def test_doubt_spares_other_findings_and_leaves_the_rules_results(context: ValidationContext) -> None:
     context.record_failure(NAME, VIOLATION)
     context.record_failure("P2", VIOLATION)
-    context.mark_inconclusive(NoServerLog(1), {"P2"})
-    assert (context.get_verdict(NAME), context.get_verdict("P2")) == ("inconclusive", "violated")
-    assert [finding.doubt_reason for finding in context.findings] == [NoServerLog(1), None]
+    decision = decide_on(
+        context, NAME, "P2", find_doubt=lambda f: NoServerLog(1) if f.property == NAME else None
+    )
+    assert [result.verdict for result in decision.properties] == ["inconclusive", "violated"]
+    assert [finding.doubt_reason for finding in decision.findings] == [NoServerLog(1), None]
+    assert [finding.doubt_reason for finding in context.findings] == [None, None]
 
 
 @pytest.mark.parametrize(

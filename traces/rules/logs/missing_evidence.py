@@ -1,4 +1,4 @@
-"""Withdraws the findings that incomplete logs or an earlier server list explain. Their properties stay unchecked.
+"""Finds the incomplete log or the earlier server list that explains a finding.
 
 Many findings rest on the absence of a log line, which proves nothing where a log may have a gap. Findings about quorums
 rest on the voters, but a static ``zoo.cfg`` shows only the final server list, and a rolling restart can change it.
@@ -82,7 +82,7 @@ QUORUM_FINDINGS = frozenset(
 
 
 class MissingEvidenceRule(Rule):
-    """Replaces each finding that missing evidence explains with an anomaly that names the skipped check."""
+    """Answers, after the last event, whether the logs have the evidence that a failed check needs."""
 
     def __init__(self, context: ValidationContext, logs: LogSegmentRule) -> None:
         super().__init__(context)
@@ -92,10 +92,9 @@ class MissingEvidenceRule(Rule):
     def get_handlers(self) -> EventHandlers:
         return self._missing_files.get_handlers()
 
-    def finish(self) -> None:
-        self.context.skip_checks(
-            lambda finding: self._find_log_gap(finding) or self._find_different_server_list(finding)
-        )
+    def find_missing(self, finding: Finding) -> Doubt | None:
+        """Return the missing evidence that explains a finding, if any."""
+        return self._find_log_gap(finding) or self._find_different_server_list(finding)
 
     def _find_log_gap(self, finding: Finding) -> Doubt | None:
         """Return a gap in the logs that could contain the lines whose absence caused the finding."""

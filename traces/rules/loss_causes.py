@@ -1,0 +1,79 @@
+"""Attributes a lost commit to the known bug, or to the TRUNC, that best explains it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.event import SyncInputs, SyncReceived
+from zabcheck.traces.results.details.disks import CommitTruncatedByLeader
+from zabcheck.traces.results.details.kinds import FindingKind
+from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG
+from zabcheck.traces.rules.durability import COMMIT_DURABILITY
+from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY
+from zabcheck.traces.rules.zxid_ranges import ZxidSet
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.results.finding import Finding
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.logs.epochs import EpochRule
+
+
+class LossCauses:
+    """Collects the TRUNC packets with which a leader removed its own proposals from a rejoining learner."""
+
+    def __init__(self, context: ValidationContext, epoch_rule: EpochRule) -> None:
+        self._context = context
+        self._epoch_rule = epoch_rule
+        # By learner: its latest reconnection to a leader whose proposals it already has.
+        self._rejoins: dict[int | None, SyncInputs] = {}
+        self._truncations: list[tuple[SyncInputs, SyncReceived]] = []
+
+    def get_handlers(self) -> EventHandlers:
+        return {SyncInputs: self._on_sync_inputs, SyncReceived: self._on_sync_received}
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        activation = self._context.roles.get(event.server).activation
+        if activation is not None and event.peer_last >> 32 == activation.epoch:
+            self._rejoins[event.learner] = event
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        if (inputs := self._rejoins.pop(event.server, None)) and event.mode == "trunc":
+            self._truncations.append((inputs, event))
+
+    def attribute(self, findings: Sequence[Finding]) -> Iterator[Finding]:
+        """Yield the findings, adding the cause to each one on P1s that has none."""
+        under_replicated = {
+            item.zxid for item in findings if item.kind is FindingKind.UNDER_REPLICATED_COMMIT
+        }
+        has_lost_ack = any(item.property == ACK_DURABILITY and not item.doubt_reason for item in findings)
+        # The zxids that a server lacked when it won an election with a newer epoch.
+        skipped = ZxidSet()
+        for vote in self._epoch_rule.list_winning_votes():
+            skipped.add_range(vote.zxid + 1, vote.epoch << 32)
+        for finding in findings:
+            zxid = finding.zxid
+            if finding.property != COMMIT_DURABILITY or zxid is None or finding.known_bug:
+                yield finding
+            elif finding.kind is FindingKind.COMMIT_ON_TOO_FEW_DISKS:
+                yield self._attach_truncation(finding, zxid)
+            elif zxid in under_replicated:
+                yield replace(finding, known_bug=STALE_ACK_BUG)
+            elif has_lost_ack or zxid in skipped:
+                yield replace(finding, known_bug="ZOOKEEPER-4646" if has_lost_ack else "ZOOKEEPER-4643")
+            else:
+                yield self._attach_truncation(finding, zxid)
+
+    def _attach_truncation(self, finding: Finding, zxid: int) -> Finding:
+        for inputs, trunc in self._truncations:
+            if trunc.zxid < zxid <= inputs.peer_last and zxid >> 32 == inputs.peer_last >> 32:
+                return replace(
+                    finding,
+                    detail=CommitTruncatedByLeader(inputs.server, trunc.server, finding.detail),
+                    events=(*finding.events, inputs, trunc),
+                    known_bug=STALE_ACK_BUG,
+                    cause=trunc,
+                )
+        return finding
