@@ -120,7 +120,7 @@ def build_graph(text: str) -> StateGraph:
 
 def build_recording_diagram(text: str) -> Diagram:
     event = Alarm(track="s1/log", seq=1, server=1, at=text, what="failed check", text=text)
-    detail = StepRejected(text, 0, text, alternatives=(text,), reasons=(text,))
+    detail = StepRejected(text, 0, text, alternatives=(text,), reasons=(text,), location=text)
     finding = Finding(text, 1, detail, (event,), doubt_reason=ExternalDoubt(text))
     return build_outcome_diagram(rejected(finding, (event,)))
 

@@ -235,6 +235,7 @@ FINDINGS = [
         "crash(1)",
         alternatives=("restart(1)", "connect(1, 3)"),
         reasons=("first reason", "second reason"),
+        location="walk.jsonl:5",
     ),
     steps.ModelPropertyViolated("P2", "The statement.", "after step 3"),
 ]
