@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +21,7 @@ from zabcheck.checker import (
     option,
     require,
 )
+from zabcheck.checker.run import ORDER_RESTART
 
 INVALID_OPTIONS: dict[str, dict[str, Any]] = {
     "no workers": {"workers": 0},
@@ -191,3 +192,26 @@ def test_initial_states_must_agree_on_a_constant(golden: Any) -> None:
     with pytest.raises(ContractError) as raised:
         check(broken, ChoiceScope())
     golden(mask_line_numbers(raised.value))
+
+
+def test_progress_explains_only_a_search_that_restarts_for_a_dict(monkeypatch):
+    @dataclass(frozen=True)
+    class NoBounds:
+        pass
+
+    @dataclass
+    class Queue:
+        waiting: dict = field(default_factory=dict)
+        first: int = 0
+
+    model, reports = Model("queue", "Serves the first key of a dict.", NoBounds), []
+    model.initial(lambda _: Queue())
+
+    @model.transition(over=lambda _: (1, 2))
+    def join(s, client):
+        s.waiting[client] = True
+        s.first = next(iter(s.waiting))
+
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+    check(model, None, Options(on_progress=reports.append), engine="interpreted")
+    assert (ORDER_RESTART in reports[0].remarks, ORDER_RESTART in reports[-1].remarks) == (False, True)

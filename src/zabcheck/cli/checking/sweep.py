@@ -10,7 +10,7 @@ from zabcheck.checker.diagnostics import INTERRUPTED
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.cli.arguments import format_command, get_scope_overrides
-from zabcheck.cli.checking.search_runner import show_progress
+from zabcheck.cli.checking.search_runner import search
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.limits import scan_limits
 from zabcheck.cli.options import build_query
@@ -142,13 +142,10 @@ def _find_varying_bounds(
 
 def _run_queries(queries: Sequence[tuple[Query, argparse.Namespace]]) -> list[CheckResult | None]:
     """Run the queries in order. After an interrupt, the result of each remaining query is None."""
-    from zabcheck.api import run_and_explain
-
     results: list[CheckResult | None] = []
     try:
         for query, args in queries:
-            with show_progress(query, quiet=args.quiet) as listener:
-                results.append(run_and_explain(query.with_progress_listener(listener), args.engine))
+            results.append(search(args, query))
             if results[-1] and results[-1].stop_reason == INTERRUPTED:
                 break
     except KeyboardInterrupt:
