@@ -11,10 +11,10 @@ from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.commands.validate import summarize_outcome
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.tty.summary import Field, describe_incomplete
+from zabcheck.traces.incidents.builder import REASON_BY_CAUSE
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.incident import ErrorCause
 from zabcheck.traces.rules import ack_tracker
-from zabcheck.traces.rules.server_state import REASON_BY_CAUSE
 
 
 def build_sync_timeouts():

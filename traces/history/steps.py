@@ -44,6 +44,8 @@ DETAIL_STEPS = (ElectionBegan, SyncReceived, NewleaderReceived, Left)
 def skips_state(previous: type[Base], step: type[Base]) -> bool:
     """Return whether more than `DETAIL_STEPS` is missing between two consecutive steps of a log."""
     allowed = list(PREDECESSORS[step])
+    if previous is step:
+        return step not in (*allowed, *DETAIL_STEPS)
     for other in allowed:
         if other in DETAIL_STEPS:
             allowed += set(PREDECESSORS[other]).difference(allowed)

@@ -9,14 +9,16 @@ from __future__ import annotations
 from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.traces.event import LearnerCame, LearnerLost
+from zabcheck.traces.history.server import State
 from zabcheck.traces.results.incident import SplitBrain
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.inventory import ServerInventory
-    from zabcheck.traces.rules.server_state import ServerStatus
 
 # The bug by which the members of a superseded configuration elect their own leader.
 FORGOTTEN_RECONFIG_BUG = "reconfig-forgotten"
@@ -27,45 +29,57 @@ CLOCK_ERROR_SECONDS = 1.0
 class LeaderGroup(NamedTuple):
     """A serving leader and the servers that support it, including itself."""
 
-    leader: ServerStatus
+    leader: ServerHistory
     sids: frozenset[int]
 
 
 def find_leader_groups(
-    statuses: Mapping[int, ServerStatus], down: Collection[int], members: RecordedEnsemble
+    histories: Mapping[int, ServerHistory], down: Collection[int], members: RecordedEnsemble
 ) -> list[LeaderGroup]:
     """Return the serving leaders that still have a quorum, the most credible first."""
     leaders = [
-        status
-        for status in statuses.values()
-        if status.is_serving and status.role == "leading" and status.server not in down
+        history
+        for history in histories.values()
+        if history.is_serving and history.last_role == "leading" and history.server not in down
     ]
-    groups = [LeaderGroup(leader, _find_supporters(leader, statuses, leaders, down)) for leader in leaders]
+    groups = [LeaderGroup(leader, _find_supporters(leader, histories, leaders, down)) for leader in leaders]
     return sorted(
-        (group for group in groups if group.leader.is_reported or _has_quorum(group, members)),
-        key=lambda group: (group.leader.is_reported, group.leader.epoch),
+        (group for group in groups if group.leader.reported_mode or _has_quorum(group, members)),
+        key=lambda group: (group.leader.reported_mode is not None, group.leader.disk.epoch),
         reverse=True,
     )
 
 
 def _find_supporters(
-    leader: ServerStatus,
-    statuses: Mapping[int, ServerStatus],
-    leaders: list[ServerStatus],
+    leader: ServerHistory,
+    histories: Mapping[int, ServerHistory],
+    leaders: list[ServerHistory],
     down: Collection[int],
 ) -> frozenset[int]:
     """Return the leader and the servers that follow it, according to their logs or else to its log."""
-    connected = leader.find_connected_learners()
+    connected = leader.find_learners(LearnerCame).keys()
     taken = {
-        sid for other in leaders if other.epoch > leader.epoch for sid in other.find_connected_learners()
+        sid
+        for other in leaders
+        if other.disk.epoch > leader.disk.epoch
+        for sid in other.find_learners(LearnerCame)
     }
-    sids = {sid for sid in connected - taken if sid not in statuses or not statuses[sid].shows_leader}
+    sids = {sid for sid in connected - taken if sid not in histories or not _shows_leader(histories[sid])}
     sids |= {
-        status.server
-        for status in statuses.values()
-        if status.is_serving and status.last_serving_leader == leader.server
+        history.server
+        for history in histories.values()
+        if history.is_serving and history.last_served.leader == leader.server
     }
-    return frozenset(sids - leader.find_lost_learners().keys() - set(down)) | {leader.server}
+    return frozenset(sids - leader.find_learners(LearnerLost).keys() - set(down)) | {leader.server}
+
+
+def _shows_leader(history: ServerHistory) -> bool:
+    """Return whether the server's own evidence would show that it has no leader, or which one it has."""
+    if history.is_serving:
+        return history.current.leader is not None
+    return bool(history.reported_mode) or (
+        history.logs_every_state and history.current.state is not State.UNKNOWN
+    )
 
 
 def _has_quorum(group: LeaderGroup, members: RecordedEnsemble) -> bool:
@@ -73,7 +87,7 @@ def _has_quorum(group: LeaderGroup, members: RecordedEnsemble) -> bool:
 
     That list may differ from the ensemble's. The servers that activated the leader are a quorum of it.
     """
-    activation = group.leader.role_state.activation
+    activation = group.leader.activation
     return members.is_quorum(group.sids & frozenset(members.voters)) or bool(
         activation and activation.supporters and group.sids >= set(activation.supporters)
     )
@@ -81,7 +95,7 @@ def _has_quorum(group: LeaderGroup, members: RecordedEnsemble) -> bool:
 
 def find_rival_leaders(
     groups: list[LeaderGroup],
-    statuses: Mapping[int, ServerStatus],
+    histories: Mapping[int, ServerHistory],
     members: RecordedEnsemble,
     inventory: ServerInventory,
 ) -> SplitBrain | None:
@@ -92,7 +106,7 @@ def find_rival_leaders(
         if newer.sids & older.sids:
             continue
         is_superseded = _uses_superseded_config(newer, older, members)
-        if is_superseded or _are_concurrent(newer, older, statuses, inventory):
+        if is_superseded or _are_concurrent(newer, older, histories, inventory):
             rivals |= {group.leader.server: group for group in (newer, older)}
             known_bug = FORGOTTEN_RECONFIG_BUG if is_superseded else known_bug
     if not rivals:
@@ -107,65 +121,67 @@ def _uses_superseded_config(newer: LeaderGroup, older: LeaderGroup, members: Rec
     return (
         history is not None
         and len(history.configurations) > 1
-        and history.latest_committed.version.epoch <= older.leader.epoch
+        and history.latest_committed.version.epoch <= older.leader.disk.epoch
         and members.is_quorum(older.sids & voters)
         and not members.is_quorum(newer.sids & voters)
     )
 
 
 def _are_concurrent(
-    one: LeaderGroup, other: LeaderGroup, statuses: Mapping[int, ServerStatus], inventory: ServerInventory
+    one: LeaderGroup, other: LeaderGroup, histories: Mapping[int, ServerHistory], inventory: ServerInventory
 ) -> bool:
     """Return whether both leaders answered ``srvr``, or each group logged a line after the other's activation."""
-    if one.leader.is_reported and other.leader.is_reported:
+    if one.leader.reported_mode and other.leader.reported_mode:
         return True
 
-    def logs_after(group: LeaderGroup, rival: ServerStatus) -> bool:
-        return rival.last_serving_start is not None and any(
-            (inventory.read_last_line_time(sid) or statuses[sid].log_end_time or 0)
-            > rival.convert_time(rival.last_serving_start, sid)
-            for sid in group.sids & statuses.keys()
-            if statuses[sid].is_serving
+    def logs_after(group: LeaderGroup, rival: ServerHistory) -> bool:
+        return rival.last_served.time is not None and any(
+            (inventory.read_last_line_time(sid) or histories[sid].log_end_time or 0)
+            > rival.convert_time(rival.last_served.time, sid)
+            for sid in group.sids & histories.keys()
+            if histories[sid].is_serving
         )
 
     return logs_after(one, other.leader) and logs_after(other, one.leader)
 
 
 def select_leader(
-    groups: list[LeaderGroup], served: list[ServerStatus], statuses: Mapping[int, ServerStatus]
+    groups: list[LeaderGroup], served: list[ServerHistory], histories: Mapping[int, ServerHistory]
 ) -> int | None:
     """Return the leader, given the servers that have served since their start and are not known to be down."""
-    if groups and groups[0].leader.is_reported:
+    if groups and groups[0].leader.reported_mode:
         return groups[0].leader.server
     # Followers of a leader whose own log is missing or does not show its role.
     witnesses = [
-        status
-        for status in served
-        if status.last_serving_leader is not None
-        and not (status.last_serving_leader in statuses and statuses[status.last_serving_leader].shows_leader)
+        history
+        for history in served
+        if history.last_served.leader is not None
+        and not (
+            history.last_served.leader in histories and _shows_leader(histories[history.last_served.leader])
+        )
     ]
-    witness = max(witnesses, key=lambda status: (status.is_serving, status.epoch), default=None)
+    witness = max(witnesses, key=lambda history: (history.is_serving, history.disk.epoch), default=None)
     if groups and not (witness and _follows_later_leader(witness, groups[0].leader)):
         return groups[0].leader.server
     leading = max(
-        (status for status in served if status.role == "leading"),
-        key=lambda status: status.epoch,
+        (history for history in served if history.last_role == "leading"),
+        key=lambda history: history.disk.epoch,
         default=None,
     )
     if witness and (leading is None or _follows_later_leader(witness, leading)):
-        return witness.last_serving_leader
+        return witness.last_served.leader
     return leading.server if leading else None
 
 
-def _follows_later_leader(follower: ServerStatus, leader: ServerStatus) -> bool:
+def _follows_later_leader(follower: ServerHistory, leader: ServerHistory) -> bool:
     """Return whether a server, which follows another leader, joined that one after ``leader`` was established.
 
     Some releases log a follower's epoch only with the first write, so the clocks decide otherwise.
     """
-    if not follower.is_serving or follower.epoch > leader.epoch:
+    if not follower.is_serving or follower.disk.epoch > leader.disk.epoch:
         return follower.is_serving
-    contact, role = leader.last_learner_events.get(follower.server), follower.role_state.role_event
-    time = contact.wall if contact else leader.last_serving_start
+    contact, role = leader.learners.get(follower.server), follower.role_event
+    time = contact.wall if contact else leader.last_served.time
     if role is None or role.wall is None or time is None:
         return False
     return role.wall > leader.convert_time(time, follower.server) + CLOCK_ERROR_SECONDS

@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.incidents.only_copy import parse_rejected_epoch
 from zabcheck.traces.results.status import Problem, ProblemKind
-from zabcheck.traces.rules.only_copy import parse_rejected_epoch
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

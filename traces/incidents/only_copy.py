@@ -15,80 +15,76 @@ from zabcheck.traces.results.incident import DataLoss, format_log_time
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.rules.disk_consistency import DiskHistory
-    from zabcheck.traces.rules.leadership import LeaderGroup
-    from zabcheck.traces.rules.server_state import ServerStatus
 
 STALE_LEADER_PATTERN = re.compile(r"Leaders epoch, ([0-9a-f]{1,16}) is less than accepted epoch")
 
 
 def find_only_copy(
-    statuses: Mapping[int, ServerStatus], group: LeaderGroup | None, disk_zxids: Mapping[int, int]
+    histories: Mapping[int, ServerHistory], group: LeaderGroup | None, disk_zxids: Mapping[int, int]
 ) -> DataLoss | None:
     """Return the loss if servers outside the leader's ``group`` have transactions of a later epoch than the leader's.
 
     ``disk_zxids`` has the last zxid of each supplied data directory.
     """
-    zxids = {sid: status.last_known_zxid for sid, status in statuses.items()}
+    zxids = {sid: history.disk.last_zxid for sid, history in histories.items()}
     zxids |= {sid: max(zxid, zxids.get(sid, 0)) for sid, zxid in disk_zxids.items()}
     ahead = {
         sid: zxid
         for sid, zxid in zxids.items()
-        if (epoch := _find_leader_epoch(statuses.get(sid), group)) is not None and zxid >> 32 > epoch
+        if (epoch := _find_leader_epoch(histories.get(sid), group)) is not None and zxid >> 32 > epoch
     }
     if not ahead or (group and ahead.keys() & group.sids):
         return None  # a disk that is ahead of its own server's log was copied later than the log
     return DataLoss(
-        after=Hex(group.leader.election_zxid if group else 0),
+        after=Hex((group and group.leader.current.election_zxid) or 0),
         until=Hex(max(ahead.values())),
         when=format_log_time(
-            group.leader.to_reference_time(group.leader.last_serving_start) if group else None
+            group.leader.to_reference_time(group.leader.last_served.time) if group else None
         ),
         still_on=tuple(sorted(ahead)),
         is_probable=True,
     )
 
 
-def find_only_copy_on_disk(
-    histories: Mapping[int, DiskHistory], members: RecordedEnsemble
-) -> tuple[int, ...]:
+def find_only_copy_on_disk(disks: Mapping[int, DiskHistory], members: RecordedEnsemble) -> tuple[int, ...]:
     """Return the servers with transactions of an epoch that a quorum of empty data directories never accepted.
 
     Directories that merely lag do not count, because they may have been copied earlier.
     """
-    empty = find_empty_quorum(histories, members)
+    empty = find_empty_quorum(disks, members)
     epoch = max(empty.values(), default=0)
-    return tuple(
-        sorted(sid for sid, history in histories.items() if empty and history.last_zxid >> 32 > epoch)
-    )
+    return tuple(sorted(sid for sid, disk in disks.items() if empty and disk.last_zxid >> 32 > epoch))
 
 
-def find_empty_quorum(histories: Mapping[int, DiskHistory], members: RecordedEnsemble) -> dict[int, int]:
+def find_empty_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnsemble) -> dict[int, int]:
     """Return the accepted epoch of each directory without transactions, if those are a quorum and another has some."""
     empty = {
-        sid: history.epoch_files.accepted
-        for sid, history in histories.items()
-        if history.snapshot and not history.last_zxid and history.epoch_files and history.epoch_files.accepted
+        sid: disk.epoch_files.accepted
+        for sid, disk in disks.items()
+        if disk.snapshot and not disk.last_zxid and disk.epoch_files and disk.epoch_files.accepted
     }
     # A SNAP in the first epoch leaves the zxid 0x100000000 without any transaction.
-    has_data = any(history.last_zxid > 1 << 32 for history in histories.values())
+    has_data = any(disk.last_zxid > 1 << 32 for disk in disks.values())
     return empty if has_data and members.is_quorum(frozenset(empty) & frozenset(members.voters)) else {}
 
 
-def find_detached_quorum(histories: Mapping[int, DiskHistory], members: RecordedEnsemble) -> frozenset[int]:
+def find_detached_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnsemble) -> frozenset[int]:
     """Return a quorum of directories that end before another's log starts, in an earlier epoch; else an empty set.
 
     Such directories are much older copies, or were wiped and began a new history. The disks cannot show which.
     """
-    for ahead in histories.values():
+    for ahead in disks.values():
         detached = frozenset(
             sid
-            for sid, history in histories.items()
+            for sid, disk in disks.items()
             if ahead.contiguous_ranges
-            and history.epoch_files
-            and 0 < (history.epoch_files.accepted or 0) < ahead.last_zxid >> 32
-            and history.last_zxid + 1 < ahead.contiguous_ranges[0][0].zxid
+            and disk.epoch_files
+            and 0 < (disk.epoch_files.accepted or 0) < ahead.last_zxid >> 32
+            and disk.last_zxid + 1 < ahead.contiguous_ranges[0][0].zxid
         )
         if members.is_quorum(detached & frozenset(members.voters)):
             return detached
@@ -101,15 +97,15 @@ def parse_rejected_epoch(reason: str) -> int | None:
     return int(match[1]) if match and match[1].isdigit() else None
 
 
-def _find_leader_epoch(status: ServerStatus | None, group: LeaderGroup | None) -> int | None:
+def _find_leader_epoch(history: ServerHistory | None, group: LeaderGroup | None) -> int | None:
     """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
-    for activity, reason, *_ in reversed(status.errors if status else {}):
-        if activity == "join" and STALE_LEADER_PATTERN.search(reason):
-            return parse_rejected_epoch(reason)
-    if group is None or not group.leader.epoch:
+    for key in reversed([*history.errors] if history else []):
+        if key.activity == "join" and STALE_LEADER_PATTERN.search(key.message):
+            return parse_rejected_epoch(key.message)
+    if group is None or not group.leader.disk.epoch:
         return None
-    if status is None or status.log_end_time is None or group.leader.is_reported:
-        return group.leader.epoch
+    if history is None or history.log_end_time is None or group.leader.reported_mode:
+        return group.leader.disk.epoch
     # The leader's log may simply end earlier than this server's. Only the clocks can exclude that.
-    start = group.leader.convert_time(group.leader.last_serving_start, status.server)
-    return group.leader.epoch if (status.last_serving_start or status.log_end_time) < start else None
+    start = group.leader.convert_time(group.leader.last_served.time, history.server)
+    return group.leader.disk.epoch if (history.last_served.time or history.log_end_time) < start else None

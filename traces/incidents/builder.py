@@ -1,0 +1,292 @@
+"""Derives the `Incident` of a recording from the last periods of each server's history."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.model.quorums import Majority
+from zabcheck.traces.event import LearnerCame, LearnerLost, Started
+from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
+from zabcheck.traces.history.server import State
+from zabcheck.traces.incidents.availability import (
+    count_most_repeated_error,
+    explain_unknown_state,
+    find_stopped_peers,
+    is_unavailable,
+)
+from zabcheck.traces.incidents.leadership import find_leader_groups, find_rival_leaders, select_leader
+from zabcheck.traces.incidents.only_copy import find_only_copy
+from zabcheck.traces.results.incident import (
+    ErrorCause,
+    Incident,
+    ReportedError,
+    SplitBrain,
+    UnaccountedServer,
+    UnknownStateReason,
+    format_log_time,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.inventory import ServerInventory
+
+REASON_BY_CAUSE = {
+    ErrorCause.UNKNOWN_HOST: "unknown host",
+    ErrorCause.SYNC_TIMEOUT: "synchronization did not finish within initLimit",
+    ErrorCause.DUPLICATE_ID: "another server has the same id",
+    ErrorCause.UNSPECIFIED: "no reason was logged",
+}
+
+
+def build_incident(
+    histories: Mapping[int, ServerHistory],
+    members: RecordedEnsemble,
+    inventory: ServerInventory,
+    disk_zxids: Mapping[int, int],
+) -> Incident | None:
+    """Return the state of the ensemble at the end of the logs, or ``None`` without logs and ``srvr`` output.
+
+    ``disk_zxids`` has the last zxid of each supplied data directory.
+    """
+    if not (
+        inventory.with_log
+        or any(history.current.state is not State.UNKNOWN for history in histories.values())
+    ):
+        return None
+    if len(histories) == 1 and set(members.sids) <= histories.keys():
+        (history,) = histories.values()
+        if history.is_standalone:
+            return _build_standalone_incident(history, members, inventory)
+    peers = {
+        sid: history
+        for sid, history in histories.items()
+        if not (history.is_standalone and history.is_serving)
+    }
+    incident = _build_ensemble_incident(
+        peers, members, inventory, disk_zxids, histories.keys() - peers.keys()
+    )
+    return _add_standalone_servers(incident, histories, inventory)
+
+
+def _build_standalone_incident(
+    history: ServerHistory, members: RecordedEnsemble, inventory: ServerInventory
+) -> Incident:
+    """Return the incident of a standalone server, which counts as its own leader while it serves."""
+    sids, is_down = (history.server,), is_unavailable(history, {}, members, inventory)
+    reason = None if is_down or history.is_serving else UnknownStateReason.NO_ROLE_LOGGED
+    return Incident(
+        leader=history.server if history.is_serving else None,
+        is_outage=is_down,
+        since=format_log_time(history.leaderless_since if is_down else history.last_served.time),
+        followers=(),
+        parted=(),
+        voters=sids,
+        needed=1,
+        left=() if is_down else sids,
+        out=sids if is_down else (),
+        complaints=tuple(_list_complaints(history)) if is_down else (),
+        is_standalone=True,
+        outage_start=history.leaderless_since if is_down else None,
+        anonymous=inventory.anonymous,
+        unaccounted=(UnaccountedServer(history.server, reason),) if reason else (),
+    )
+
+
+def _add_standalone_servers(
+    incident: Incident, histories: Mapping[int, ServerHistory], inventory: ServerInventory
+) -> Incident:
+    """Add the servers that run standalone beside others, as a split brain or as unaccounted for.
+
+    A log without an id that ends before the ensemble starts may be left over from a migration.
+    """
+    standalone = {sid for sid, history in histories.items() if history.is_standalone and history.is_serving}
+    if (sid := inventory.anonymous) is not None and sid in standalone and not histories[sid].reported_mode:
+        end = inventory.read_last_line_time(sid)
+        events = (history.find(Started) for history in histories.values() if history.server != sid)
+        starts = [event.wall if event else None for event in events]
+        if end is not None and starts and all(start is not None and end < start for start in starts):
+            standalone.remove(sid)
+            earlier = UnaccountedServer(sid, UnknownStateReason.EARLIER_STANDALONE)
+            incident = replace(incident, unaccounted=(*incident.unaccounted, earlier))
+    if not standalone:
+        return incident
+    split = replace(incident.split_brain or SplitBrain(), standalone=tuple(sorted(standalone)))
+    return replace(incident, split_brain=split)
+
+
+def _build_ensemble_incident(
+    histories: Mapping[int, ServerHistory],
+    members: RecordedEnsemble,
+    inventory: ServerInventory,
+    disk_zxids: Mapping[int, int],
+    standalone: Collection[int],
+) -> Incident:
+    """Return the incident of the servers that do not run standalone."""
+    unavailable = {
+        sid: history
+        for sid, history in histories.items()
+        if is_unavailable(history, histories, members, inventory)
+        and not _rejoined_after_log(history, histories)
+    }
+    errors = tuple(error for _, history in sorted(unavailable.items()) for error in _list_complaints(history))
+    down = unavailable.keys() | {
+        sid for history in unavailable.values() for sid in find_stopped_peers(history, histories)
+    }
+    unknown = {
+        sid: reason
+        for sid, history in histories.items()
+        if sid not in down and (reason := explain_unknown_state(history))
+    }
+    served = [
+        history
+        for sid, history in histories.items()
+        if history.has_served_since_start and sid not in {*down, *unknown}
+    ]
+    groups = find_leader_groups(histories, down, members)
+    leader = select_leader(groups, served, histories)
+    group = next((group for group in groups if group.leader.server == leader), None)
+    if leader is None:
+        unreached = {error.to for error in errors if error.about == "reach"}
+        down |= {sid for sid in unreached if sid is not None and sid not in histories}
+    remaining = frozenset(members.voters) - down - set(standalone)
+    is_outage = (
+        group is None and bool(unavailable.keys() & set(members.voters)) and not members.is_quorum(remaining)
+    )
+    if is_outage or leader in down:
+        leader, served = None, []
+    following = [
+        history
+        for history in served
+        if leader is not None
+        and (
+            history.last_served.leader == leader
+            or (history.last_served.leader is None and history.is_serving)
+        )
+    ]
+    departed = (
+        _find_departed_learners(histories[leader], members)
+        if leader is not None and leader in histories
+        else {}
+    )
+    since = min(
+        (
+            time
+            for history in following
+            if (time := history.to_reference_time(history.last_served.time)) is not None
+        ),
+        default=None,
+    )
+    running = {history.server for history in unavailable.values() if not history.is_stopped}
+    unknown |= dict.fromkeys(
+        inventory.supplied - histories.keys() - disk_zxids.keys() - set(standalone) - down,
+        UnknownStateReason.NO_EVIDENCE,
+    )
+    if leader is None and not is_outage:
+        unknown |= {
+            history.server: UnknownStateReason.NO_ROLE_LOGGED
+            for history in served
+            if not (history.logs_info or history.reported_mode)
+        }
+    vouched = set(_find_vouched_servers(unknown, leader, histories))
+    split_brain = find_rival_leaders(groups, histories, members, inventory)
+    rivals = {sid for head, others in (split_brain.groups if split_brain else ()) for sid in (head, *others)}
+    followers = ({history.server for history in following} | vouched) - {leader}
+    outage_start = _find_quorum_loss_time(unavailable, down, members) if is_outage else None
+    return Incident(
+        leader=leader,
+        is_outage=is_outage,
+        since=format_log_time(outage_start if is_outage else since),
+        outage_start=outage_start,
+        followers=tuple(sorted(followers - departed.keys())),
+        parted=tuple(
+            (sid, format_log_time(histories[leader or 0].to_reference_time(departed[sid])))
+            for sid in sorted(followers & departed.keys())
+        ),
+        voters=members.voters,
+        needed=len(members.voters) // 2 + 1 if isinstance(members.quorums, Majority) else 0,
+        left=tuple(sorted(remaining | (running & set(members.voters)))),
+        out=tuple(sorted(unavailable)),
+        complaints=errors,
+        loss=None if split_brain else find_only_copy(histories, group, disk_zxids),
+        anonymous=inventory.anonymous,
+        absent=tuple(sorted({history.server for history in served} - followers - rivals - {leader}))
+        if leader is not None
+        else (),
+        unaccounted=tuple(
+            UnaccountedServer(sid, reason) for sid, reason in sorted(unknown.items()) if sid not in vouched
+        ),
+        split_brain=split_brain,
+        observers=tuple(
+            sorted(
+                {history.server for history in following if history.last_role == "observing"}
+                - departed.keys()
+            )
+        ),
+    )
+
+
+def _list_complaints(history: ServerHistory) -> Iterator[ReportedError]:
+    """Yield the errors that the server has logged since it last served."""
+    for (activity, reason, peer, address), (first, last, times) in history.errors.items():
+        text, cause = (reason, None) if isinstance(reason, str) else (REASON_BY_CAUSE[reason], reason)
+        start, end = (format_log_time(history.to_reference_time(event.wall)) for event in (first, last))
+        yield ReportedError(history.server, activity, text, times, start, end, first.at, peer, address, cause)
+
+
+def _rejoined_after_log(history: ServerHistory, histories: Mapping[int, ServerHistory]) -> bool:
+    """Return whether a serving leader accepted the server well after the server's log ends in an election."""
+    if history.is_stopped or history.reported_mode or count_most_repeated_error(history, "join"):
+        return False
+    return history.log_end_time is not None and any(
+        leader.convert_time(leader.learners[history.server].wall, history.server)
+        > history.log_end_time + ELECTION_GRACE_SECONDS
+        for leader in histories.values()
+        if leader.is_serving and history.server in leader.find_learners(LearnerCame)
+    )
+
+
+def _find_vouched_servers(
+    unknown: Mapping[int, UnknownStateReason], leader: int | None, histories: Mapping[int, ServerHistory]
+) -> Iterator[int]:
+    """Yield those of the ``unknown`` servers whose state the logs of other servers show."""
+    if leader is None or unknown.get(leader) is UnknownStateReason.SAMPLED_LOG:
+        return
+    if leader in unknown:
+        yield leader
+    elif leader in histories:
+        for sid, event in histories[leader].learners.items():
+            # The leader may have been killed, so a later complaint of the learner takes precedence.
+            complaint_time = (
+                histories[sid].find_period(State.ELECTING, State.STOPPED).last_time
+                if sid in histories
+                else None
+            )
+            if sid in unknown and (complaint_time or 0) <= histories[leader].convert_time(event.wall, sid):
+                yield sid
+
+
+def _find_departed_learners(leader: ServerHistory, members: RecordedEnsemble) -> dict[int, float]:
+    """Return the learners that the leader lost, with the times, except those lost in a shutdown of the ensemble."""
+    lost = leader.find_learners(LearnerLost)
+    if members.is_quorum(frozenset(members.voters) - lost.keys()):
+        return lost
+    end = max(lost.values(), default=0.0)
+    return {sid: time for sid, time in lost.items() if end - time >= ELECTION_GRACE_SECONDS}
+
+
+def _find_quorum_loss_time(
+    unavailable: Mapping[int, ServerHistory], down: set[int], members: RecordedEnsemble
+) -> float | None:
+    """Return the time at which the remaining servers ceased to be a quorum, if known."""
+    remaining = frozenset(members.voters) - (down - unavailable.keys())
+    since = {sid: history.to_reference_time(history.leaderless_since) for sid, history in unavailable.items()}
+    time = None
+    for sid in sorted(since, key=lambda sid: since[sid] or 0):
+        if not members.is_quorum(remaining):
+            break
+        remaining, time = remaining - {sid}, since[sid]
+    return time if time is not None else min(filter(None, since.values()), default=None)

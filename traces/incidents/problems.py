@@ -1,0 +1,60 @@
+"""Lists the problems of an incident that bear on the status, other than an outage."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.incidents.only_copy import (
+    find_detached_quorum,
+    find_empty_quorum,
+    find_only_copy_on_disk,
+)
+from zabcheck.traces.results.status import Problem, ProblemKind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.incidents.data_loss import DataLossTracker
+    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.rules.disk_consistency import DiskHistory
+
+
+def list_incident_problems(
+    incident: Incident | None,
+    histories: Mapping[int, ServerHistory],
+    disks: Mapping[int, DiskHistory],
+    members: RecordedEnsemble,
+    losses: DataLossTracker,
+) -> Iterator[Problem]:
+    """Yield the problems. Without an incident, only the data directories can show any."""
+    if not (incident and incident.loss) and (holders := find_only_copy_on_disk(disks, members)):
+        yield Problem(ProblemKind.ONLY_COPY, holders)
+    elif incident is None and (
+        empty := find_empty_quorum(disks, members) or find_detached_quorum(disks, members)
+    ):
+        # A wiped quorum can reuse the epoch. Without logs, that looks like directories copied before any write.
+        yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sorted(empty)))
+    if incident is None:
+        return
+    if (split := incident.split_brain) and split.groups:
+        yield Problem(ProblemKind.TWO_LEADERS, tuple(leader for leader, _ in split.groups))
+    if split and split.standalone:
+        named = tuple(sid for sid in split.standalone if sid != incident.anonymous)
+        yield Problem(ProblemKind.STANDALONE_BESIDE_ENSEMBLE, named)
+    if not (incident.loss and incident.loss.still_on):
+        yield from losses.forks.list_problems()
+    elif losses.first_loss is None:
+        yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
+    for sid, history in histories.items():
+        for key, occurrences in history.errors.items():
+            if key.activity == "id" and sid not in incident.out:
+                yield Problem(ProblemKind.DUPLICATE_ID, (sid,), at=occurrences.first.at)
+    if incident.leader is None and not incident.is_outage:
+        yield Problem(
+            ProblemKind.LEADER_UNKNOWN if incident.anonymous is None else ProblemKind.UNACCOUNTED_SERVER
+        )
+    elif incident.unaccounted:
+        sids = (item.server for item in incident.unaccounted if item.server != incident.anonymous)
+        yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sids))
