@@ -35,11 +35,11 @@ from zabcheck.traces.event import (
     VoteTimeout,
 )
 from zabcheck.traces.results.outcome import ModelCoverage
-from zabcheck.traces.rules.role_tracker import RoleTracker
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from zabcheck.traces.history.tracker import HistoryTracker
     from zabcheck.traces.rules.base import EventHandlers
 
 
@@ -91,7 +91,7 @@ class CoverageTracker:
     """Accumulates the covered transitions and phases, from events or from the coverage of other recordings."""
 
     # Supplies the role for phase events that lack one.
-    roles: RoleTracker = field(default_factory=RoleTracker)
+    histories: HistoryTracker | None = None
     transitions: set[str] = field(default_factory=set)
     phases: set[tuple[str, str]] = field(default_factory=set)
 
@@ -120,8 +120,8 @@ class CoverageTracker:
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
         """Cover a phase, in the logged role or else the server's last elected role."""
-        role = event.role or self.roles.get(event.server).last_elected_role
-        if role:
+        elected = self.histories.get(event.server).find(RoleTaken) if self.histories else None
+        if role := event.role or (elected and elected.role):
             self.phases.add((role, event.phase))
 
     def _on_role_left(self, event: Left) -> None:

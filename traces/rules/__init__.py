@@ -2,7 +2,7 @@
 
 A *rule* (`base.Rule`) subscribes to event types and checks a few related properties. A *check* is one evaluation of a
 property; a failed check becomes a finding. All rules share a `base.ValidationContext`, which collects the results and
-tracks each server's role and restarts (`role_tracker`). An epoch is *activated* once a quorum has acknowledged its
+holds each server's history up to the current event. An epoch is *activated* once a quorum has acknowledged its
 NEWLEADER. The leader's history at that moment is the epoch's *initial history*.
 
 This package holds the shared parts and the rules over data directories or several sources. `logs`, `packets` and

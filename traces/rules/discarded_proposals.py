@@ -61,7 +61,7 @@ class DiscardedProposalRule(Rule):
         super().__init__(context)
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
-        self._known = context.roles.create_incarnation_state(lambda _: KnownHistory())
+        self._known = context.histories.create_incarnation_state(lambda _: KnownHistory())
         # By server, current epoch and the transaction's epoch. An epoch omits a suffix, so the last one suffices.
         self._kept: dict[tuple[int | None, int, int], KeptTransaction] = {}
 

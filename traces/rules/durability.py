@@ -96,7 +96,7 @@ class DurabilityRule(Rule):
 
     def _on_committed(self, event: Committed) -> None:
         """Record the highest commit of an epoch, preferably as its leader logged it."""
-        epoch, activation = event.zxid >> 32, self.context.roles.get(event.server).activation
+        epoch, activation = event.zxid >> 32, self.context.histories.get(event.server).activation
         if activation is not None and activation.epoch != epoch:
             activation = None
         known = self._last_commit_by_epoch.get(epoch)

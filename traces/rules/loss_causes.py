@@ -35,7 +35,7 @@ class LossCauses:
         return {SyncInputs: self._on_sync_inputs, SyncReceived: self._on_sync_received}
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
-        activation = self._context.roles.get(event.server).activation
+        activation = self._context.histories.get(event.server).activation
         if activation is not None and event.peer_last >> 32 == activation.epoch:
             self._rejoins[event.learner] = event
 

@@ -19,7 +19,15 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.zookeeper.protocol.election import has_quorum, make_notification, start_round
-from zabcheck.traces.event import ElectionBegan, ElectionRestarted, Notified, RoleTaken, Steered
+from zabcheck.traces.event import (
+    ElectionBegan,
+    ElectionRestarted,
+    Missing,
+    Notified,
+    RoleTaken,
+    Started,
+    Steered,
+)
 from zabcheck.traces.results.details.logs import ReceivedVote, UnexpectedVote, UnsupportedDecision
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.logs.election_states import (
@@ -34,8 +42,8 @@ from zabcheck.traces.rules.logs.election_states import (
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.messages import Notification
     from zabcheck.model.zookeeper.state.server import Server
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.role_tracker import RoleState
 
 VOTE_ORDER = "VoteOrder"
 DECISION_SUPPORT = "DecisionSupport"
@@ -68,11 +76,12 @@ class ElectionReplay:
     skip_next_election: bool = False
 
 
-def _create_replay(role: RoleState) -> ElectionReplay:
+def _create_replay(history: ServerHistory) -> ElectionReplay:
     """Create the replay for a new incarnation. The round is only known if the log shows the process start."""
-    if role.is_contiguous_since_start:
+    if history.is_contiguous_since_start:
         return ElectionReplay()
-    return ElectionReplay(possible_rounds=None, is_suspended=role.has_log_gap or role.may_have_log_gap)
+    has_gap = history.may_have_log_gap or history.find(Missing, unless=(Started,)) is not None
+    return ElectionReplay(possible_rounds=None, is_suspended=has_gap)
 
 
 class ElectionRule(Rule):
@@ -90,7 +99,7 @@ class ElectionRule(Rule):
 
     def __init__(self, context: ValidationContext) -> None:
         super().__init__(context)
-        self._replays = context.roles.create_incarnation_state(_create_replay)
+        self._replays = context.histories.create_incarnation_state(_create_replay)
 
     def get_handlers(self) -> EventHandlers:
         return {

@@ -132,7 +132,7 @@ class LogSegmentRule(Rule):
     def _begin_segment_after_gap(self, event: Base, gap: Doubt) -> None:
         self.segments[event.server or 0].append(LogSegment(event.seq, gap))
         self.context.gaps.possible_in_logs.setdefault(event.server or 0, gap)
-        self.context.roles.mark_possible_gap(event.server)
+        self.context.histories.mark_possible_gap(event.server)
 
     def _record_omission(self, event: Base, *, ends_segment: bool = True) -> None:
         """Record that lines are absent before the event. Only text logs can omit lines without a sequence gap."""

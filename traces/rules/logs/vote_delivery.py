@@ -24,6 +24,7 @@ from zabcheck.traces.event import (
     ElectionRestarted,
     EpochSet,
     Notified,
+    RoleTaken,
     Started,
 )
 from zabcheck.traces.membership.members import is_unset
@@ -117,7 +118,10 @@ class VoteDeliveryRule(Rule):
 
     def _end_incarnation(self, sid: int) -> None:
         """Close a server's vote log at a restart, an election restart, or the end of the recording."""
-        self._vote_logs[sid].end_incarnation(was_electing=self.context.roles.get(sid).is_electing)
+        election = self.context.histories.get(sid).find(
+            ElectionBegan, unless=(ElectionRestarted, RoleTaken, Started)
+        )
+        self._vote_logs[sid].end_incarnation(was_electing=election is not None)
 
     def _on_epoch_set(self, event: EpochSet) -> None:
         """Record a new epoch. Epoch 0 before any vote marks the server's very first start."""
