@@ -5,14 +5,13 @@ before it is received, a leader chooses DIFF, TRUNC or SNAP before the learner r
 between the client's request and the response, and before it is logged. An edge is sound only if its cause is
 unambiguous, so causes that occur more than once are discarded. The relation is therefore incomplete.
 
-Each edge gives a lower bound on the offset between two clocks. Edges in both directions give an interval, as in
-NTP. If the interval contains zero the clocks are assumed to agree; otherwise its midpoint is the skew.
+Each edge also bounds the offset between two clocks, from which `history.clocks` estimates the skew.
 """
 
 from __future__ import annotations
 
-import math
-from collections import Counter, deque
+from collections import Counter, defaultdict
+from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.traces.event import (
@@ -30,6 +29,7 @@ from zabcheck.traces.event import (
     SyncReceived,
     SyncSent,
 )
+from zabcheck.traces.history.clocks import estimate_offset, propagate_offsets, round_to_zone
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -41,9 +41,6 @@ MAX_TRACKED_EVENTS = 200_000
 SKEW_TOLERANCE_SECONDS = 0.1
 # An effect may be logged this long before its cause. A larger inversion indicates a wrong match.
 MAX_INVERSION_SECONDS = 1.0
-# All time zone offsets are multiples of 15 minutes.
-UTC_OFFSET_STEP_SECONDS = 900
-
 
 # Server logs are in local time; these clocks are not.
 UTC_CLOCKS = ("client", "wire")
@@ -119,7 +116,7 @@ class HappensBefore:
         if self._utc_offset_counts:
             return self._utc_offset_counts.most_common(1)[0][0]
         known = [self.skews[clock] for clock in UTC_CLOCKS if clock in self.skews and len(self.skews) > 1]
-        return round(known[0] / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS if known else None
+        return round_to_zone(known[0]) if known else None
 
     def _index_event(self, event: Base, timed: TimedEvent) -> None:
         """Register the event as a cause, an effect or both, keyed by its message."""
@@ -157,9 +154,7 @@ class HappensBefore:
             self._log_file_openings.setdefault(event.zxid, timed)
         elif isinstance(event, Record):
             if opened := self._log_file_openings.pop(event.zxid, None):
-                self._utc_offset_counts[
-                    round((opened.time - timed.time) / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS
-                ] += 1
+                self._utc_offset_counts[round_to_zone(opened.time - timed.time)] += 1
         elif isinstance(event, SyncSent):
             self._add_cause(timed, "sync", event.learner, event.mode, event.zxid)
         elif isinstance(event, SyncReceived):
@@ -180,28 +175,17 @@ def _estimate_skews(pairs: Iterable[tuple[TimedEvent, TimedEvent]]) -> dict[str,
 
     The reference is the clock that is comparable with the most others and needs the fewest of them corrected.
     """
-    # Lower bound on the seconds by which the first clock is ahead of the second.
-    min_offsets: dict[tuple[str, str], float] = {}
+    delays: dict[tuple[str, str], list[float]] = defaultdict(
+        list
+    )  # by the clocks of the cause and the effect
     for cause, effect in pairs:
-        clocks, offset = (cause.clock, effect.clock), cause.time - effect.time
-        min_offsets[clocks] = max(min_offsets.get(clocks, offset), offset)
-    offsets: dict[str, dict[str, float]] = {}
-    for (clock, other), lower in min_offsets.items():
-        upper = -min_offsets.get((other, clock), math.inf)
-        if lower <= upper + SKEW_TOLERANCE_SECONDS:
-            agree = lower <= SKEW_TOLERANCE_SECONDS and upper >= -SKEW_TOLERANCE_SECONDS
-            offsets.setdefault(clock, {})[other] = 0 if agree else (lower + upper) / 2
-    candidates = [_propagate_skews(root, offsets) for root in sorted(offsets)]
+        delays[cause.clock, effect.clock].append(effect.time - cause.time)
+
+    @cache
+    def estimate_skew(base: str, other: str) -> float | None:
+        lower, upper = [-delay for delay in delays.get((base, other), ())], delays.get((other, base), ())
+        return estimate_offset(lower, upper, SKEW_TOLERANCE_SECONDS)
+
+    clocks = sorted({clock for pair in delays for clock in pair})
+    candidates = [propagate_offsets(root, clocks, estimate_skew) for root in clocks]
     return min(candidates, key=lambda skews: (-len(skews), sum(map(bool, skews.values()))), default={})
-
-
-def _propagate_skews(root: str, offsets: dict[str, dict[str, float]]) -> dict[str, float]:
-    """Return the skew of every clock relative to ``root``, by breadth-first search over the pairwise offsets."""
-    skews, queue = {root: 0.0}, deque([root])
-    while queue:
-        clock = queue.popleft()
-        for other, skew in offsets[clock].items():
-            if other not in skews:
-                skews[other] = skews[clock] + skew
-                queue.append(other)
-    return skews

@@ -7,12 +7,12 @@ offset that contradicts the fewest messages, preferring zero and then the differ
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from zabcheck.traces.event import FirstProposal, Notified, SyncReceived, SyncSent
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable
+    from collections.abc import Callable, Hashable, Iterable, Sequence
 
     from zabcheck.traces.event import Base
 
@@ -26,6 +26,38 @@ MAX_DELAY_SECONDS = 60.0
 MAX_MESSAGES = 256
 
 MessageTimes = dict["Hashable", float]
+ClockT = TypeVar("ClockT")
+
+
+def estimate_offset(lower: Sequence[float], upper: Sequence[float], tolerance: float) -> float | None:
+    """Return the offset that fits these bounds best, each of which may be wrong by ``tolerance`` seconds."""
+
+    def rank(offset: float) -> tuple[int, bool, float]:
+        contradicted = sum(offset > bound + tolerance for bound in upper)
+        contradicted += sum(offset < bound - tolerance for bound in lower)
+        return contradicted, offset % ZONE_STEP_SECONDS != 0, abs(offset)
+
+    def is_supported(offset: float) -> bool:
+        return any(abs(bound - offset) < MAX_DELAY_SECONDS for bound in (*lower, *upper))
+
+    candidates: set[float] = set(map(round_to_zone, (*lower, *upper)))
+    if upper and lower:
+        # Skew needs bounds from both sides, since a late message looks the same.
+        candidates.add((min(upper) + max(lower)) / 2)
+    return min(filter(is_supported, candidates), key=rank, default=None)
+
+
+def propagate_offsets(
+    root: ClockT, clocks: Sequence[ClockT], estimate: Callable[[ClockT, ClockT], float | None]
+) -> dict[ClockT, float]:
+    """Return the seconds by which each clock is ahead of ``root``, by breadth-first search over pairwise estimates."""
+    offsets, queue = {root: 0.0}, [root]
+    for known in queue:
+        for clock in clocks:
+            if clock not in offsets and (offset := estimate(known, clock)) is not None:
+                offsets[clock] = offsets[known] + offset
+                queue.append(clock)
+    return offsets
 
 
 class ClockAligner:
@@ -55,15 +87,8 @@ class ClockAligner:
         """Partition the servers into groups with known offsets, in seconds ahead of the group's first server."""
         remaining, groups = sorted(sids), []
         while remaining:
-            queue = [remaining.pop(0)]
-            offsets = {queue[0]: 0.0}
-            for known in queue:
-                for sid in list(remaining):
-                    if (offset := self._estimate_offset(known, sid)) is not None:
-                        offsets[sid] = offsets[known] + offset
-                        remaining.remove(sid)
-                        queue.append(sid)
-            groups.append(offsets)
+            groups.append(propagate_offsets(remaining[0], remaining, self._estimate_offset))
+            remaining = [sid for sid in remaining if sid not in groups[-1]]
         return groups
 
     def _estimate_offset(self, base: int, other: int) -> float | None:
@@ -73,22 +98,10 @@ class ClockAligner:
         if not (upper or lower):
             # Logs at WARN level have only this: followers receive a proposal at about the same time.
             differences = _subtract_times(self._first_proposals[other], self._first_proposals[base])
-            zones = [_round_to_zone(d) for d in differences if abs(d - _round_to_zone(d)) < MAX_DELAY_SECONDS]
+            zones = [round_to_zone(d) for d in differences if abs(d - round_to_zone(d)) < MAX_DELAY_SECONDS]
             return max(zones, key=zones.count, default=None)
-
-        def rank(offset: float) -> tuple[int, bool, float]:
-            contradicted = sum(offset > bound + TOLERANCE_SECONDS for bound in upper)
-            contradicted += sum(offset < bound - TOLERANCE_SECONDS for bound in lower)
-            return contradicted, offset % ZONE_STEP_SECONDS != 0, abs(offset)
-
-        def is_supported(offset: float) -> bool:
-            return any(abs(bound - offset) < MAX_DELAY_SECONDS for bound in upper + lower)
-
-        candidates = set(map(_round_to_zone, upper + lower))
-        if upper and lower:
-            # Skew needs bounds from both sides, since a late message looks the same.
-            candidates |= {float(round((min(upper) + max(lower)) / 2))}
-        return min(filter(is_supported, candidates), key=rank, default=None)
+        offset = estimate_offset(lower, upper, TOLERANCE_SECONDS)
+        return None if offset is None else round(offset, 0)
 
 
 def _record(tables: defaultdict[int, MessageTimes], event: Base, key: Hashable, *, overwrite: bool) -> None:
@@ -104,5 +117,5 @@ def _subtract_times(left: MessageTimes, right: MessageTimes) -> list[float]:
     return [time - right[key] for key, time in left.items() if key in right]
 
 
-def _round_to_zone(seconds: float) -> float:
-    return float(round(seconds / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS)
+def round_to_zone(seconds: float) -> int:
+    return round(seconds / ZONE_STEP_SECONDS) * ZONE_STEP_SECONDS
