@@ -18,6 +18,7 @@ from zabcheck.traces.diagnosis.lifecycle import (
 )
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
+from zabcheck.traces.history.steps import STEP_EVENTS
 from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
@@ -208,7 +209,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
             continue
         if isinstance(event, Started) and event.server in last_activity:
             stops.append((*last_activity[event.server], event.server))
-        if type(event) in EVENT_HANDLERS:
+        if type(event) in EVENT_HANDLERS or type(event) in STEP_EVENTS:
             entries.append((time, event))
         if event.track.endswith("/log"):
             last_activity[event.server] = len(entries), time
