@@ -6,8 +6,8 @@ import re
 import pytest
 
 from tests.traces import outages
+from tests.traces.incidents.test_reported_incidents import REPORTS, save
 from tests.traces.layouts import entries, relaid
-from tests.traces.rules.test_reported_incidents import REPORTS, save
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.reports.text.advice import format_advice

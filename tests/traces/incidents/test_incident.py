@@ -15,6 +15,7 @@ from zabcheck.cli.main import main
 from zabcheck.cli.validation.validate import compute_exit_status
 from zabcheck.reports.commands.validate_suite import build_validation_suite
 from zabcheck.reports.text.incident import describe_incident
+from zabcheck.traces.results.details.anomalies import AnomalyKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,6 +42,17 @@ def test_release_3_4_logs_yield_no_findings(name: str, tmp_path: Path) -> None:
         lines = log.read_text().replace("version=3.8.0", "version=3.4.14").splitlines(keepends=True)
         log.write_text("".join(line for line in lines if "Learner received" not in line))
     assert validate(folder).findings == ()
+
+
+def test_release_3_4_follower_that_served_completed_its_synchronization(tmp_path: Path) -> None:
+    log = ServerLog(1)
+    log.start()
+    log.say("QuorumPeer", "FOLLOWING")
+    log.say("Learner", "Getting a diff from the leader 0x0")
+    log.look()
+    log.lines = [line.replace("3.8.0", "3.4.14") for line in log.lines]
+    kinds = {anomaly.kind for anomaly in validate(save({1: log}, tmp_path / "logs")).anomalies}
+    assert AnomalyKind.SYNC_NOT_COMPLETED not in kinds
 
 
 def test_wiped_follower_causes_no_data_loss(tmp_path: Path) -> None:
