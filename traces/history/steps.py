@@ -35,7 +35,11 @@ PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
 }
 # These events repeat, or occur at several points, so they are never a predecessor.
 NON_ADVANCING_EVENTS = (VoteTimeout, FirstProposal)
-STEP_EVENTS = (Started, *(step for step in PREDECESSORS if step not in NON_ADVANCING_EVENTS))
+# The steps that show whether a log is sampled. A NEWLEADER out of order may be a protocol violation instead.
+STEP_EVENTS = (
+    Started,
+    *(step for step in PREDECESSORS if step not in (*NON_ADVANCING_EVENTS, NewleaderReceived)),
+)
 # A log without these steps, as when one logger is silenced, still shows every change of state.
 DETAIL_STEPS = (ElectionBegan, SyncReceived, NewleaderReceived, Left)
 

@@ -10,7 +10,7 @@ from zabcheck.traces.event import LearnerCame, LearnerLost, Started
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.history.server import State
 from zabcheck.traces.incidents.availability import (
-    count_most_repeated_error,
+    LOST_CONNECTION_PATTERN,
     explain_unknown_state,
     find_stopped_peers,
     is_unavailable,
@@ -239,7 +239,11 @@ def _list_complaints(history: ServerHistory) -> Iterator[ReportedError]:
 
 def _rejoined_after_log(history: ServerHistory, histories: Mapping[int, ServerHistory]) -> bool:
     """Return whether a serving leader accepted the server well after the server's log ends in an election."""
-    if history.is_stopped or history.reported_mode or count_most_repeated_error(history, "join"):
+    cannot_join = any(
+        key.activity == "join" and (error.times > 1 or not LOST_CONNECTION_PATTERN.search(key.message))
+        for key, error in history.errors.items()
+    )
+    if history.is_stopped or history.reported_mode or cannot_join:
         return False
     return history.log_end_time is not None and any(
         leader.convert_time(leader.learners[history.server].wall, history.server)

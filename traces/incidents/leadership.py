@@ -77,9 +77,8 @@ def _shows_leader(history: ServerHistory) -> bool:
     """Return whether the server's own evidence would show that it has no leader, or which one it has."""
     if history.is_serving:
         return history.current.leader is not None
-    return bool(history.reported_mode) or (
-        history.logs_every_state and history.current.state is not State.UNKNOWN
-    )
+    is_known = history.find_period(*set(State) - {State.STARTING}).state is not State.UNKNOWN
+    return bool(history.reported_mode) or (history.logs_every_state and is_known)
 
 
 def _has_quorum(group: LeaderGroup, members: RecordedEnsemble) -> bool:

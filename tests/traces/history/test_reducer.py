@@ -6,6 +6,7 @@ import pytest
 
 from zabcheck.traces.event import (
     Activated,
+    Alarm,
     ElectionBegan,
     EpochSet,
     Exited,
@@ -16,7 +17,6 @@ from zabcheck.traces.event import (
     Missing,
     NewleaderReceived,
     Notified,
-    PhaseEntered,
     RoleTaken,
     Started,
     SyncReceived,
@@ -90,15 +90,23 @@ def test_infers_the_leader_from_the_current_election_only(votes, leader):
 @pytest.mark.parametrize(
     ("steps", "release", "state"),
     [
-        ([(PhaseEntered, {"phase": "discovery"}), *SYNC, PROPOSAL], "3.9.4", State.SYNCING),
+        ([SYNC[0], (SyncReceived, {"mode": "diff", **PROPOSAL[1]}), PROPOSAL], "3.9.4", State.SYNCING),
+        ([*SYNC, PROPOSAL, (NewleaderReceived, {})], "3.9.4", State.SYNCING),
         ([*SYNC, PROPOSAL], "3.9.4", State.SERVING),
         (SYNC, "3.4.14", State.SERVING),
         ([LEAVE, PROPOSAL], "3.9.4", State.SERVING),
     ],
-    ids=["proposal in a DIFF", "log that never shows UPTODATE", "release 3.4", "WARN level"],
+    ids=["proposal in a DIFF", "proposal before NEWLEADER", "later proposal", "release 3.4", "WARN level"],
 )
-def test_learner_serves_without_uptodate_only_if_the_log_would_lack_it(steps, release, state):
+def test_learner_may_serve_without_uptodate(steps, release, state):
     assert reduce(*steps, release=release).current.state is state
+
+
+@pytest.mark.parametrize(
+    ("stop", "state"), [((Exited, {}), State.STOPPED), ((Alarm, {"what": "log thread died"}), State.SERVING)]
+)
+def test_server_may_rejoin_at_once_after_its_log_thread_died_but_not_while_it_exits(stop, state):
+    assert reduce(START, *ELECT, *SYNC, stop, UPTODATE).current.state is state
 
 
 def test_repeated_attempts_keep_the_start_of_the_outage_and_all_errors(monkeypatch):

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Alarm, Left, Looking, Refused, RoleTaken, Started, SyncReceived
-from zabcheck.traces.history.server import State
 from zabcheck.traces.results.details.anomalies import (
     AnomalyKind,
     EpochExhausted,
@@ -47,8 +46,8 @@ class ServerAnomalyRule(Rule):
     def _on_role_ended(self, event: Started | Looking) -> None:
         """Add an anomaly if the server never served in the role that this event ends."""
         sid, history = event.server, self.context.histories.get(event.server)
-        role = history.role_event
-        if role is None or history.find_period(State.SYNCING, State.SERVING).start is not role:
+        role, served = history.role_event, history.last_served.start
+        if role is None or (served and served.seq > role.seq):
             return
         if role.role == "leading":
             self.context.add_anomaly(AnomalyKind.EPOCH_NOT_ACTIVATED, EpochNotActivated(sid), role, event)
