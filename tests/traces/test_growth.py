@@ -42,6 +42,7 @@ def test_each_further_item_costs_the_same(name, tmp_path, monkeypatch):
         "rules.logs.synchronization.MAX_CITED_EVENTS",
         "history.clocks.MAX_MESSAGES",
         "history.reducer.MAX_ATTEMPTS",
+        "incidents.availability.ELECTION_GRACE_SECONDS",
     ):
         monkeypatch.setattr(f"zabcheck.traces.{limit}", 2)
     kind, counts = INPUT_KINDS[name], []
