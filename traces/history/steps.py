@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cache
-
 from zabcheck.traces.event import (
     Activated,
     Base,
@@ -36,7 +34,7 @@ PREDECESSORS: dict[type[Base], tuple[type[Base], ...]] = {
 # These events repeat, or occur at several points, so they are never a predecessor.
 NON_ADVANCING_EVENTS = (VoteTimeout, FirstProposal)
 # The steps that show whether a log is sampled. A NEWLEADER out of order may be a protocol violation instead.
-STEP_EVENTS = (
+STEP_EVENTS: tuple[type[Base], ...] = (
     Started,
     *(step for step in PREDECESSORS if step not in (*NON_ADVANCING_EVENTS, NewleaderReceived)),
 )
@@ -44,13 +42,16 @@ STEP_EVENTS = (
 DETAIL_STEPS = (ElectionBegan, SyncReceived, NewleaderReceived, Left)
 
 
-@cache
-def skips_state(previous: type[Base], step: type[Base]) -> bool:
-    """Return whether more than `DETAIL_STEPS` is missing between two consecutive steps of a log."""
+def _list_lenient_predecessors(step: type[Base]) -> set[type[Base]]:
+    """Return the steps that may precede a step if any `DETAIL_STEPS` between them are missing."""
     allowed = list(PREDECESSORS[step])
-    if previous is step:
-        return step not in (*allowed, *DETAIL_STEPS)
     for other in allowed:
         if other in DETAIL_STEPS:
-            allowed += set(PREDECESSORS[other]).difference(allowed)
-    return previous not in allowed
+            allowed += set(PREDECESSORS[other]).difference(allowed, {step})
+    return {*allowed, step} if step in DETAIL_STEPS else set(allowed)
+
+
+# A step that follows any other one shows that the log skips a state. `Left` is also logged at WARN level.
+LENIENT_PREDECESSORS = {
+    step: _list_lenient_predecessors(step) for step in STEP_EVENTS if step not in (Started, Left)
+}

@@ -79,7 +79,7 @@ class HistoryTracker:
 
     def get_handlers(self) -> dict[type[Base], Callable[[Any], None]]:
         """Return the handler for each event type that bears on a history or a clock."""
-        return dict.fromkeys(HISTORY_EVENTS, self._on_event) | {SyncSent: self._clocks.add}
+        return {**dict.fromkeys(HISTORY_EVENTS, self._on_event), SyncSent: self._clocks.add}
 
     def create_incarnation_state(self, factory: Callable[[ServerHistory], StateT]) -> PerServerState[StateT]:
         """Return per-server state that is reset after every restart and log gap."""
