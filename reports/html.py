@@ -18,7 +18,6 @@ from zabcheck.reports.commands.guarantees import (
     describe_scopes,
 )
 from zabcheck.reports.commands.refine import summarize_refinement
-from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
@@ -190,16 +189,14 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     incident = tuple(map(sanitize_line, describe_outcome(outcome)))
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
     if diagram and incident:
-        details = (*incident[1:], *describe_matching_bug(outcome))
-        shown = "\n".join((*details, diagram.lifecycle.expected if diagram.lifecycle else ""))
-        facts = tuple((label, text) for label, text in diagram.facts if text not in shown)
-        diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=details, facts=facts)
+        diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=incident[1:])
+    reason = "" if incident and outcome.verdict == "conforms" else outcome.reason
     return ReportPage(
         verdict=outcome.status.value,
         query=" ".join(names),
         diagram=diagram,
         title=incident[0].removesuffix(".") if incident else _RECORDING_TITLES[outcome.verdict],
-        summary=(*incident[1:], outcome.reason, *list_other_remarks(outcome)),
+        summary=(*incident[1:], *filter(None, [reason]), *list_other_remarks(outcome)),
         tables=tuple(
             table
             for table in (findings, *build_timeline_tables(outcome.timeline), anomalies, properties, notes)

@@ -159,6 +159,7 @@ REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "
 REPLACED_DISK: Keys = ("server", "when", "had", "has")
 DAMAGED_FILE: Keys = ("server", "what", "last")
 DATA_LOSS: Keys = ("after", "until", "when", "still_on", "is_probable")
+TRANSACTION_COPY: Keys = ("server", "file", "first", "last", "offsets", "is_snapshot")
 INCIDENT: Keys = (
     *("leader", "is_outage", "since", "followers", "parted", "voters", "needed", "left", "out"),
     *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),

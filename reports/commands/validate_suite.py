@@ -18,6 +18,7 @@ from zabcheck.reports.ci_formats.suite import (
 from zabcheck.reports.commands.validate_trace import describe_match
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.lifecycle import format_lifecycle
+from zabcheck.reports.text.losses import describe_unchecked
 from zabcheck.reports.text.status import (
     describe_outcome,
     format_status_headline,
@@ -90,14 +91,12 @@ def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list
             replace(main, message=f"{status}: {main.message}"),
             *(case for case in cases if case is not main),
         ]
-    reason = [outcome.reason] if outcome.verdict == "inconclusive" else []
-    message = (
-        f"{status}: {outcome.reason}" if reason and result == "undecided" else format_status_line(outcome)
-    )
-    details = join_paragraphs(
-        wrap_sentences((*describe_outcome(outcome)[1:], *(line for line in reason if line not in message))),
-        command=command,
-    )
+    message, lines = format_status_line(outcome), describe_outcome(outcome)[1:]
+    if outcome.verdict == "inconclusive" and result == "undecided":
+        message = f"{status}: {outcome.reason}"
+    elif outcome.verdict == "inconclusive":
+        lines += (outcome.reason,)
+    details = join_paragraphs(wrap_sentences(lines), command=command)
     return [Case(name, result, message, details, description=description), *cases]
 
 
@@ -134,7 +133,7 @@ def _build_case(
     if status == "passed":
         return Case(name, status, description=description)
     if status == "skipped":
-        return Case(name, status, f"needs {result.property.needs}")
+        return Case(name, status, describe_unchecked(result))
     own_groups = [group for group in groups if any(finding.property == name for finding in group)]
     if not own_groups:
         return Case(name, "skipped", f"inconclusive: {outcome.reason}")
@@ -157,18 +156,19 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     first, *others = group
     is_main = first is outcome.first
     lifecycle = outcome.followed if is_main else None
-    shown = {first.observed, *((lifecycle.reason, lifecycle.expected) if lifecycle else ())}
-    facts = [
-        f"{label}: {text}" for label, text in list_finding_facts(first) if not (lifecycle and text in shown)
-    ]
+    own = list_finding_facts(
+        first, with_observation=not lifecycle, with_expectation=not lifecycle, with_bug=not is_main
+    )
+    facts = [f"{label}: {text}" for label, text in own]
     if isinstance(outcome, ModelTraceOutcome):
         facts += map(str, describe_match(outcome))
-    related = [f"{other.property}: {other.observed}" for other in others if other.observed not in shown]
+    distinct = {(other.property, other.detail): other for other in others if other.detail != first.detail}
+    related = [f"{other.property}: {other.observed}" for other in distinct.values()]
     return join_paragraphs(
         wrap_sentences(describe_outcome(outcome)) if is_main else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
         wrap_sentences(facts),
-        wrap_sentences(["Related findings:", *dict.fromkeys(related)]) if related else (),
+        wrap_sentences(["Related findings:", *related]) if related else (),
         ["Evidence:", *dict.fromkeys(event.at for event in first.events if event.at)],
         command=command,
     )

@@ -103,6 +103,8 @@ class Diagram:
     @property
     def subtitles(self) -> tuple[str, ...]:
         """The lines below the headline: the notes, and the clause unless a note or the lifecycle already gives it."""
+        if self.lifecycle and self.lifecycle.is_recorded:
+            return self.notes
         root_cause = self.lifecycle.reason if self.lifecycle else ""
         is_repeated = self.clause == root_cause or any(self.clause in note for note in self.notes)
         return self.notes if is_repeated else (*self.notes, self.clause)

@@ -76,14 +76,16 @@ def format_track_title(event: Base) -> str:
     return f"server {event.server}, {' '.join(reversed(parts))}"
 
 
-def list_finding_facts(finding: Finding, *, with_observation: bool = True) -> list[tuple[str, str]]:
+def list_finding_facts(
+    finding: Finding, *, with_observation: bool = True, with_expectation: bool = True, with_bug: bool = True
+) -> list[tuple[str, str]]:
     """Return the (label, text) pairs that describe a finding, omitting empty ones."""
     facts = (
         ("Actual", finding.observed if with_observation else ""),
-        ("Expected", finding.allowed),
+        ("Expected", finding.allowed if with_expectation else ""),
         ("Reason" if isinstance(finding.detail, StepRejected) else "Required", finding.guard),
         ("Undecided", finding.doubt),
-        ("Likely bug", describe_known_bug(finding)),
+        ("Likely bug", describe_known_bug(finding) if with_bug else ""),
     )
     return [(label, text) for label, text in facts if text]
 

@@ -17,7 +17,7 @@ from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
@@ -53,16 +53,20 @@ class _Clause(NamedTuple):
         return f"{self.actor.name} {self.predicate}" if self.actor else self.predicate
 
 
-def format_lifecycle(lifecycle: Lifecycle, width: int, title: str = "Timeline") -> list[str]:
+def format_lifecycle(
+    lifecycle: Lifecycle, width: int, title: str = "Timeline", notes: Mapping[int, str] | None = None
+) -> list[str]:
     """Return the lifecycle as wrapped lines: a heading that starts with ``title``, and one entry per event.
 
     The root cause is followed by a line that starts with ``^`` and gives the reason, and by the expected behavior.
+    ``notes`` has a line to put before an event, by the event's number.
     """
     events = describe_lifecycle_events(lifecycle)
     column = max((len(format_event_time(event)) for event, _ in events), default=1)
     output = textwrap.wrap(f"{format_lifecycle_heading(lifecycle, title)}:", width, subsequent_indent="  ")
     expected = f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}" if lifecycle.expected else ""
     for event, sentence in events:
+        output += _wrap_with_prefix(" " * (column + 4), (notes or {}).get(event.number, ""), width)
         output += _wrap_with_prefix(f"  {format_event_time(event):>{column}}  ", sentence, width)
         if event.number == lifecycle.turning_point:
             output += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(lifecycle), width)

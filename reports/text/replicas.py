@@ -66,22 +66,31 @@ def describe_reported_state(reports: ServerReports) -> str:
 
 
 def list_replica_fields(
-    comparison: ReplicaComparison | None, reports: ServerReports | None, *, verbose: bool = False
+    comparison: ReplicaComparison | None,
+    reports: ServerReports | None,
+    omitted: Sequence[int] = (),
+    *,
+    verbose: bool = False,
 ) -> list[tuple[str, str]]:
-    """Return (label, text) for each line about the data trees and the servers' reports."""
-    fields = list(_list_comparison_fields(comparison, verbose=verbose)) if comparison else []
+    """Return (label, text) for each line about the data trees and the servers' reports.
+
+    ``omitted`` has the zxids of the transactions that some server kept although a later epoch started without them.
+    """
+    fields = list(_list_comparison_fields(comparison, omitted, verbose=verbose)) if comparison else []
     if reports:
         fields.append(("Reported", "; ".join(map(_describe_report, reports.reports))))
     return fields
 
 
-def _list_comparison_fields(comparison: ReplicaComparison, *, verbose: bool) -> Iterator[tuple[str, str]]:
+def _list_comparison_fields(
+    comparison: ReplicaComparison, omitted: Sequence[int], *, verbose: bool
+) -> Iterator[tuple[str, str]]:
     if comparison.unfinished:
         yield "Trees", f"not compared: {comparison.unfinished}"
         return
     # Without a second server there is nothing to compare, and a matching digest is not worth a line.
     if verbose or len(comparison.replicas) + len(comparison.skipped) > 1:
-        yield "Trees", "; ".join(_describe_trees(comparison))
+        yield "Trees", "; ".join(_describe_trees(comparison, omitted))
     listed = comparison.differences[: MAX_VERBOSE_PATHS if verbose else MAX_SUMMARY_PATHS]
     for difference in listed:
         yield "Differs", _describe_difference(difference)
@@ -91,8 +100,13 @@ def _list_comparison_fields(comparison: ReplicaComparison, *, verbose: bool) -> 
         yield "Digest", _describe_mismatch(mismatch)
 
 
-def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
+def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> Iterator[str]:
     replicas, zxid = comparison.replicas, comparison.zxid
+    # The comparison replays the newest log on every server, even if a later epoch omits the end of that log.
+    replayed = max(
+        (each for each in omitted if zxid and zxid >> 32 == each >> 32 and each <= zxid), default=0
+    )
+    lacking = [replica.server for replica in replicas if replica.last_zxid < replayed]
     if comparison.difference_count:
         yield join_with_and(
             [
@@ -100,7 +114,7 @@ def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
                 for replica in replicas
             ]
         )
-    elif replicas:
+    elif replicas and not lacking:
         servers, size = (
             _name_servers([r.server for r in replicas]),
             format_count(replicas[0].znode_count, "znode"),
@@ -109,7 +123,9 @@ def _describe_trees(comparison: ReplicaComparison) -> Iterator[str]:
     for replica in replicas:
         if replica.has_discarded_tail:
             yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
-    if lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
+    if lacking:
+        yield f"{_name_servers(lacking)} {'lacks' if len(lacking) == 1 else 'lack'} {replayed:#x}"
+    elif lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
         verb = "lags" if len(lagging) == 1 else "lag"
         yield f"{_name_servers(lagging)} {verb}, so the comparison replayed the others' logs"
     for reason, text in _SKIP_REASONS.items():

@@ -66,7 +66,7 @@ def list_timeline_fields(
     if verbose:
         fields = [
             *_limit_lines(
-                "Timeline", [_describe_interval(i, verbose=True) for i in timeline.intervals[::-1]]
+                "Downtime", [_describe_interval(i, verbose=True) for i in timeline.intervals[::-1]]
             )[::-1],
             *_limit_lines(
                 "Logged", [_describe_symptom([total], verbose=True) for total in timeline.symptoms]
@@ -98,7 +98,7 @@ def _summarize_intervals(timeline: IncidentTimeline) -> Iterator[tuple[str, str]
     """Yield one line on the past interruptions, grouped by precursor. The headline reports an ongoing outage."""
     past = [interval for interval in timeline.interruptions if not interval.is_ongoing]
     if len(past) == 1:
-        yield "Timeline", _describe_interval(past[0])
+        yield "Downtime", _describe_interval(past[0])
     elif past:
         groups: dict[SymptomName | None, list[LeaderlessInterval]] = {}
         for interval in past:
@@ -111,7 +111,7 @@ def _summarize_intervals(timeline: IncidentTimeline) -> Iterator[tuple[str, str]
         ]
         details = f" ({_list_durations(past)})" if [*groups] == [None] else f": {', '.join(clauses)}"
         period = format_period(past[0].start, past[-1].end)
-        yield "Timeline", f"{len(past)} intervals without a leader, {period}{details}"
+        yield "Downtime", f"{len(past)} intervals without a leader, {period}{details}"
 
 
 def find_precursor(interval: LeaderlessInterval) -> WarningBurst | None:

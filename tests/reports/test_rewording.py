@@ -9,7 +9,6 @@ from tests.traces import outages
 from zabcheck import validate
 from zabcheck.checker.result import StopCause, StopReason
 from zabcheck.reports.commands.validate import summarize_outcome
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.tty.summary import Field, describe_incomplete
 from zabcheck.traces.incidents.builder import REASON_BY_CAUSE
 from zabcheck.traces.results.advice import AdviceKind
@@ -53,17 +52,15 @@ def test_advice_depends_on_the_cause_only(build_logs, cause, advice, wording, tm
 def test_summary_restates_findings_only_without_a_lifecycle(monkeypatch):
     monkeypatch.setattr(ack_tracker, "describe_under_replication", lambda *_, **__: "reworded")
     outcome = validate(str(files("zabcheck") / "recordings" / "lost-write.zip"))
-    loss = next(finding for finding in outcome.findings if finding.property == "P1s").observed
     assert "reworded" in outcome.remarks
-    assert any(loss in sentence for sentence in describe_incident(outcome))
 
     summary = summarize_outcome(outcome, ("recording",))
     assert Field("Note", "reworded") not in summary.caveats
-    assert not any(loss in field.text for field in summary.details)
+    assert not any(outcome.first.observed in field.text for field in (*summary.details, *summary.caveats))
 
     summary = summarize_outcome(replace(outcome, followed=None), ("recording",))
     assert Field("Note", "reworded") in summary.caveats
-    assert any(loss in field.text for field in summary.details)
+    assert Field("Actual", outcome.first.observed) in summary.caveats
 
 
 def test_interrupt_is_recognized_by_its_cause(monkeypatch, golden):

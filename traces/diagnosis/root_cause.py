@@ -19,7 +19,7 @@ from zabcheck.traces.diagnosis.lifecycle import (
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
 from zabcheck.traces.history.steps import STEP_EVENTS
-from zabcheck.traces.results.finding import find_view_index
+from zabcheck.traces.results.finding import Fate, find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
 
@@ -253,12 +253,14 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
     """Return the steps to report and the index of the faulty step among them.
 
     The faulty step is the one with the event at which the finding ``cause`` arose, unless one of `SUSPECT_ACTIONS`
-    precedes the violation of a guarantee. If there is neither, the finding is inserted at ``time`` as a step of its
-    own. The result keeps the steps that affect the subject and a few steps before each.
+    precedes the violation of a guarantee. Failing that, it is the step that loses the commit, or else the finding
+    itself, inserted at ``time``. The result keeps the steps that affect the subject and a few steps before each.
     """
     steps, decisive = tracker.steps, cause.cause or cause.events[-1]
     suspect_actions = SUSPECT_ACTIONS if cause.property in GUARANTEES and not cause.cause else ()
     faulty = next((step for step in steps if decisive in step.events or step.action in suspect_actions), None)
+    if faulty is None and cause.fate is Fate.LOST:
+        faulty = next((step for step in steps if step.status == LOST), None)
     if faulty is None:
         index = sum((step.time or 0) <= time for step in steps)
         states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")

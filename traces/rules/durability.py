@@ -50,6 +50,10 @@ class Commit(NamedTuple):
     needs_quorum: bool = True  # whether the final disks must already have it
 
 
+def _is_read(zxid: int, evidence: tuple[Base, ...]) -> bool:
+    return isinstance(evidence[0], Operation) and evidence[0].zxid != zxid
+
+
 class DurabilityRule(Rule):
     """Looks up every transaction that is known to be committed in the later epochs and in each disk's final history."""
 
@@ -188,7 +192,13 @@ class DurabilityRule(Rule):
 
     def _build_omission_violation(self, zxid: int, commit: Commit, history: InitialHistory) -> Violation:
         return Violation(
-            CommitOmittedByEpoch(Hex(zxid), history.activation.server, history.epoch, Hex(history.zxid)),
+            CommitOmittedByEpoch(
+                Hex(zxid),
+                history.activation.server,
+                history.epoch,
+                Hex(history.zxid),
+                _is_read(zxid, commit.events),
+            ),
             events=(*commit.events, *history.events),
             zxid=zxid,
         )
@@ -207,7 +217,7 @@ class DurabilityRule(Rule):
             COMMIT_DURABILITY,
             members.is_quorum(holders),
             lambda: Violation(
-                CommitOnTooFewDisks(Hex(zxid), holders),
+                CommitOnTooFewDisks(Hex(zxid), holders, _is_read(zxid, evidence)),
                 events=(*evidence, *(history.last_record for history in lacking if history.last_record)),
                 server=lacking[0].server,
                 doubt=self.context.gaps.find("disk", *(history.server for history in lacking))
@@ -227,8 +237,11 @@ class DurabilityRule(Rule):
                 Hex(zxid),
                 history.server,
                 later_epoch_zxid=later.zxid if later else Hex(history.last_zxid),
-                previous_zxid=before.zxid if before else Hex(history.snapshot_zxid),
+                previous_zxid=Hex(
+                    max(before.zxid if before else 0, history.snapshot_zxid * (history.snapshot_zxid < zxid))
+                ),
                 next_zxid=after.zxid if after else Hex(history.last_zxid),
+                is_read=_is_read(zxid, evidence),
             ),
             events=(*evidence, *(record for record in (before, after) if record)),
             server=history.server,

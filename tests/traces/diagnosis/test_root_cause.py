@@ -190,3 +190,14 @@ def test_a_lost_write_and_a_kept_proposal_differ_without_the_analysis(name, stat
     monkeypatch.setattr("zabcheck.traces.validate.add_root_cause", lambda outcome, _: outcome)
     outcome = validate_recording(open_recording([f"{RECORDINGS}/{name}.zip"]))
     assert (outcome.followed, outcome.violates("P1s"), outcome.status) == (None, True, status)
+
+
+def test_a_read_is_not_called_a_commit() -> None:
+    outcome = validate_recording(open_recording([f"{RECORDINGS}/returned-write.zip"]))
+    (finding,) = (finding for finding in outcome.findings if finding.property == "P1s")
+    assert finding.observed.startswith("0x100000003 was read by a client but")
+
+
+def test_only_a_loss_is_marked_as_a_problem(lost: Outcome) -> None:
+    marks = {moment.status: moment.has_problem for moment in lost.followed.moments}
+    assert marks == {"": False, "committed": False, "lost": True}

@@ -130,7 +130,7 @@ def test_reports_each_interruption_of_a_recovered_ensemble(flapping: Path) -> No
     ):
         assert text in summary
     assert len(list_lines(outcome)) == 2
-    assert sum(line.startswith("Timeline") for line in list_lines(outcome, verbose=True)) == 6
+    assert sum(line.startswith("Downtime") for line in list_lines(outcome, verbose=True)) == 6
 
 
 @pytest.mark.parametrize("offsets", [(8 * 3600, -16200), (3600, 3600), (45, -170)])
@@ -205,7 +205,7 @@ def test_measures_interval_after_leader_crash(tmp_path: Path) -> None:
     logs = serving()
     reelect({1: logs[1], 2: logs[2]}, leader=2, epoch=2, start=100, end=290)
     assert list_lines(validate_logs(logs, tmp_path)) == [
-        "Timeline: no leader for 3 min 10 s from 2026-03-01 04:01:40 (leader 3, then leader 2 in epoch 2)"
+        "Downtime: no leader for 3 min 10 s from 2026-03-01 04:01:40 (leader 3, then leader 2 in epoch 2)"
     ]
 
 
