@@ -94,8 +94,8 @@ def _list_comparison_fields(
     listed = comparison.differences[: MAX_VERBOSE_PATHS if verbose else MAX_SUMMARY_PATHS]
     for difference in listed:
         yield "Differs", _describe_difference(difference)
-    if omitted := comparison.difference_count - len(listed):
-        yield "Differs", f"{omitted:,} more; `--json FILE` lists {len(comparison.differences):,}"
+    if unlisted := comparison.difference_count - len(listed):
+        yield "Differs", f"{unlisted:,} more; `--json FILE` lists {len(comparison.differences):,}"
     for mismatch in comparison.digest_mismatches:
         yield "Digest", _describe_mismatch(mismatch)
 

@@ -200,7 +200,7 @@ def test_follow_redacts_the_logs(tmp_path: Path, zabcheck: Callable[..., Any]) -
         for options in ((), ("--redact",))
     )
     assert plain.status == redacted.status == 1
-    assert find_markers(plain.out.partition("Cause")[2].partition("\n")[0], marker)
+    assert find_markers(plain.out.partition("Evidence")[2].partition("\n")[0], marker)
     assert find_markers(redacted.out + redacted.err, marker) == []
 
 
