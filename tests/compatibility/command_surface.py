@@ -31,6 +31,8 @@ RUNS = {
     "validate inconclusive": "validate gap.jsonl",
     "validate violates": "validate two-leaders.jsonl",
     "validate outage": "validate outage.jsonl",
+    "validate lost": "validate lost-write",
+    "validate diverged": "validate returned-write",
     "validate-each": "validate --each ensemble two-leaders.jsonl",
     "gate": "gate gate.toml --no-cache",
     "quorum": "quorum three.cfg",
