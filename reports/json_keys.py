@@ -18,6 +18,7 @@ class JsonKey(NamedTuple):
     name: str
     nested: Keys | None = None  # applies to the value, or to each element if the value is a tuple or mapping
     attribute: str = ""  # defaults to `name`
+    is_text: bool = False  # write the value, or each element of nested tuples, with `str`, as for a zxid
 
 
 # A plain string is a key whose value is the attribute of the same name.
@@ -30,9 +31,17 @@ def serialize(record: object, keys: Keys) -> dict[str, Any]:
     To convert a value in another way, override it with ``|``, which keeps the key's position.
     """
     expanded = (JsonKey(key) if isinstance(key, str) else key for key in keys)
+    values = ((key, getattr(record, key.attribute or key.name)) for key in expanded)
     return {
-        key.name: _serialize_value(getattr(record, key.attribute or key.name), key.nested) for key in expanded
+        key.name: _to_text(value) if key.is_text else _serialize_value(value, key.nested)
+        for key, value in values
     }
+
+
+def _to_text(value: object) -> object:
+    if isinstance(value, tuple):
+        return tuple(map(_to_text, value))
+    return None if value is None else str(value)
 
 
 def _serialize_value(value: object, keys: Keys | None) -> object:
@@ -159,7 +168,22 @@ REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "
 REPLACED_DISK: Keys = ("server", "when", "had", "has")
 DAMAGED_FILE: Keys = ("server", "what", "last")
 DATA_LOSS: Keys = ("after", "until", "when", "still_on", "is_probable")
-TRANSACTION_COPY: Keys = ("server", "file", "first", "last", "offsets", "is_snapshot")
+_ZXID, _FIRST, _LAST, _LAST_ZXID = (
+    JsonKey(key, is_text=True) for key in ("zxid", "first", "last", "last_zxid")
+)
+LOST_TRANSACTIONS: Keys = (
+    JsonKey("ranges", is_text=True),
+    JsonKey("copies", ("server", "file", _FIRST, _LAST, "offsets", "is_snapshot")),
+    *(JsonKey("uncopied", is_text=True), "searched", "unsearched"),
+)
+SERVER_REPORT: Keys = ("server", "mode", _ZXID, "node_count")
+REPLICA: Keys = ("server", _LAST_ZXID, "znode_count", "verified_digests", "has_discarded_tail")
+REPLICA_COMPARISON: Keys = (
+    *(JsonKey("diverged", attribute="is_diverged"), _ZXID, JsonKey("compared", REPLICA, "replicas")),
+    *(JsonKey("skipped", ("server", "reason")), "odd_servers", "difference_count"),
+    JsonKey("differences", ("path", "missing_on", "groups", "fields")),
+    *(JsonKey("digest_mismatches", ("server", _ZXID, "source", "expected", "actual")), "unfinished"),
+)
 INCIDENT: Keys = (
     *("leader", "is_outage", "since", "followers", "parted", "voters", "needed", "left", "out"),
     *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),

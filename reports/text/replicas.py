@@ -1,9 +1,10 @@
-"""Text and JSON for the comparison of data trees and for saved ``srvr``, ``stat`` and ``mntr`` output."""
+"""Text for the comparison of data trees and for saved ``srvr``, ``stat`` and ``mntr`` output."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.traces.results.replicas import SkipReason
@@ -32,11 +33,11 @@ def describe_divergence(comparison: ReplicaComparison | None, reports: ServerRep
         extent = f"in {format_count(comparison.difference_count, 'znode')} at zxid {comparison.zxid}"
         if odd := comparison.odd_servers:
             verb = "differs" if len(odd) == 1 else "differ"
-            return f"{_name_servers(odd)} {verb} from {_name_servers(comparison.agreeing_servers)} {extent}"
-        return f"{_name_servers([replica.server for replica in comparison.replicas])} differ {extent}"
+            return f"{format_servers(odd)} {verb} from {format_servers(comparison.agreeing_servers)} {extent}"
+        return f"{format_servers([replica.server for replica in comparison.replicas])} differ {extent}"
     if comparison and comparison.digest_mismatches:
         servers = [mismatch.server for mismatch in comparison.digest_mismatches]
-        return f"the data tree of {_name_servers(servers)} does not match its digest"
+        return f"the data tree of {format_servers(servers)} does not match its digest"
     if reports and (conflicting := reports.conflicting):
         ordered = sorted(conflicting, key=lambda report: report.server not in reports.odd_servers)
         counts = join_with_and([f"{report.node_count:,} on server {report.server}" for report in ordered])
@@ -49,7 +50,7 @@ def describe_reported_state(reports: ServerReports) -> str:
     leaders, standalone = reports.list_servers(ServerMode.LEADER), reports.list_servers(ServerMode.STANDALONE)
     if reports.is_split_brain:
         parts = [
-            f"{_name_servers(servers)} {singular if len(servers) == 1 else plural}"
+            f"{format_servers(servers)} {singular if len(servers) == 1 else plural}"
             for servers, singular, plural in (
                 (leaders, "leads", "lead"),
                 (standalone, "runs standalone", "run standalone"),
@@ -59,10 +60,10 @@ def describe_reported_state(reports: ServerReports) -> str:
         return f"split brain: {', and '.join(parts)}"
     if servers := reports.unavailable:
         requests = "writes" if reports.list_servers(ServerMode.READ_ONLY) else "requests"
-        return f"{_name_servers(servers)} {'is' if len(servers) == 1 else 'are'} not serving {requests}"
+        return f"{format_servers(servers)} {'is' if len(servers) == 1 else 'are'} not serving {requests}"
     if standalone:
-        return f"{_name_servers(standalone)} runs standalone"
-    return f"{_name_servers(leaders)} leads" if leaders else "the leader's state was not supplied"
+        return f"{format_servers(standalone)} runs standalone"
+    return f"{format_servers(leaders)} leads" if leaders else "the leader's state was not supplied"
 
 
 def list_replica_fields(
@@ -116,7 +117,7 @@ def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> It
         )
     elif replicas and not lacking:
         servers, size = (
-            _name_servers([r.server for r in replicas]),
+            format_servers([r.server for r in replicas]),
             format_count(replicas[0].znode_count, "znode"),
         )
         yield f"{servers} {'have the same' if len(replicas) > 1 else 'has'} {size} at zxid {zxid}"
@@ -124,19 +125,19 @@ def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> It
         if replica.has_discarded_tail:
             yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
     if lacking:
-        yield f"{_name_servers(lacking)} {'lacks' if len(lacking) == 1 else 'lack'} {replayed:#x}"
+        yield f"{format_servers(lacking)} {'lacks' if len(lacking) == 1 else 'lack'} {replayed:#x}"
     elif lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
         verb = "lags" if len(lagging) == 1 else "lag"
-        yield f"{_name_servers(lagging)} {verb}, so the comparison replayed the others' logs"
+        yield f"{format_servers(lagging)} {verb}, so the comparison replayed the others' logs"
     for reason, text in _SKIP_REASONS.items():
         if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
-            yield f"{_name_servers(skipped)} not compared: {text}"
+            yield f"{format_servers(skipped)} not compared: {text}"
 
 
 def _describe_difference(difference: PathDifference) -> str:
-    parts = [f"missing on {_name_servers(difference.missing_on)}"] if difference.missing_on else []
+    parts = [f"missing on {format_servers(difference.missing_on)}"] if difference.missing_on else []
     if difference.fields:
-        groups = " versus ".join(map(_name_servers, reversed(difference.groups)))
+        groups = " versus ".join(map(format_servers, reversed(difference.groups)))
         parts.append(f"different {join_with_and(difference.fields)} on {groups}")
     return f"{sanitize_line(difference.path)}: {'; '.join(parts)}"
 
@@ -153,65 +154,3 @@ def _describe_report(report: ServerReport) -> str:
     is_anonymous = report.server == 0 and report.mode == "standalone"
     name = "" if is_anonymous else f"server {report.server} "
     return f"{name}{report.mode}{zxid}{count}"
-
-
-def _name_servers(servers: Sequence[int]) -> str:
-    return f"server{'s' * (len(servers) > 1)} {join_with_and([str(server) for server in servers])}"
-
-
-def build_replica_document(
-    comparison: ReplicaComparison | None, reports: ServerReports | None
-) -> dict[str, Any]:
-    """Build the ``replicas`` and ``server_reports`` keys of the JSON report."""
-    return {
-        "replicas": None if comparison is None else _build_comparison_document(comparison),
-        "server_reports": [
-            {
-                "server": report.server,
-                "mode": report.mode.value,
-                "zxid": None if report.zxid is None else str(report.zxid),
-                "node_count": report.node_count,
-            }
-            for report in (reports.reports if reports else ())
-        ],
-    }
-
-
-def _build_comparison_document(comparison: ReplicaComparison) -> dict[str, Any]:
-    return {
-        "diverged": comparison.is_diverged,
-        "zxid": None if comparison.zxid is None else str(comparison.zxid),
-        "compared": [
-            {
-                "server": replica.server,
-                "last_zxid": str(replica.last_zxid),
-                "znode_count": replica.znode_count,
-                "verified_digests": replica.verified_digests,
-                "has_discarded_tail": replica.has_discarded_tail,
-            }
-            for replica in comparison.replicas
-        ],
-        "skipped": [{"server": entry.server, "reason": entry.reason.value} for entry in comparison.skipped],
-        "odd_servers": list(comparison.odd_servers),
-        "difference_count": comparison.difference_count,
-        "differences": [
-            {
-                "path": difference.path,
-                "missing_on": list(difference.missing_on),
-                "groups": [list(group) for group in difference.groups],
-                "fields": list(difference.fields),
-            }
-            for difference in comparison.differences
-        ],
-        "digest_mismatches": [
-            {
-                "server": mismatch.server,
-                "zxid": str(mismatch.zxid),
-                "source": "snapshot" if mismatch.is_in_snapshot else "transaction",
-                "expected": mismatch.expected,
-                "actual": mismatch.actual,
-            }
-            for mismatch in comparison.digest_mismatches
-        ],
-        "unfinished": comparison.unfinished,
-    }
