@@ -44,7 +44,7 @@ def estimate_offset(lower: Sequence[float], upper: Sequence[float], tolerance: f
     if upper and lower:
         # Skew needs bounds from both sides, since a late message looks the same.
         candidates.add((min(upper) + max(lower)) / 2)
-    return min(filter(is_supported, candidates), key=rank, default=None)
+    return min(filter(is_supported, sorted(candidates)), key=rank, default=None)
 
 
 def propagate_offsets(
