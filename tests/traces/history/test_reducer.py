@@ -109,6 +109,13 @@ def test_server_may_rejoin_at_once_after_its_log_thread_died_but_not_while_it_ex
     assert reduce(START, *ELECT, *SYNC, stop, UPTODATE).current.state is state
 
 
+def test_server_with_a_full_disk_does_not_serve_by_receiving_a_diff():
+    attempt = [LEAVE, *ELECT, SYNC[0], (SyncReceived, {"mode": "diff", **PROPOSAL[1]}), PROPOSAL]
+    history = reduce(START, *ELECT, *JOIN, (Alarm, {"what": "log thread died"}), *attempt * 3)
+    assert history.current.state is State.STOPPED
+    assert {key.activity for key in history.errors} == {"stop", "join"}
+
+
 def test_repeated_attempts_keep_the_start_of_the_outage_and_all_errors(monkeypatch):
     monkeypatch.setattr(reducer, "MAX_PERIODS", 40)
     served = [START, *ELECT, vote(3), *JOIN]
