@@ -18,7 +18,7 @@ from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_pro
 from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.resync import add_resync_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events
-from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Notified, Started
+from zabcheck.traces.event import LearnerCame, LearnerLost, Notified
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
@@ -114,8 +114,6 @@ class LiveValidator:
         }
         self._max_lines: float = math.inf
         self._is_reading_backlog = False
-        # Leader sid -> learner sid -> whether the learner is still connected.
-        self._learners: dict[int | None, dict[int, bool]] = {}
 
     @property
     def is_caught_up(self) -> bool:
@@ -127,7 +125,8 @@ class LiveValidator:
         self._is_reading_backlog = self._max_lines == math.inf
         events = merge_by_wall_clock([log.read_new_events(self._max_lines) for log in self._logs.values()])
         for event in redact_stream(self.recording, events):
-            self._update_peers(event)
+            if isinstance(event, Notified):
+                self._infer_voter(event)
             self._validator.feed((event,))
             yield event
         self._max_lines, self._is_reading_backlog = LINES_PER_POLL, False
@@ -137,23 +136,18 @@ class LiveValidator:
             first = {event.server: event for event in reversed(landmarks)}
             landmarks[:-MAX_CONTEXT_EVENTS] = first.values()
 
-    def _update_peers(self, event: Base) -> None:
-        """Track each leader's learners and, if there is no zoo.cfg, infer voters from notifications."""
-        if isinstance(event, (Started, Left)):
-            self._learners.pop(event.server, None)
-        elif isinstance(event, (LearnerCame, LearnerLost)) and event.learner is not None:
-            self._learners.setdefault(event.server, {})[event.learner] = isinstance(event, LearnerCame)
-        elif isinstance(event, Notified):
-            known = self._validator.members
-            if (
-                self.recording.ensemble is None
-                and event.sender not in known.sids
-                and len(known.sids) < MAX_CONTEXT_EVENTS
-            ):
-                extended = build_recorded_ensemble(
-                    frozenset({*known.voters, event.sender}), release=known.release
-                )
-                self._validator.members = self._validator.context.members = extended
+    def _infer_voter(self, event: Notified) -> None:
+        """Take the sender of a notification for a voter, if there is no zoo.cfg."""
+        known = self._validator.members
+        if (
+            self.recording.ensemble is None
+            and event.sender not in known.sids
+            and len(known.sids) < MAX_CONTEXT_EVENTS
+        ):
+            extended = build_recorded_ensemble(
+                frozenset({*known.voters, event.sender}), release=known.release
+            )
+            self._validator.members = self._validator.context.members = extended
 
     def add_new_logs(self, recording: OpenRecording) -> None:
         """Start tailing the logs that are new in ``recording``, a later scan of the same paths."""
@@ -189,13 +183,7 @@ class LiveValidator:
         incident = outcome.incident
         if incident is None or incident.leader is None:
             return outcome
-        learners = self._learners.get(incident.leader, {})
-        with_known_state = {
-            sid for sid in self.recording.files.logs if sid in incident.followers or sid in incident.out
-        }
-        following = {
-            sid for sid, is_connected in learners.items() if is_connected and sid not in with_known_state
-        }
-        lost = {sid for sid, is_connected in learners.items() if not is_connected}
-        followers = tuple(sorted((following | {*incident.followers}) - lost))
-        return replace(outcome, incident=replace(incident, followers=followers))
+        leader = copy.context.histories.get(incident.leader)
+        joined = leader.find_learners(LearnerCame).keys() - (self.recording.files.logs.keys() & incident.out)
+        followers = (joined | {*incident.followers}) - leader.find_learners(LearnerLost).keys()
+        return replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))

@@ -6,24 +6,19 @@ epoch began. A server whose log shows nothing may be serving.
 
 from __future__ import annotations
 
-import heapq
 import math
 from dataclasses import replace
-from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.event import Activated, Notified, RoleTaken, Started, VoteTimeout
 from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
 from zabcheck.traces.history.server import State
-from zabcheck.traces.results.timeline import LeaderlessInterval, ServingPeriod
+from zabcheck.traces.results.timeline import LeaderlessInterval
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.history.server import Period, ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.timeline import Precision
 
 # With clock skew, a follower may appear to serve up to this long before its leader does.
@@ -38,75 +33,41 @@ class StateChange(NamedTuple):
     """The start of a period in which a server begins or ceases to serve, on the reference clock."""
 
     time: float
-    # The time of the server's previous event, which is the last evidence of its previous state.
-    previous_time: float
+    end: float  # if the server serves: the last time at which its log shows that
     server: int
     period: Period
     event: Base
     refused_by: int | None = None  # if set, the state is unchanged, and this peer refused a connection
 
 
-def list_state_changes(history: ServerHistory, offset: float) -> Iterator[StateChange]:
-    """Yield a server's changes in order of time, with ``offset`` subtracted. Its clock may have been set back."""
-    time, state = -math.inf, State.UNKNOWN
+def list_state_changes(history: ServerHistory, offset: float) -> list[StateChange]:
+    """Return a server's changes in order of time, with ``offset`` subtracted. Its clock may have been set back."""
+    changes: list[StateChange] = []
+    time, state, log_end = -math.inf, State.UNKNOWN, (history.log_end_time or 0) - offset
     for period in history.periods:
         event = period.start
-        times = [wall - offset for wall in (period.previous_time, period.time) if wall is not None]
+        times = [max(wall - offset, time) for wall in (period.previous_time, period.time) if wall is not None]
         # A notification shows the role in the log's middle, and the role's leader may have failed already.
         if event is None or not times or (period.state is State.SERVING and isinstance(event, Notified)):
             continue
         if {state, period.state} & {State.SERVING, State.UNKNOWN}:
-            earliest, state = time, period.state
-            time = max(earliest, times[0] if state is State.UNKNOWN else times[-1])
-            yield StateChange(time, min(max(times[0], earliest), time), history.server, period, event)
+            time = times[0] if period.state is State.UNKNOWN else times[-1]
+            if state is State.SERVING:
+                changes[-1] = changes[-1]._replace(end=min(times) if isinstance(event, LATE_EVENTS) else time)
+            state = period.state
+            changes.append(StateChange(time, max(time, log_end), history.server, period, event))
         for peer, refusal in period.refusals.items():
             if refusal.wall is not None and state not in (State.SERVING, State.UNKNOWN):
                 time = max(time, refusal.wall - offset)
-                yield StateChange(time, time, history.server, period, refusal, peer)
-
-
-def list_serving_periods(
-    changes: Mapping[int, list[StateChange]], ends: Mapping[int, float]
-) -> Iterator[ServingPeriod]:
-    """Yield the periods in which the servers served. ``ends`` has the time of each server's last event."""
-    for sid, server_changes in changes.items():
-        for change, following in zip_longest(server_changes, server_changes[1:]):
-            if change.period.state is State.SERVING:
-                if following is None:
-                    end = max(ends[sid], change.time)
-                else:
-                    end = (
-                        following.previous_time
-                        if isinstance(following.event, LATE_EVENTS)
-                        else following.time
-                    )
-                yield ServingPeriod(sid, change.period.role == "leading", change.time, end)
-
-
-def find_intervals(
-    changes: Mapping[int, list[StateChange]],
-    ends: Mapping[int, float],
-    members: RecordedEnsemble,
-    incident: Incident | None,
-) -> list[LeaderlessInterval]:
-    """Return the leaderless intervals. A last one that is no outage is the shutdown of the ensemble."""
-    finder = IntervalFinder(members, list_serving_periods(changes, ends))
-    for change in heapq.merge(*changes.values(), key=lambda change: change.time):
-        finder.apply(change)
-    if incident is not None and incident.is_outage and (end := max(ends.values())) > 0:
-        finder.end_in_outage(incident.outage_start or end, end)
-    return finder.intervals
+                changes.append(StateChange(time, time, history.server, period, refusal, peer))
+    return changes
 
 
 class IntervalFinder:
     """Consumes the state changes of all servers in order of time, and collects `intervals`."""
 
-    def __init__(self, members: RecordedEnsemble, serving: Iterable[ServingPeriod]) -> None:
-        # By leader and time of activation: its last sign of life in that epoch.
-        self._term_ends = {
-            (period.server, period.start): period.end for period in serving if period.is_leader
-        }
-        self._term_end = math.inf
+    def __init__(self, members: RecordedEnsemble) -> None:
+        self._term_end = math.inf  # the leader's last sign of life in its epoch, if its log shows that
         self.intervals: list[LeaderlessInterval] = []
         self._members = members
         # The change with which each server stopped serving.
@@ -203,7 +164,7 @@ class IntervalFinder:
             )
         self._not_serving.pop(change.server, None)
         self._leader, self._epoch, self._is_leader_active = change.server, change.period.epoch, True
-        self._term_end = self._term_ends.get((change.server, change.time), math.inf)
+        self._term_end = change.end
         self._open, self._unconfirmed, self._refusal, self._has_served = None, None, None, True
 
     def _on_following(self, change: StateChange) -> None:

@@ -44,7 +44,9 @@ def list_incident_problems(
         named = tuple(sid for sid in split.standalone if sid != incident.anonymous)
         yield Problem(ProblemKind.STANDALONE_BESIDE_ENSEMBLE, named)
     if not (incident.loss and incident.loss.still_on):
-        yield from losses.forks.list_problems()
+        # A fork is harmless if the original history returned and replaced no transaction.
+        if (fork := losses.fork) and (fork.restoration is None or fork.discarded_zxid):
+            yield Problem(ProblemKind.TWO_HISTORIES, (fork.rejection.server or 0,), at=fork.rejection.at)
     elif losses.first_loss is None:
         yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
     for sid, history in histories.items():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import heapq
 import math
 from bisect import bisect_left
 from collections import defaultdict
@@ -12,8 +13,8 @@ from zabcheck.traces.event import Activated, Looking, RoleTaken
 from zabcheck.traces.history.clocks import MAX_DELAY_SECONDS
 from zabcheck.traces.history.server import State
 from zabcheck.traces.history.warnings import SEVERITY_RANK
-from zabcheck.traces.incidents.intervals import find_intervals, list_serving_periods, list_state_changes
-from zabcheck.traces.results.timeline import IncidentTimeline, ServerClock
+from zabcheck.traces.incidents.intervals import IntervalFinder, list_state_changes
+from zabcheck.traces.results.timeline import IncidentTimeline, ServerClock, ServingPeriod
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -51,21 +52,28 @@ def build_timeline(
     offsets = max((histories[sid].clock_offsets for sid in logged), key=rank)
     # A log at WARN level shows the end of a role but not the next one.
     changes = {
-        sid: list(list_state_changes(histories[sid], offsets[sid]))
+        sid: list_state_changes(histories[sid], offsets[sid])
         for sid in sorted(offsets)
         if histories[sid].find_last(Looking, RoleTaken, Activated)
     }
-    ends = {sid: (histories[sid].log_end_time or 0) - offsets[sid] for sid in offsets}
-    intervals = find_intervals(changes, ends, members, incident)
+    finder = IntervalFinder(members)
+    for change in heapq.merge(*changes.values(), key=lambda change: change.time):
+        finder.apply(change)
+    # A last interval that is no outage is the shutdown of the ensemble.
+    end = max((histories[sid].log_end_time or 0) - offsets[sid] for sid in offsets)
+    if incident and incident.is_outage and end > 0:
+        finder.end_in_outage(incident.outage_start or end, end)
     # Before this time, the periods of some server were dropped.
     horizon = max(
         (kept[0].time for sid, kept in changes.items() if kept and histories[sid].periods[0].start),
         default=None,
     )
-    if horizon is not None:
-        intervals = [interval for interval in intervals if interval.start > horizon or interval.is_ongoing]
+    intervals = [
+        item for item in finder.intervals if horizon is None or item.start > horizon or item.is_ongoing
+    ]
     # A server that still serves may have logged nothing for a long time.
-    ends |= {sid: math.inf for sid in ends if incident and sid in (incident.leader, *incident.followers)}
+    for sid in changes.keys() & ((incident.leader, *incident.followers) if incident else ()):
+        changes[sid][-1:] = [change._replace(end=math.inf) for change in changes[sid][-1:]]
     logs = [(warnings[sid], offsets.get(sid, 0)) for sid in sorted(warnings)]
     bursts = sorted(
         (burst for log, offset in logs for burst in log.list_bursts(offset)), key=lambda burst: burst.start
@@ -79,7 +87,12 @@ def build_timeline(
         intervals=tuple(attach_warnings(intervals, (burst for burst in bursts if burst.server in offsets))),
         symptoms=tuple(sorted(symptoms, key=lambda total: (SEVERITY_RANK[total.symptom], -total.count))),
         bursts=tuple(bursts),
-        serving=tuple(list_serving_periods(changes, ends)),
+        serving=tuple(
+            ServingPeriod(sid, change.period.role == "leading", change.time, change.end)
+            for sid, kept in changes.items()
+            for change in kept
+            if change.period.state is State.SERVING
+        ),
         is_truncated=horizon is not None or any(log.is_truncated for log, _ in logs),
     )
 
