@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from zabcheck.reports.diagram.page import ReportPage
 
 README_NAME, DIAGRAM_NAME, EVENTS_NAME = "README.txt", "picture.svg", "events.jsonl"
-# Separates the README's description of the failure from its list of files. The gate splits the README here.
+# Separates the README's description of the failure from its list of files.
 FILE_LIST_HEADING = "\n\nFiles in this directory:\n"
 # {model} expands to a --model option for models in a user's file, and to nothing for shipped models.
 _FILE_DESCRIPTIONS = {

@@ -26,6 +26,19 @@ def parse_log_track(track: str) -> tuple[int, int] | None:
     return (int(match[1]), int(match[2] or 1)) if match else None
 
 
+def get_source(track: str) -> str:
+    """Return the last component of a track name: ``log`` for ``s1/log``."""
+    return track.rpartition("/")[2]
+
+
+def is_log_track(track: str) -> bool:
+    return track.endswith("/log")
+
+
+def is_disk_track(track: str) -> bool:
+    return track.endswith("/disk")
+
+
 @dataclass
 class Track:
     """An event factory that assigns consecutive sequence numbers on one track."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -105,7 +106,7 @@ def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> It
     replicas, zxid = comparison.replicas, comparison.zxid
     # The comparison replays the newest log on every server, even if a later epoch omits the end of that log.
     replayed = max(
-        (each for each in omitted if zxid and zxid >> 32 == each >> 32 and each <= zxid), default=0
+        (each for each in omitted if zxid and get_epoch(zxid) == get_epoch(each) and each <= zxid), default=0
     )
     lacking = [replica.server for replica in replicas if replica.last_zxid < replayed]
     if comparison.difference_count:

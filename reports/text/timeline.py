@@ -134,6 +134,8 @@ def _list_durations(intervals: Sequence[LeaderlessInterval]) -> str:
 
 def format_interval_length(interval: LeaderlessInterval) -> str:
     """Return ``2.1 s`` or ``at least 3 min 5 s``."""
+    if interval.precision == "at least" and not interval.seconds:
+        return "an unknown time"
     length = format_seconds(interval.seconds)
     return length if interval.precision == "exact" else f"{interval.precision} {length}"
 

@@ -8,6 +8,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, TypeGuard
 
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
@@ -22,6 +23,7 @@ from zabcheck.traces.history.steps import STEP_EVENTS
 from zabcheck.traces.results.finding import Fate, find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
+from zabcheck.traces.track import is_disk_track, is_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -173,7 +175,7 @@ def _compute_display_time(event: Base, timeline: Timeline | None) -> float | Non
     """Return the event's timestamp in the logs' time zone, or unchanged if there is no timeline."""
     if event.wall is None or timeline is None:
         return event.wall
-    if event.track.endswith("/disk"):
+    if is_disk_track(event.track):
         return event.wall + (timeline.happens_before.utc_offset or 0)
     clock_name = get_clock_name(event.track)
     return event.wall + (timeline.happens_before.skews.get(clock_name, 0) if clock_name in UTC_CLOCKS else 0)
@@ -203,7 +205,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
     stops: list[tuple[int, float | None, int | None]] = []
     records: list[tuple[float | None, Record]] = []
     for time, event in timeline:
-        if event.track.endswith("/disk"):
+        if is_disk_track(event.track):
             if isinstance(event, Record) and event.zxid == zxid:
                 records.append((time, event))
             continue
@@ -211,7 +213,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
             stops.append((*last_activity[event.server], event.server))
         if type(event) in EVENT_HANDLERS or type(event) in STEP_EVENTS:
             entries.append((time, event))
-        if event.track.endswith("/log"):
+        if is_log_track(event.track):
             last_activity[event.server] = len(entries), time
             closed.discard(event.server)
         elif isinstance(event, Closed) and event.server not in closed:
@@ -234,7 +236,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
 
 def _find_epoch_leader(entries: Iterable[tuple[float | None, Base]], zxid: int | None) -> int | None:
     """Return the server that established the epoch of ``zxid``, if known."""
-    epoch = (zxid or 0) >> 32
+    epoch = get_epoch(zxid or 0)
     return next(
         (event.server for _, event in entries if isinstance(event, Activated) and event.epoch == epoch),
         None,

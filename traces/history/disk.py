@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
     Activated,
     ElectionBegan,
@@ -56,7 +57,7 @@ def update_disk(disk: DiskState, event: Base) -> DiskState:
     """Return the state of the disk after the log's next event."""
     if isinstance(event, ZXID_EVENTS) and not is_unset(event.zxid):
         zxid = max(disk.last_zxid, int(event.zxid))
-        disk = replace(disk, last_zxid=zxid, epoch=max(disk.epoch, zxid >> 32))
+        disk = replace(disk, last_zxid=zxid, epoch=max(disk.epoch, get_epoch(zxid)))
     match event:
         case Notified():
             # A vote for another server carries that server's epoch.
@@ -80,7 +81,7 @@ def update_disk(disk: DiskState, event: Base) -> DiskState:
         case UptodateReceived():
             disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, disk.epoch))
         case FirstProposal():
-            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, int(event.zxid) >> 32))
+            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, get_epoch(event.zxid)))
         case LogFileOpened():
             disk = replace(disk, error=None)
         case Warned() if event.symptom in DISK_SYMPTOMS:
@@ -93,7 +94,7 @@ def _check_vote(disk: DiskState, vote: Notified) -> DiskState:
     if disk.election_zxid is None and not is_unset(vote.zxid):
         disk = replace(disk, election_zxid=int(vote.zxid))
     zxid, epoch = disk.election_zxid, int(vote.epoch)
-    if zxid is not None and zxid < disk.last_zxid and zxid >> 32 <= epoch < disk.persisted_epoch:
+    if zxid is not None and zxid < disk.last_zxid and get_epoch(zxid) <= epoch < disk.persisted_epoch:
         disk = _replace_disk(disk, zxid)
     return replace(disk, persisted_epoch=max(disk.persisted_epoch, epoch), unconfirmed_start=None)
 
@@ -103,4 +104,4 @@ def _replace_disk(disk: DiskState, zxid: int) -> DiskState:
     if disk.unconfirmed_start is None:
         return disk
     replacement = Replacement(disk.unconfirmed_start, disk.last_zxid, zxid)
-    return replace(disk, last_zxid=zxid, epoch=zxid >> 32, persisted_epoch=0, replacement=replacement)
+    return replace(disk, last_zxid=zxid, epoch=get_epoch(zxid), persisted_epoch=0, replacement=replacement)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater, NoServerLog
+from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
@@ -52,7 +53,7 @@ class EvidenceGaps:
         if server in self.possible_in_logs or event.wall is None:
             return self.possible_in_logs.get(server)
         time = event.wall
-        if event.track.endswith("/log"):
+        if is_log_track(event.track):
             time += self.clock_offsets.get(event.server or 0, {}).get(server, 0.0)
         start, end = self.get_log_span(server)
         if end is not None and end < time:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from msgspec.structs import replace
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
     Activated,
     Alarm,
@@ -21,6 +22,7 @@ from zabcheck.traces.history.clocks import ClockAligner
 from zabcheck.traces.history.reducer import HISTORY_EVENTS, apply_event, apply_report, end_log
 from zabcheck.traces.history.server import ServerHistory
 from zabcheck.traces.history.warnings import WarningHistory
+from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -102,7 +104,7 @@ class HistoryTracker:
     def _on_event(self, event: Base) -> None:
         history, kind = self.get(event.server), type(event)
         sid = history.server
-        if kind is Missing and not event.track.endswith("/log"):
+        if kind is Missing and not is_log_track(event.track):
             if history.activation:  # conservative: a gap in any of the server's tracks may hide its end
                 latest = {other: last for other, last in history.latest.items() if other is not Activated}
                 self.servers[sid] = replace(history, latest=latest)
@@ -121,7 +123,7 @@ class HistoryTracker:
 
     def _add_proposal(self, leader: ServerHistory, zxid: int) -> None:
         """Advance a leader's last zxid to one that its follower received. The leader's own log omits proposals."""
-        if leader.is_serving and leader.disk.epoch == zxid >> 32 and leader.disk.last_zxid < zxid:
+        if leader.is_serving and leader.disk.epoch == get_epoch(zxid) and leader.disk.last_zxid < zxid:
             self.servers[leader.server] = replace(leader, disk=replace(leader.disk, last_zxid=zxid))
 
     def complete(self) -> dict[int, ServerHistory]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import Hex
 from zabcheck.traces.results.incident import DataLoss, format_log_time
 
@@ -35,7 +36,7 @@ def find_only_copy(
     ahead = {
         sid: zxid
         for sid, zxid in zxids.items()
-        if (epoch := _find_leader_epoch(histories.get(sid), group)) is not None and zxid >> 32 > epoch
+        if (epoch := _find_leader_epoch(histories.get(sid), group)) is not None and get_epoch(zxid) > epoch
     }
     if not ahead or (group and ahead.keys() & group.sids):
         return None  # a disk that is ahead of its own server's log was copied later than the log
@@ -57,7 +58,7 @@ def find_only_copy_on_disk(disks: Mapping[int, DiskHistory], members: RecordedEn
     """
     empty = find_empty_quorum(disks, members)
     epoch = max(empty.values(), default=0)
-    return tuple(sorted(sid for sid, disk in disks.items() if empty and disk.last_zxid >> 32 > epoch))
+    return tuple(sorted(sid for sid, disk in disks.items() if empty and get_epoch(disk.last_zxid) > epoch))
 
 
 def find_empty_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnsemble) -> dict[int, int]:
@@ -83,7 +84,7 @@ def find_detached_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnse
             for sid, disk in disks.items()
             if ahead.contiguous_ranges
             and disk.epoch_files
-            and 0 < (disk.epoch_files.accepted or 0) < ahead.last_zxid >> 32
+            and 0 < (disk.epoch_files.accepted or 0) < get_epoch(ahead.last_zxid)
             and disk.last_zxid + 1 < ahead.contiguous_ranges[0][0].zxid
         )
         if members.is_quorum(detached & frozenset(members.voters)):

@@ -11,6 +11,7 @@ from zlib import crc32
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import TXN_HEADER, decode_txn
+from zabcheck.formats.zxids import get_counter
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -61,7 +62,7 @@ def index_logs(sources: Iterable[Source], report: Callable[[int], None]) -> list
                 if len(payload) < TXN_HEADER.size:
                     break
                 zxid = _ZXID.unpack_from(payload)[0]
-                if run is None or zxid != run.last + 1 or not zxid & 0xFFFFFFFF:
+                if run is None or zxid != run.last + 1 or not get_counter(zxid):
                     runs.append(run := LogRun(source, index, zxid, zxid))
                 run.last = zxid
                 run.checksum += crc32(payload)

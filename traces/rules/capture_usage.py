@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Ballot, Missing, Sent
+from zabcheck.traces.results.location import parse_event_location
 from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.base import Rule
 
@@ -43,6 +44,6 @@ class CaptureUsageRule(Rule):
 
     def list_problems(self) -> list[Problem]:
         return [
-            Problem(ProblemKind.UNUSABLE_FILE, detail=gap.what, at=gap.at.partition(", frame ")[0])
+            Problem(ProblemKind.UNUSABLE_FILE, detail=gap.what, at=parse_event_location(gap.at).file)
             for gap in self._gaps
         ]

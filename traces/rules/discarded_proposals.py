@@ -9,12 +9,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.formats.zxids import get_epoch, unpack_zxid
 from zabcheck.traces.event import ElectionBegan, EpochSet, Hex, Loaded, Logged, SyncReceived
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.logs import DiscardedProposalKept
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
+from zabcheck.traces.track import is_disk_track
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -75,7 +76,7 @@ class DiscardedProposalRule(Rule):
         }
 
     def _on_transaction(self, event: Loaded | ElectionBegan | Logged) -> None:
-        known, epoch = self._known.get(event.server), event.zxid >> 32
+        known, epoch = self._known.get(event.server), get_epoch(event.zxid)
         if is_unset(event.zxid):
             return
         last = known.last_by_epoch.get(epoch)
@@ -130,9 +131,7 @@ class DiscardedProposalRule(Rule):
                 violation = Violation(
                     DiscardedProposalKept(server, Hex(zxid), epoch, omitting.epoch, Hex(omitting.zxid)),
                     events=(*omitting.events, *events),
-                    doubt=self.context.gaps.find("disk", server)
-                    if events[-1].track.endswith("/disk")
-                    else None,
+                    doubt=self.context.gaps.find("disk", server) if is_disk_track(events[-1].track) else None,
                     zxid=zxid,
                 )
                 self.context.record_failure(DISCARDED_STAYS_DISCARDED, violation)

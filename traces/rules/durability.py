@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import (
     Committed,
     Hex,
@@ -86,7 +86,7 @@ class DurabilityRule(Rule):
     def get_handlers(self) -> EventHandlers:
         return {
             Operation: self._on_operation,
-            Proposed: lambda event: self._epochs_with_logged_proposals.add(event.zxid >> 32),
+            Proposed: lambda event: self._epochs_with_logged_proposals.add(get_epoch(event.zxid)),
             Committed: self._on_committed,
         }
 
@@ -100,7 +100,7 @@ class DurabilityRule(Rule):
 
     def _on_committed(self, event: Committed) -> None:
         """Record the highest commit of an epoch, preferably as its leader logged it."""
-        epoch, activation = event.zxid >> 32, self.context.histories.get(event.server).activation
+        epoch, activation = get_epoch(event.zxid), self.context.histories.get(event.server).activation
         if activation is not None and activation.epoch != epoch:
             activation = None
         known = self._last_commit_by_epoch.get(epoch)
@@ -122,7 +122,7 @@ class DurabilityRule(Rule):
             else:
                 commits[history.zxid] = Commit(history.events, history.epoch)
         for zxid, commit in sorted(commits.items()):
-            if unpack_zxid(zxid).counter:  # counter 0 only marks the start of an epoch
+            if get_counter(zxid):  # counter 0 only marks the start of an epoch
                 self._check_commit(zxid, commit, finals)
 
     def is_discarded(self, zxid: int) -> bool:
@@ -131,7 +131,7 @@ class DurabilityRule(Rule):
             zxid in self.context.omitted_in_captures
             or self._epoch_rule.initial_histories.find_omitting(zxid) is not None
             or any(
-                history.has_later_epoch(zxid >> 32)
+                history.has_later_epoch(get_epoch(zxid))
                 and history.contains(zxid) is False
                 and not self.context.gaps.find("disk", sid)
                 for sid, history in self._disk_rule.get_final_histories().items()
@@ -146,8 +146,8 @@ class DurabilityRule(Rule):
     def has_unexplained_omission(self) -> bool:
         """Return whether an epoch omits a server's last transaction, and no log would show a commit of it."""
         return any(
-            vote.zxid >> 32 not in self._epochs_with_logged_proposals
-            and unpack_zxid(vote.zxid).counter
+            get_epoch(vote.zxid) not in self._epochs_with_logged_proposals
+            and get_counter(vote.zxid)
             and self._epoch_rule.initial_histories.find_omitting(vote.zxid)
             for vote in self._epoch_rule.list_initial_votes()
         )
@@ -174,7 +174,7 @@ class DurabilityRule(Rule):
     def _check_commit(self, zxid: int, commit: Commit, finals: Mapping[int, DiskHistory]) -> None:
         """Check one commit. A loss is reported once, by the first kind of evidence that shows it beyond doubt."""
         context, histories = self.context, self._epoch_rule.initial_histories
-        later_disks = [history for history in finals.values() if history.has_later_epoch(zxid >> 32)]
+        later_disks = [history for history in finals.values() if history.has_later_epoch(get_epoch(zxid))]
         if lacking := next((history for history in later_disks if history.contains(zxid) is False), None):
             violation = self._build_loss_violation(zxid, commit.events, lacking)
             context.record_failure(COMMIT_DURABILITY, violation)
@@ -228,10 +228,10 @@ class DurabilityRule(Rule):
 
     def _build_loss_violation(self, zxid: int, evidence: tuple[Base, ...], history: DiskHistory) -> Violation:
         """Build the violation for a commit that is absent from a history, with the records around the gap."""
-        epoch = zxid >> 32
+        epoch = get_epoch(zxid)
         later = history.find_first_record_after(epoch)
         before, after = history.find_unexplained_gap(zxid) or (history.find_last_record_through(epoch), later)
-        is_gap_within_epoch = before and after and before.zxid >> 32 == after.zxid >> 32
+        is_gap_within_epoch = before and after and get_epoch(before.zxid) == get_epoch(after.zxid)
         return Violation(
             CommitMissingFromHistory(
                 Hex(zxid),

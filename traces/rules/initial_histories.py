@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.formats.zxids import get_epoch
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -49,7 +49,7 @@ class InitialHistories:
 
     def find_omitting(self, zxid: int, after: int = 0) -> InitialHistory | None:
         """Return the first epoch that starts without a transaction, among those after its own and ``after``."""
-        index = bisect_right(self._epochs, max(unpack_zxid(zxid).epoch, after))
+        index = bisect_right(self._epochs, max(get_epoch(zxid), after))
         while index < len(self.ordered):
             if self.ordered[index].zxid < zxid:
                 return self.ordered[index]
@@ -61,9 +61,9 @@ class InitialHistories:
 
         That is unknown if its history ends in an epoch between them, whose activation no log shows.
         """
-        previous = max(unpack_zxid(zxid).epoch, after)
+        previous = max(get_epoch(zxid), after)
         index = bisect_right(self._epochs, previous)
         if index == len(self.ordered):
             return None
         history = self.ordered[index]
-        return history if zxid <= history.zxid and unpack_zxid(history.zxid).epoch <= previous else None
+        return history if zxid <= history.zxid and get_epoch(history.zxid) <= previous else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.traces.event import SyncInputs, SyncReceived
 from zabcheck.traces.results.details.disks import CommitTruncatedByLeader
 from zabcheck.traces.results.details.kinds import FindingKind
@@ -36,7 +37,7 @@ class LossCauses:
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         activation = self._context.histories.get(event.server).activation
-        if activation is not None and event.peer_last >> 32 == activation.epoch:
+        if activation is not None and get_epoch(event.peer_last) == activation.epoch:
             self._rejoins[event.learner] = event
 
     def _on_sync_received(self, event: SyncReceived) -> None:
@@ -52,7 +53,7 @@ class LossCauses:
         # The zxids that a server lacked when it won an election with a newer epoch.
         skipped = ZxidSet()
         for vote in self._epoch_rule.list_winning_votes():
-            skipped.add_range(vote.zxid + 1, vote.epoch << 32)
+            skipped.add_range(vote.zxid + 1, make_zxid(vote.epoch))
         for finding in findings:
             zxid = finding.zxid
             if finding.property != COMMIT_DURABILITY or zxid is None or finding.known_bug:
@@ -68,7 +69,7 @@ class LossCauses:
 
     def _attach_truncation(self, finding: Finding, zxid: int) -> Finding:
         for inputs, trunc in self._truncations:
-            if trunc.zxid < zxid <= inputs.peer_last and zxid >> 32 == inputs.peer_last >> 32:
+            if trunc.zxid < zxid <= inputs.peer_last and get_epoch(zxid) == get_epoch(inputs.peer_last):
                 return replace(
                     finding,
                     detail=CommitTruncatedByLeader(inputs.server, trunc.server, finding.detail),

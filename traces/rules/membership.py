@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import RECONFIG
-from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.formats.zxids import make_zxid, unpack_zxid
 from zabcheck.traces.event import Activated, Configured, ElectionRestarted, Notified, Record, Sent
 from zabcheck.traces.membership.config_events import build_config_history
 from zabcheck.traces.results.details.doubts import (
@@ -135,7 +135,7 @@ class MembershipRule(Rule):
                 return UnknownConfigVersion(version, event.at)
         if self._election_restart and not known:
             return UnknownReconfiguration(self._election_restart.at)
-        if known and self._activations and unpack_zxid(min(self._activations) << 32) < min(known):
+        if known and self._activations and unpack_zxid(make_zxid(min(self._activations))) < min(known):
             return UnknownEpochMembers(int(min(self._activations)))
         return None
 

@@ -12,6 +12,7 @@ from bisect import bisect_left
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.readers.log_index import LogSegment
 
 if TYPE_CHECKING:
@@ -19,8 +20,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.log_index import LogRun
-
-COUNTER_MASK = 0xFFFFFFFF
 
 
 class Link(NamedTuple):
@@ -57,25 +56,25 @@ def select_epoch_links(links: Iterable[Link], runs: Sequence[LogRun]) -> dict[in
     Certain links decide by majority. Next come predecessors that are in ``runs``, because one that only a snapshot
     shows may have been truncated (ZOOKEEPER-1549). Among equals the highest wins, since a missing file lowers it.
     """
-    votes = Counter(link for link in links if link.after & COUNTER_MASK == 1)
+    votes = Counter(link for link in links if get_counter(link.after) == 1)
 
     def rank(link: Link) -> tuple[int, bool, int]:
         return link.is_certain * votes[link], bool(find_segments(link.before, link.before, runs)), link.before
 
     ranked = sorted(votes, key=rank)
-    return {link.after >> 32: link for link in ranked if link.before >> 32 < link.after >> 32}
+    return {get_epoch(link.after): link for link in ranked if get_epoch(link.before) < get_epoch(link.after)}
 
 
 class History:
     """The transactions up to ``last_zxid``, back to the first epoch whose predecessor is unknown."""
 
     def __init__(self, last_zxid: int, epoch_links: Mapping[int, Link]) -> None:
-        self.last_by_epoch = {last_zxid >> 32: last_zxid}
-        while link := epoch_links.get(last_zxid >> 32):
-            last_zxid = self.last_by_epoch[link.before >> 32] = link.before
+        self.last_by_epoch = {get_epoch(last_zxid): last_zxid}
+        while link := epoch_links.get(get_epoch(last_zxid)):
+            last_zxid = self.last_by_epoch[get_epoch(link.before)] = link.before
 
     def __contains__(self, zxid: int) -> bool:
-        return zxid <= self.last_by_epoch.get(zxid >> 32, -1)
+        return zxid <= self.last_by_epoch.get(get_epoch(zxid), -1)
 
     def add(self, other: History) -> None:
         """Add the transactions of ``other``."""
@@ -84,7 +83,9 @@ class History:
 
     def list_ranges_after(self, zxid: int) -> list[tuple[int, int]]:
         """Return the inclusive ranges of the zxids above ``zxid``, in order."""
-        ranges = ((max(epoch << 32, zxid) + 1, last) for epoch, last in sorted(self.last_by_epoch.items()))
+        ranges = (
+            (max(make_zxid(epoch), zxid) + 1, last) for epoch, last in sorted(self.last_by_epoch.items())
+        )
         return [(first, last) for first, last in ranges if first <= last]
 
 
@@ -122,7 +123,7 @@ def plan_replay(
     links = [link for link in own_links if link.before >= start and link.after in history]
     common_ranges = history.list_ranges_after(start)
     for link in links:
-        if link.before not in history and (link.is_certain or link.after & COUNTER_MASK == 1):
+        if link.before not in history and (link.is_certain or get_counter(link.after) == 1):
             history.add(History(link.before, epoch_links))
     if start not in history or end not in history:
         return None

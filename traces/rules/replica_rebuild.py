@@ -9,11 +9,11 @@ from zabcheck.formats.disk.snapshot import open_snapshot
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.log_index import read_segments
 from zabcheck.traces.readers.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch
-from zabcheck.traces.rules.replay_plan import COUNTER_MASK
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -55,8 +55,8 @@ def load_snapshot(
     highest_zxid = tree.load(reader, similar, report)
     digest_zxid, digest, last_zxid, _ = reader.trailer
     # A zxid with counter 0 marks the start of an epoch and is not a transaction; the digest names the last one.
-    start = zxid if digest_zxid is None or zxid & COUNTER_MASK else min(zxid, digest_zxid)
-    if last_zxid is not None and last_zxid & COUNTER_MASK:
+    start = zxid if digest_zxid is None or get_counter(zxid) else min(zxid, digest_zxid)
+    if last_zxid is not None and get_counter(last_zxid):
         highest_zxid = max(highest_zxid, last_zxid)
     return LoadedSnapshot(tree, zxid, start, max(start, highest_zxid, digest_zxid or 0), digest_zxid, digest)
 
@@ -68,10 +68,10 @@ def starts_at_empty_tree(log: Source, acl_table: AclTable) -> bool:
         txn = None if record is None else decode_txn(record[2], log.name)
     except UnreadableError:
         return False
-    if txn is None or txn.zxid & COUNTER_MASK != 1:
+    if txn is None or get_counter(txn.zxid) != 1:
         return False
     if txn.digest is None:
-        return txn.zxid >> 32 <= 1
+        return get_epoch(txn.zxid) <= 1
     tree = ReplicaTree(acl_table)
     tree.apply(txn)
     return tree.digest == txn.digest
@@ -105,7 +105,7 @@ class RebuiltTree:
         if txn_digest == self.tree.digest:
             self.verified_digests += 1
             self.txn_mismatch = None
-            if zxid & COUNTER_MASK == 1:
+            if get_counter(zxid) == 1:
                 self.verified_epoch_starts.add(zxid)
             if self.tree.has_repeated_change:
                 self.snapshot_mismatch = None

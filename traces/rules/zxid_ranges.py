@@ -5,12 +5,14 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict, deque
 
+from zabcheck.formats.zxids import get_counter, get_epoch
+
 MAX_RANGES = 10_000  # a correct leader produces one range per epoch; the oldest ranges are evicted
 
 
 def is_successor(previous: int, zxid: int) -> bool:
     """Return whether ``zxid`` may directly follow ``previous``: the next counter, or any zxid of a later epoch."""
-    return zxid == previous + 1 if zxid >> 32 == previous >> 32 else zxid > previous
+    return zxid == previous + 1 if get_epoch(zxid) == get_epoch(previous) else zxid > previous
 
 
 class EpochStartTracker:
@@ -25,18 +27,18 @@ class EpochStartTracker:
 
     def accept_successor(self, previous: int, zxid: int) -> bool:
         """Return whether ``zxid`` is the next in its epoch or the first of a later epoch, and learn that start."""
-        epoch = zxid >> 32
-        if epoch == previous >> 32 or not is_successor(previous, zxid):
+        epoch = get_epoch(zxid)
+        if epoch == get_epoch(previous) or not is_successor(previous, zxid):
             return is_successor(previous, zxid)
         first = self._first_zxids.setdefault(epoch, zxid)
         if len(self._first_zxids) > MAX_RANGES:
             self._first_zxids.popitem(last=False)
-        return zxid == first or zxid & 0xFFFFFFFF == 1
+        return zxid == first or get_counter(zxid) == 1
 
     @staticmethod
     def is_unusual_epoch_start(previous: int, zxid: int) -> bool:
         """Return whether ``zxid`` starts a later epoch with a counter other than 1."""
-        return zxid >> 32 > previous >> 32 and zxid & 0xFFFFFFFF != 1
+        return get_epoch(zxid) > get_epoch(previous) and get_counter(zxid) != 1
 
 
 class ZxidSet:

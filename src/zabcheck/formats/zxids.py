@@ -14,6 +14,19 @@ if TYPE_CHECKING:
 MAX_EPOCH = 2**31 - 1
 
 
+def get_epoch(zxid: int) -> int:
+    return zxid >> 32
+
+
+def get_counter(zxid: int) -> int:
+    return zxid & 0xFFFFFFFF
+
+
+def make_zxid(epoch: int) -> int:
+    """Return the zxid with counter 0, which marks the start of an epoch and is not a transaction."""
+    return epoch << 32
+
+
 def unpack_zxid(value: int) -> Zxid:
     """Split a 64-bit zxid into its epoch (high 32 bits) and counter (low 32 bits)."""
     return Zxid(value >> 32, value & 0xFFFFFFFF)

@@ -13,6 +13,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, get_args
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
     Activated,
     Base,
@@ -37,7 +38,9 @@ from zabcheck.traces.event import (
 from zabcheck.traces.history.steps import NON_ADVANCING_EVENTS, PREDECESSORS
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.doubts import LinesOmitted, LogStartMissing, PossibleRotationGap
+from zabcheck.traces.results.location import parse_event_location
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -102,14 +105,14 @@ class LogSegmentRule(Rule):
 
     def find_segment(self, event: Base) -> LogSegment | None:
         """Return the segment that contains an event, or ``None`` if the event is not from a log."""
-        segments = self.segments.get(event.server or 0, []) if event.track.endswith("/log") else []
+        segments = self.segments.get(event.server or 0, []) if is_log_track(event.track) else []
         index = bisect_right(segments, event.seq, key=lambda segment: segment.first_seq)
         return segments[index - 1] if index else None
 
     def _on_event(self, event: Base) -> None:
         """Begin a new segment if the event follows a start or a gap, then record the event in its segment."""
         track, event_type = event.track, type(event)
-        if not track.endswith("/log"):
+        if not is_log_track(track):
             return
         segments = self.segments[event.server or 0]
         prefix = self._file_prefixes.get(track)
@@ -136,7 +139,7 @@ class LogSegmentRule(Rule):
 
     def _record_omission(self, event: Base, *, ends_segment: bool = True) -> None:
         """Record that lines are absent before the event. Only text logs can omit lines without a sequence gap."""
-        if event.wall is None or not event.at.rpartition(":")[2].isdigit():
+        if event.wall is None or parse_event_location(event.at).unit != "line":
             return
         omission = LinesOmitted(event.server or 0, event.at)
         self.omissions.setdefault(omission.server, omission)
@@ -199,7 +202,7 @@ class LogSegmentRule(Rule):
     def _on_first_proposal(self, event: FirstProposal, segment: LogSegment) -> None:
         """Record the leader's epoch. A proposal before UPTODATE may be from an earlier epoch."""
         if segment.last_step is UptodateReceived:
-            segment.role_epoch = event.zxid >> 32
+            segment.role_epoch = get_epoch(event.zxid)
 
     def _on_sync_sent(self, event: SyncSent, segment: LogSegment) -> None:
         """Detect a synchronization whose inputs are not logged."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.event import Closed, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.anomalies import AckBeforeNewleader, AnomalyKind, UnusualEpochStart
@@ -218,11 +219,11 @@ class PacketOrderRule(Rule):
 
     def _on_learner_info(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Record the learner's accepted epoch from FOLLOWERINFO or OBSERVERINFO."""
-        connection.accepted_epoch = None if event.zxid is None else event.zxid >> 32
+        connection.accepted_epoch = None if event.zxid is None else get_epoch(event.zxid)
 
     def _on_leaderinfo(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Record the epoch that the leader offers."""
-        connection.leader_epoch = None if event.zxid is None else event.zxid >> 32
+        connection.leader_epoch = None if event.zxid is None else get_epoch(event.zxid)
 
     def _on_ackepoch(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Check that the learner refuses an older epoch, and reports -1 exactly for one that it already accepted."""
@@ -252,7 +253,7 @@ class PacketOrderRule(Rule):
         if learner_zxid is None or zxid is None or event.type == "SNAP":
             return
         # Counter 0 has no record, so a learner at that zxid may be ahead without having anything to truncate.
-        diff_allowed = zxid >= learner_zxid or learner_zxid & 0xFFFFFFFF == 0
+        diff_allowed = zxid >= learner_zxid or get_counter(learner_zxid) == 0
         self.check(
             SYNC_CONTENT,
             zxid < learner_zxid if event.type == "TRUNC" else diff_allowed,
@@ -267,7 +268,7 @@ class PacketOrderRule(Rule):
         """Check that NEWLEADER carries the epoch of LEADERINFO and follows a complete DIFF."""
         zxid = event.zxid
         if connection.leader_epoch is not None and zxid is not None:
-            expected = connection.leader_epoch << 32
+            expected = make_zxid(connection.leader_epoch)
             self.check(
                 SYNC_CONTENT,
                 zxid == expected,
@@ -341,7 +342,7 @@ class PacketOrderRule(Rule):
         before_newleader = connection.leader_stage == "history"
         self.check(
             PROPOSAL_CONSISTENT,
-            zxid >> 32 <= epoch if before_newleader else zxid >> 32 == epoch,
+            get_epoch(zxid) <= epoch if before_newleader else get_epoch(zxid) == epoch,
             lambda: Violation(
                 ProposalOfWrongEpoch(event.type, connection.learner, zxid, epoch, before_newleader),
                 events=(event,),
@@ -374,9 +375,9 @@ class PacketOrderRule(Rule):
         zxid = event.zxid
         if zxid is None or connection.may_predate_capture(zxid):
             return
-        if connection.is_midstream and zxid & 0xFFFFFFFF == 0:  # for a NEWLEADER of an unknown epoch
+        if connection.is_midstream and get_counter(zxid) == 0:  # for a NEWLEADER of an unknown epoch
             return
-        acks_newleader = connection.leader_epoch is not None and zxid == connection.leader_epoch << 32
+        acks_newleader = connection.leader_epoch is not None and zxid == make_zxid(connection.leader_epoch)
         newleader_sent = connection.leader_stage in ("established", "broadcast")
         if newleader_sent if acks_newleader else zxid in connection.proposed:
             self.context.record_pass(ACK_CONSISTENT)

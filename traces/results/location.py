@@ -1,0 +1,25 @@
+"""The typed form of `Base.at`, which stored events keep as text."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+_UNIT_BY_SEPARATOR = {":": "line", ", frame ": "frame", " at byte ": "byte"}
+_LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]{1,19})", re.DOTALL)
+
+
+class EventLocation(NamedTuple):
+    """A line of a text file, a frame of a packet capture, or a byte offset in a ZooKeeper data file."""
+
+    file: str
+    unit: str = ""
+    """``line``, ``frame`` or ``byte``; empty if the location is a whole file"""
+    number: int = 0
+
+
+def parse_event_location(at: str) -> EventLocation:
+    match = _LOCATION_PATTERN.fullmatch(at)
+    return (
+        EventLocation(match[1], _UNIT_BY_SEPARATOR[match[2]], int(match[3])) if match else EventLocation(at)
+    )
