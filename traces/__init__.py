@@ -10,9 +10,9 @@ Terms:
 - A *finding* is a property violation, with the events that show it.
 
 `ingest` finds the files of a recording and `readers` parse them into events. `rule_engine` passes the events to
-`history`, which reconstructs each server's states, and to `rules`. `incidents` describes the ensemble's health from the
-histories, and `diagnosis` explains the findings. The entry points are `validate` and, for logs that are still being
-written, `live`. `step_matching` validates recordings of a model's own steps.
+`history`, which reconstructs each server's states, and to `rules`, which append findings. `decide` and `incidents`
+derive the verdicts and the status, and `diagnosis` explains them. The entry points are `validate` and, for logs that
+are still being written, `live`. `step_matching` validates recordings of a model's own steps.
 
 May import `checker`, `model`, `formats` and msgspec.
 """

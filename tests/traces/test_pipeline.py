@@ -84,7 +84,9 @@ def test_order_of_rules_changes_no_decision_on_a_recording(name, random):
         assert get_decision(validate(find_bundled_recording(name))) == expected
 
 
-@pytest.mark.parametrize("step", ["shrink_findings", "add_root_cause", "add_resync_advice"])
+@pytest.mark.parametrize(
+    "step", ["shrink_findings", "add_lost_transactions", "add_root_cause", "add_resync_advice"]
+)
 @pytest.mark.parametrize(("name", "status"), STATUS_BY_RECORDING.items())
 def test_stopping_the_explanation_changes_no_decision(name, status, step):
     # Outcomes are immutable, so stopping within a step is the same as stopping before it.

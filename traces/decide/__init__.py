@@ -4,5 +4,5 @@
 `recording.decide_recording` combines the views with the evidence that is not events. `Outcome.status` reads only
 the fields that these two functions set.
 
-May import `ingest`, `history`, `results` and `rules` of `zabcheck.traces`.
+May import `coverage`, `ingest`, `readers`, `results` and `rules` of `zabcheck.traces`.
 """
