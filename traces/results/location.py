@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-_UNIT_BY_SEPARATOR = {":": "line", ", frame ": "frame", " at byte ": "byte"}
-_LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]{1,19})", re.DOTALL)
+UNIT_BY_SEPARATOR = {":": "line", ", frame ": "frame", " at byte ": "byte"}
+LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]{1,19})", re.DOTALL)
 
 
 class EventLocation(NamedTuple):
@@ -19,7 +19,5 @@ class EventLocation(NamedTuple):
 
 
 def parse_event_location(at: str) -> EventLocation:
-    match = _LOCATION_PATTERN.fullmatch(at)
-    return (
-        EventLocation(match[1], _UNIT_BY_SEPARATOR[match[2]], int(match[3])) if match else EventLocation(at)
-    )
+    match = LOCATION_PATTERN.fullmatch(at)
+    return EventLocation(match[1], UNIT_BY_SEPARATOR[match[2]], int(match[3])) if match else EventLocation(at)
