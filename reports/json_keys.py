@@ -174,7 +174,7 @@ _ZXID, _FIRST, _LAST, _LAST_ZXID = (
 LOST_TRANSACTIONS: Keys = (
     JsonKey("ranges", is_text=True),
     JsonKey("copies", ("server", "file", _FIRST, _LAST, "offsets", "is_snapshot")),
-    *(JsonKey("uncopied", is_text=True), "searched", "unsearched"),
+    *(JsonKey("uncopied", is_text=True), "searched", "unsearched", "damaged"),
 )
 SERVER_REPORT: Keys = ("server", "mode", _ZXID, "node_count")
 REPLICA: Keys = ("server", _LAST_ZXID, "znode_count", "verified_digests", "has_discarded_tail")

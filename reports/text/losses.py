@@ -60,7 +60,13 @@ def list_copy_fields(
     if lost.uncopied or not lost.copies:
         subject = f"{_format_ranges(lost.uncopied)} " if lost.copies and not is_single else ""
         others = f"; not supplied: the disk of {format_servers(lost.unsearched)}" * bool(lost.unsearched)
-        yield "Copy", f"{subject}in none of the transaction logs of {format_servers(lost.searched)}{others}"
+        logs = "readable records" if lost.damaged else "transaction logs"
+        yield "Copy", f"{subject}in none of the {logs} of {format_servers(lost.searched)}{others}"
+    if lost.damaged:
+        yield (
+            "Copy",
+            f"not checked after the damage on {format_servers(lost.damaged)}; keep the damaged files",
+        )
 
 
 def _describe_copy(copy: TransactionCopy, file: str, *, is_single: bool) -> str:

@@ -279,6 +279,7 @@ DOUBTS = [
     doubts.EarlierQuorum(),
     doubts.CommitMayPrecedeRollback(learner=1),
     doubts.StaleDiskCopies(servers=frozenset({1, 2})),
+    doubts.SnapshotCoversGap(server=3),
     doubts.NoLockNodes(path="/m"),
     doubts.CaptureLoss(track="wire/1/1-3", cause=doubts.CaptureLossCause.FRAMES_MISSING),
     doubts.UnknownConfigVersion(4294967298, "log.1 at byte 16"),

@@ -24,7 +24,7 @@ from zabcheck.traces.results.details.disks import (
     CommitOnTooFewDisks,
     RecordOfUnactivatedEpoch,
 )
-from zabcheck.traces.results.details.doubts import Doubt, StaleDiskCopies
+from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.disk_consistency import LOG_GAP_BUG
@@ -232,6 +232,7 @@ class DurabilityRule(Rule):
         later = history.find_first_record_after(epoch)
         before, after = history.find_unexplained_gap(zxid) or (history.find_last_record_through(epoch), later)
         is_gap_within_epoch = before and after and get_epoch(before.zxid) == get_epoch(after.zxid)
+        is_covered = is_gap_within_epoch and zxid <= history.snapshot_zxid
         return Violation(
             CommitMissingFromHistory(
                 Hex(zxid),
@@ -246,7 +247,8 @@ class DurabilityRule(Rule):
             events=(*evidence, *(record for record in (before, after) if record)),
             server=history.server,
             known_bug=LOG_GAP_BUG if is_gap_within_epoch else None,
-            doubt=self.context.gaps.find("disk", history.server),
+            doubt=self.context.gaps.find("disk", history.server)
+            or (SnapshotCoversGap(history.server) if is_covered else None),
             zxid=zxid,
         )
 

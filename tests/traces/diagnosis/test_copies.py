@@ -76,6 +76,7 @@ def test_names_the_copy_in_text_json_and_html(lost_write, tmp_path, capsys):
         "uncopied": [],
         "searched": [1, 2, 3],
         "unsearched": [],
+        "damaged": [],
     }
 
 
@@ -107,6 +108,23 @@ def test_says_which_disks_were_searched_in_vain(removed, line, lost_write, capsy
     for sid in removed:
         shutil.rmtree(lost_write / f"s{sid}/version-2")
     assert f"Copy: {line} Action: copy all data directories" in print_validation(capsys, lost_write)
+
+
+def test_does_not_claim_to_have_searched_behind_damage(lost_write, capsys):
+    log = lost_write / "s3/version-2/log.100000001"
+    data = bytearray(log.read_bytes())
+    data[60] ^= 1
+    log.write_bytes(data)
+    text = print_validation(capsys, lost_write)
+    assert "Copy: not checked after the damage on server 3" in text
+    assert "none of the transaction logs" not in text
+
+
+def test_json_has_the_trunc_that_caused_a_loss(lost_write, tmp_path, capsys):
+    (lost_write / "peer-traffic.pcap").unlink()
+    print_validation(capsys, lost_write, "--json", tmp_path / "r.json")
+    causes = [finding["cause"] for finding in json.loads((tmp_path / "r.json").read_text())["findings"]]
+    assert {(cause["server"], cause["mode"]) for cause in causes if cause} == {(1, "trunc")}
 
 
 def test_finds_the_copy_in_exported_events(lost_write, tmp_path):

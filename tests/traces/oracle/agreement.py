@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from typing import TYPE_CHECKING
@@ -11,6 +12,7 @@ from zabcheck import validate
 from zabcheck.conformance.in_process.client import HISTORY_FILE
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.reports.commands.validate import build_finding_document
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -55,7 +57,9 @@ def validate_without(recording: Path, paths: tuple[str, ...]) -> Outcome:
     shutil.copytree(
         recording, view, ignore=lambda parent, names: [n for n in names if recording / parent / n in removed]
     )
-    return validate(view)
+    outcome = validate(view)
+    json.dumps([build_finding_document(finding) for finding in outcome.findings])  # must not raise
+    return outcome
 
 
 def get_verdicts(outcome: Outcome) -> dict[str, str]:

@@ -19,6 +19,7 @@ from tests.traces.story import (
     legal,
     vote,
 )
+from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.event import (
     Activated,
     Alarm,
@@ -49,7 +50,7 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.results.details.anomalies import AnomalyKind
-from zabcheck.traces.results.details.doubts import LogMayPrecedeEpoch
+from zabcheck.traces.results.details.doubts import LogMayPrecedeEpoch, SnapshotCoversGap
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import TruncIgnored, VoteZxidDecreased
 from zabcheck.traces.rule_engine import Validator
@@ -247,6 +248,46 @@ def test_gap_before_snapshot_needs_an_older_snapshot() -> None:
         if second is not None:
             add_snapshot(story, 1, second)
         assert [f.property for f in story.outcome().findings] == findings
+
+
+def test_gap_is_no_loss_if_a_snapshot_may_have_the_commit() -> None:
+    story = Story()
+    add_disk(story, 1, [ONE + 1, ONE + 3, ONE + 4, TWO + 1], 2)
+    add_snapshot(story, 1, ONE + 4)
+    story.tracks["client/a"] = [legal().find("client/a", Operation) | {"zxid": Hex(ONE + 2), "seen": None}]
+    outcome = story.outcome()
+    assert outcome.status == "violation"
+    assert {(finding.property, finding.doubt_reason) for finding in outcome.findings} == {
+        ("LogContiguity", None),
+        ("P1s", SnapshotCoversGap(1)),
+    }
+
+
+def test_no_guarantee_holds_after_a_wrong_synchronization() -> None:
+    story = legal()
+    change("s3/log", SyncSent, 1, zxid=ONE + 1)(story)
+    verdicts = {result.property.name: result.verdict for result in story.outcome().properties}
+    assert (verdicts["P1s"], verdicts["P2"]) == ("not decidable", "not decidable")
+
+
+def test_warns_that_older_copies_of_the_disks_also_lack_a_write() -> None:
+    def has_warning(mutate) -> bool:
+        story = legal()
+        mutate(story)
+        return any("copied before the write" in line for line in describe_outcome(story.outcome()))
+
+    assert has_warning(change("client/a", Operation, 1, zxid=TWO + 9))
+    assert not has_warning(lose_commit)
+
+
+def test_a_violation_says_if_the_rest_was_not_read() -> None:
+    story = legal()
+    change("s2/disk", Record, 1, body=5)(story)
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3}), release="3.8.0"))
+    validator.feed(story.events())
+    outcome = validator.build_stopped_outcome("the time limit was reached")
+    assert outcome.verdict == "violates"
+    assert any("the time limit was reached" in remark for remark in outcome.remarks)
 
 
 def test_attributes_commit_lost_in_log_gap_to_zookeeper_4541() -> None:
