@@ -175,9 +175,8 @@ def _estimate_skews(pairs: Iterable[tuple[TimedEvent, TimedEvent]]) -> dict[str,
 
     The reference is the clock that is comparable with the most others and needs the fewest of them corrected.
     """
-    delays: dict[tuple[str, str], list[float]] = defaultdict(
-        list
-    )  # by the clocks of the cause and the effect
+    # By the clocks of the cause and the effect.
+    delays: dict[tuple[str, str], list[float]] = defaultdict(list)
     for cause, effect in pairs:
         delays[cause.clock, effect.clock].append(effect.time - cause.time)
 

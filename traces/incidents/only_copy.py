@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.traces.event import Hex
 from zabcheck.traces.results.incident import DataLoss, format_log_time
 
@@ -69,7 +69,7 @@ def find_empty_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnsembl
         if disk.snapshot and not disk.last_zxid and disk.epoch_files and disk.epoch_files.accepted
     }
     # A SNAP in the first epoch leaves the zxid 0x100000000 without any transaction.
-    has_data = any(disk.last_zxid > 1 << 32 for disk in disks.values())
+    has_data = any(disk.last_zxid > make_zxid(1) for disk in disks.values())
     return empty if has_data and members.is_quorum(frozenset(empty) & frozenset(members.voters)) else {}
 
 
