@@ -43,6 +43,14 @@ def test_a_commit_is_compared_with_both_activations_of_an_epoch(tmp_path):
     assert list_disagreements(run, tmp_path, "P1s") == []
 
 
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [2695101, 2695105])
+def test_a_zxid_adopted_from_trunc_is_not_a_copy_on_disk(seed, tmp_path):
+    run = make_violating_run(Fault("ZOOKEEPER-790", "P1s"), seed)
+    assert list_disagreements(run, tmp_path, "P1s") == []
+
+
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)
 def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
     runs = (make_correct_run(scope, seed) for seed in range(100))
