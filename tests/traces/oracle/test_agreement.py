@@ -51,6 +51,13 @@ def test_a_zxid_adopted_from_trunc_is_not_a_copy_on_disk(seed, tmp_path):
     assert list_disagreements(run, tmp_path, "P1s") == []
 
 
+@needs_core
+@pytest.mark.slow
+def test_a_restart_in_a_later_epoch_does_not_show_a_copy_on_disk(tmp_path):
+    run = make_violating_run(Fault("acknowledged-before-logged", "P1s"), 11011313)
+    assert list_disagreements(run, tmp_path, "P1s") == []
+
+
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)
 def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
     runs = (make_correct_run(scope, seed) for seed in range(100))
