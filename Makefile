@@ -4,7 +4,8 @@ ARGS ?=
 
 # .venv holds an ordinary installation, as a user has it; .venv-dev an editable one with the tools.
 PIP := -m pip --disable-pip-version-check -q install
-LOCKED := $(PIP) --no-compile --require-hashes -r
+# The lock files are complete. With dependencies, an old pip looks for the newest version of a package with extras.
+LOCKED := $(PIP) --no-compile --no-deps --require-hashes -r
 DEV := .venv-dev/bin/python
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
 CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch]) pyproject.toml setup.py

@@ -39,7 +39,7 @@ step "Locked packages"
 # From here on pip installs these, whatever it is asked for, and no others.
 "$PYTHON" -m venv "$work/pip"
 for list in dev docs; do
-    "$work/pip/bin/pip" download -q --require-hashes -r requirements/$list.txt -d "$work/packages"
+    "$work/pip/bin/pip" download -q --no-deps --require-hashes -r requirements/$list.txt -d "$work/packages"
 done
 export PIP_NO_INDEX=1 PIP_FIND_LINKS="$work/packages"
 make .venv-dev/tests
