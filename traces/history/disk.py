@@ -1,4 +1,4 @@
-"""What a server's log shows about its disk: how far its data reaches, and whether the disk failed or was replaced."""
+"""The state of a server's disk according to its log: the last zxid and epoch, errors, and replacements."""
 
 from __future__ import annotations
 

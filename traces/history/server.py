@@ -43,7 +43,7 @@ MAX_SKIPPED_FRACTION = 0.1
 
 
 class State(Enum):
-    """What a server is doing. Only a SERVING server accepts clients."""
+    """The state of a server. Only a SERVING server accepts clients."""
 
     UNKNOWN = auto()  # before the log shows a state, and after a gap
     STARTING = auto()  # the previous process ended at an unknown time
@@ -58,7 +58,7 @@ class Period(Struct, frozen=True):
 
     state: State
     start: Base | None = None  # ``None`` before the log, and for a state that only ``srvr`` output shows
-    last: Base | None = None  # the latest event that showed the state anew, such as a repeated fatal error
+    last: Base | None = None  # the latest event that confirmed the state, such as a repeated fatal error
     previous_time: float | None = None  # of the last event before `start`
     role: RoleName | None = None
     leader: int | None = None
