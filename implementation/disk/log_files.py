@@ -8,6 +8,7 @@ always the last one in its file.
 from __future__ import annotations
 
 import os
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import transaction_log
@@ -80,8 +81,9 @@ class TransactionLog:
         return [path for _, path in files[start:]]
 
     def read(self, after: int = -1) -> Iterator[Txn]:
-        """Yield the transactions with a zxid above ``after``; raise `UnreadableError` on corruption."""
-        return (decode_entry(payload) for zxid, payload in self.iter_records(after) if zxid > after)
+        """Yield the first transaction above ``after`` and all that follow it; raise `UnreadableError` on corruption."""
+        records = dropwhile(lambda record: record[0] <= after, self.iter_records(after))
+        return (decode_entry(payload) for _, payload in records)
 
     def iter_records(self, after: int = -1) -> Iterator[tuple[int, bytes]]:
         """Yield (zxid, payload) for every record, from the start of the file that contains the zxid ``after``."""

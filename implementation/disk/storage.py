@@ -89,18 +89,17 @@ class Storage:
         base = self.base_zxid = self._load_snapshot(machine)
         self.replayed_count = 0
         recent: deque[Txn] = deque(maxlen=keep)
-        evicted_zxid = applied_zxid = base
+        evicted_zxid = highest_zxid = base
+        # ZooKeeper also applies records that are repeated or out of order (ZOOKEEPER-4712).
         for txn in self._log.read(base):
-            if pack_zxid(txn.zxid) <= applied_zxid:
-                continue  # ZooKeeper can log a transaction twice
-            applied_zxid = pack_zxid(txn.zxid)
-            machine.apply(applied_zxid, txn.value)
+            highest_zxid = max(highest_zxid, pack_zxid(txn.zxid))
+            machine.apply(pack_zxid(txn.zxid), txn.value)
             self.replayed_count += 1
             if len(recent) == keep:
                 evicted_zxid = pack_zxid(recent[0].zxid)
             recent.append(txn)
         log = Log(last=Txn(unpack_zxid(evicted_zxid), None) if evicted_zxid else None).extend(tuple(recent))
-        return Stored(log, unpack_zxid(applied_zxid))
+        return Stored(log, unpack_zxid(highest_zxid))
 
     def _load_snapshot(self, machine: StateMachine) -> int:
         """Load the newest valid snapshot into ``machine`` and return its zxid.

@@ -13,6 +13,7 @@ from tests.implementation.client_requests import create, opening, request, set_d
 from tests.implementation.group import ensemble
 from tests.traces.zookeeper_files import compress_with_snappy
 from zabcheck.checker import UsageError
+from zabcheck.conformance.in_process import writes
 from zabcheck.formats.disk.snapshot import SnapshotReader
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.streams.source import walk_sources
@@ -295,15 +296,23 @@ def test_restore_replays_log_and_requires_valid_snapshot(tmp_path: Path, golden)
     golden(error.value)
 
 
-def test_duplicate_records_are_applied_once(tmp_path: Path) -> None:
-    write_snapshot(tmp_path, 0, Database().serialize())
+@pytest.mark.parametrize(
+    ("snapshot_zxid", "records", "applied"),
+    [(0, (1, 2, 3, 2, 3, 4), (1, 2, 3, 4)), (0, (1, 4, 2), (1, 2, 4)), (3, (1, 4, 2), (2, 4))],
+    ids=["repeated", "out of order", "older than the snapshot"],
+)
+def test_every_record_from_the_first_after_the_snapshot_is_applied(
+    tmp_path: Path, snapshot_zxid, records, applied
+) -> None:
+    write_snapshot(tmp_path, snapshot_zxid, Database().serialize())
     log = TransactionLog(tmp_path, 0)
-    for zxid in (1, 2, 3, 2, 3, 4):
-        log.append(txn(zxid))
+    for zxid in records:
+        log.append(Txn(unpack_zxid(zxid), writes.make_entry(zxid)))
     log.commit()
     log.close()
-    database, replayed = restore(tmp_path)
-    assert (database.last_zxid, replayed) == (4, 4)
+    database, _ = restore(tmp_path)
+    assert database.last_zxid == 4
+    assert tuple(pack_zxid(txn.zxid) for txn in writes.reconstruct_log(database)) == applied
 
 
 def test_snapshot_dir_is_unlocked_if_log_dir_is_in_use(tmp_path: Path, golden) -> None:

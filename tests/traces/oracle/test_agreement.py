@@ -58,6 +58,13 @@ def test_a_restart_in_a_later_epoch_does_not_show_a_copy_on_disk(tmp_path):
     assert list_disagreements(run, tmp_path, "P1s") == []
 
 
+@needs_core
+@pytest.mark.slow
+def test_a_server_restarts_from_a_log_that_is_out_of_order(tmp_path):
+    run = make_violating_run(Fault("ZOOKEEPER-4712", "P2"), 13541009)
+    assert list_disagreements(run, tmp_path, "P2") == []
+
+
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)
 def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
     runs = (make_correct_run(scope, seed) for seed in range(100))

@@ -124,12 +124,14 @@ class InProcessServer:
         me = self.me
         on_disk = read_stored_state(self.folder, separate_files=me.scope.tells_files_apart)
         in_memory = me.disk.value
+        # A database shows neither the order of its transactions nor their repetition.
+        applied = make_log(*sorted(dict.fromkeys(me.tree.log), key=lambda txn: txn.zxid))
         for label, actual, expected in (
             ("acceptedEpoch", read_epoch_files(self.folder)[0], me.accepted_epoch),
             ("currentEpoch", read_epoch_files(self.folder)[1], me.current_epoch),
             ("the log", on_disk.log, in_memory.log),
             ("the last zxid", on_disk.zxid, in_memory.zxid),
-            ("the database", reconstruct_log(self.database), me.tree.log if self.is_running else None),
+            ("the database", reconstruct_log(self.database), applied if self.is_running else None),
         ):
             if expected is not None and actual != expected:
                 return f"on server {me.sid}, {label} is {actual}, but the protocol state has {expected}"
