@@ -10,7 +10,7 @@ from zabcheck.traces.decide.findings import Evidence, decide
 from zabcheck.traces.event import Started
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.results.details.doubts import LogStartMissing, NoServerLog
-from zabcheck.traces.results.details.logs import EpochDecreased
+from zabcheck.traces.results.details.logs import DiscardedProposalKept, EpochDecreased, TruncIgnored
 from zabcheck.traces.rules.base import MAX_FINDINGS, Rule, ValidationContext, Violation, declare_property
 from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings
 
@@ -110,3 +110,12 @@ def test_deferred_failure_is_never_counted_as_a_pass(
         deferred.on_track_loss("wire/1/b-a")
     deferred.finish()
     assert get_result(context) == expected
+
+
+@pytest.mark.parametrize("is_withdrawn", [False, True])
+def test_a_kept_proposal_is_reported_once_even_if_the_specific_finding_is_withdrawn(context, is_withdrawn):
+    specific, general = TruncIgnored(2, 1, 2), DiscardedProposalKept(2, 2, 2, 2, 1)
+    for detail in (specific, general):
+        context.record_failure("P2", VIOLATION._replace(detail=detail, zxid=2))
+    decision = decide_on(context, "P2", is_void=lambda finding: is_withdrawn and finding.detail is specific)
+    assert [finding.detail for finding in decision.findings] == [general if is_withdrawn else specific]
