@@ -53,7 +53,7 @@ outputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v5
+    - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
       with:
         python-version: ${{ inputs.python-version }}
 
@@ -100,7 +100,7 @@ runs:
         folder=$(python -P -c 'import platformdirs; print(platformdirs.user_cache_dir("zabcheck"))')
         echo "folder=$folder" >> "$GITHUB_OUTPUT"
 
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       if: inputs.cache == 'true'
       with:
         path: ${{ steps.cache.outputs.folder }}
@@ -131,7 +131,7 @@ runs:
         } >> "$GITHUB_OUTPUT"
         exit $status
 
-    - uses: actions/upload-artifact@v4
+    - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
       if: always() && steps.gate.outputs.evidence
       with:
         name: zabcheck-evidence-${{ github.job }}-${{ strategy.job-index }}
@@ -139,7 +139,7 @@ runs:
         overwrite: "true"
 
     # Save after a failure too: the completed results remain valid.
-    - uses: actions/cache/save@v4
+    - uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       if: always() && inputs.cache == 'true'
       with:
         path: ${{ steps.cache.outputs.folder }}

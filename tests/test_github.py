@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 ROOT = Path(__file__).parents[1]
+OWN_FILES = (".github/workflows/*.yml", "action.yml")
 
 
 @pytest.mark.slow
@@ -31,12 +32,28 @@ def test_file_matches_its_schema(schema: str, files: str) -> None:
     assert process.returncode == 0, process.stdout
 
 
+def find_all(pattern: str, *globs: str) -> list:
+    texts = [path.read_text(encoding="utf-8") for glob in globs for path in ROOT.glob(glob)]
+    found = re.findall(pattern, "".join(texts))
+    assert found
+    return found
+
+
 def test_actions_are_pinned() -> None:
     """A tag can be moved to other code, unlike a commit."""
-    text = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob(".github/workflows/*.yml"))
-    uses = re.findall(r"uses: (.*)", text)
-    assert uses
+    uses = find_all(r"uses: (.*)", *OWN_FILES)
     assert [action for action in uses if not re.fullmatch(r"[\w/-]+@[0-9a-f]{40} # v[\d.]+", action)] == []
+
+
+def test_workflows_action_and_manual_use_the_same_versions() -> None:
+    """The manual gives only the major version. The actions of one repository share their releases."""
+    pins = set(find_all(r"uses: ([\w-]+/[\w-]+)\S*@(\w+) # (v\d+)", *OWN_FILES))
+    majors = {repository: major for repository, _, major in pins}
+    assert len(pins) == len(majors), sorted(pins)
+    documented = find_all(r"uses: ([\w-]+/[\w-]+)\S*@(v\d+)", "README.md", "docs/**/*.md")
+    shared = [(repository, major) for repository, major in documented if repository in majors]
+    assert shared
+    assert shared == [(repository, majors[repository]) for repository, _ in shared]
 
 
 def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> None:

@@ -90,9 +90,9 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
     assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
     cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-77-1"}
     assert job.used == [
-        ("actions/setup-python@v5", {"python-version": "3.12"}),
-        ("actions/cache/restore@v4", {**cache, "restore-keys": "zabcheck-Linux-"}),
-        ("actions/cache/save@v4", cache),
+        ("actions/setup-python", {"python-version": "3.12"}),
+        ("actions/cache/restore", {**cache, "restore-keys": "zabcheck-Linux-"}),
+        ("actions/cache/save", cache),
     ]
     assert list((tmp_path / "cache" / "zabcheck" / "gate").iterdir()), "the cached path holds no gate results"
     log = run(folder, path).log
@@ -122,9 +122,9 @@ def test_unsuccessful_gate_annotates_and_saves_cache(
     assert annotation in job.log
     assert job.outputs["junit"] == "zabcheck.xml"
     assert (folder / "zabcheck.xml").exists()
-    uploaded = [inputs["path"] for action, inputs in job.used if action == "actions/upload-artifact@v4"]
+    uploaded = [inputs["path"] for action, inputs in job.used if action == "actions/upload-artifact"]
     assert uploaded == (["zabcheck-evidence"] if verdict == "failed" else [])
-    assert job.used[-1][0] == "actions/cache/save@v4", "the cache is not saved after a failure"
+    assert job.used[-1][0] == "actions/cache/save", "the cache is not saved after a failure"
 
 
 @pytest.mark.slow
@@ -142,7 +142,7 @@ def test_inputs_are_not_expanded_by_shell(folder: Path, path: str, tmp_path: Pat
     )
     assert job.status == 0, job.log
     assert {file.name for file in folder.iterdir()} == {name, "a b.xml", "c d.sarif", "zabcheck.toml"}
-    assert [action for action, _ in job.used] == ["actions/setup-python@v5"]
+    assert [action for action, _ in job.used] == ["actions/setup-python"]
 
 
 @pytest.mark.slow

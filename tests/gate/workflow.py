@@ -46,7 +46,8 @@ def run(
         if not _should_run(step.get("if", ""), context, job):
             continue
         if "uses" in step:
-            job.used.append((step["uses"], {k: _expand(v, context) for k, v in step["with"].items()}))
+            action = step["uses"].partition("@")[0]
+            job.used.append((action, {k: _expand(v, context) for k, v in step["with"].items()}))
         else:
             _run_step(step, folder, path, checkout, context, job)
     job.outputs = {name: _expand(output["value"], context) for name, output in ACTION["outputs"].items()}
