@@ -79,11 +79,17 @@ class CommitOrder(Enum):
 
 @dataclass(frozen=True)
 class Switches:
-    """A complete set of protocol behavior flags. The defaults are the latest release with all known bugs fixed."""
+    """A complete set of protocol behavior flags. The defaults are the latest release with all known bugs fixed.
+
+    The comment above each field is its description in docs/reference/variants.md.
+    """
 
     # Election
 
+    # The order in which the fields of two votes are compared. With ``sid-without-epoch``, a higher id wins at equal
+    # zxids, whatever the epochs.
     vote_order: VoteOrder = VoteOrder.EPOCH_ZXID_SID
+    # Final votes are equal if leader and epoch match (``relaxed``), or only if zxid and round match too.
     vote_equality: VoteEquality = VoteEquality.RELAXED
     # A server accepts votes for itself as leader only from its own round (ZOOKEEPER-1514).
     checks_round: bool = True
@@ -100,6 +106,7 @@ class Switches:
 
     # acceptedEpoch and currentEpoch are persisted, and collected from a quorum (ZOOKEEPER-335, 1081, 1082).
     epoch_files: bool = True
+    # A server stores acceptedEpoch on disk.
     persists_accepted_epoch: bool = True
     # acceptedEpoch is written to its file before it is updated in memory (ZOOKEEPER-2307).
     writes_epoch_first: bool = True
@@ -144,6 +151,7 @@ class Switches:
 
     # Synchronization, learner side
 
+    # The order in which a learner logs, writes its epoch and acknowledges NEWLEADER, named after its origin.
     newleader: tuple[Sync, ...] = NEWLEADER_STEPS["zookeeper-4394"]
     # Up to 3.4.9: a DIFF is applied immediately and persisted by a snapshot.
     diff_takes_snapshot: bool = False
@@ -160,9 +168,13 @@ class Switches:
 
     # Broadcast
 
+    # Whether a proposal with a quorum waits for earlier ones before it is committed.
     commit_order: CommitOrder = CommitOrder.IN_ORDER
+    # A zxid contains its epoch.
     zxid_has_epoch: bool = True
+    # A proposal is on disk before it is acknowledged.
     logs_before_ack: bool = True
+    # A follower logs the proposed value.
     logs_what_was_proposed: bool = True
     # A server stops if it cannot write a log record (ZOOKEEPER-4882, open).
     stops_when_log_fails: bool = True
@@ -182,7 +194,7 @@ class Switches:
     retains_database: bool = True
     # Logged transactions are applied to the tree before the next election (ZOOKEEPER-2845).
     fast_forwards: bool = True
-    # By default, a follower's log thread does not outlive its server (ZOOKEEPER-4712).
+    # Whether a follower's log thread stops before or after its log is applied to the tree, or never (ZOOKEEPER-4712).
     log_thread: LogThread = LogThread.STOPPED_FIRST
     # A server can start after crashing between writing the synced history and currentEpoch (ZOOKEEPER-1653, 2354).
     epoch_marker: bool = True
@@ -191,6 +203,7 @@ class Switches:
 
     # While a reconfig is pending, decisions need a quorum of both the old and the new configuration.
     needs_both_quorums: bool = True
+    # A leader refuses a reconfig while another is pending.
     changes_one_at_a_time: bool = True
     # A reconfig is refused unless a quorum of the new configuration is connected to the leader.
     awaits_new_quorum: bool = True
@@ -204,7 +217,7 @@ class Switches:
     sees_while_disabled: bool = False
     # COMMITANDACTIVATE takes effect between NEWLEADER and UPTODATE (ZOOKEEPER-2172).
     activates_after_newleader: bool = True
-    # Before UPTODATE, it takes effect even if other proposals precede the reconfig. No release does this.
+    # Before UPTODATE, COMMITANDACTIVATE takes effect even if other proposals precede the reconfig. No release does.
     activates_behind_others: bool = True
     # Startup keeps zoo.cfg.dynamic.next after reading it. Every release deletes the file.
     keeps_next_file: bool = True
