@@ -58,20 +58,16 @@ def summarize_replay(
     elif trace and replay.is_witness:
         summary = Summary(
             verdict,
-            f"{subject} still reaches {replay.property}",
+            f"{subject} reaches {replay.property}",
             details=(Field("Goal", replay.sentence),) if replay.sentence else (),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is reached"), "Witness"
             ),
         )
     elif trace:
-        if replay.fault:
-            violation = f"can still {replay.fault} ({replay.property})"
-        else:
-            violation = f"still {describe_violation(replay.property, '', replay.sentence)}"
         summary = Summary(
             verdict,
-            f"{subject} {violation}",
+            f"{subject} {describe_violation(replay.property, replay.fault, replay.sentence)}",
             details=describe_known_bugs(replay.known_bugs),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is false")

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 MAX_EXPLAINED_SYMPTOMS = 2
 MAX_QUOTED_ERRORS = 2
 MAX_LISTED_DURATIONS = 5
+# Summaries omit shorter intervals without a leader, such as those of a replay, whose clock is simulated.
+MIN_DOWNTIME_SECONDS = 0.1
 # The limit of ``--verbose`` on intervals and on symptoms. The JSON report has all of them.
 MAX_VERBOSE_LINES = 30
 
@@ -96,7 +98,12 @@ def _limit_lines(label: str, lines: Sequence[str]) -> list[tuple[str, str]]:
 
 def _summarize_intervals(timeline: IncidentTimeline) -> Iterator[tuple[str, str]]:
     """Yield one line on the past interruptions, grouped by precursor. The headline reports an ongoing outage."""
-    past = [interval for interval in timeline.interruptions if not interval.is_ongoing]
+    past = [
+        interval
+        for interval in timeline.interruptions
+        if not interval.is_ongoing
+        and (interval.seconds >= MIN_DOWNTIME_SECONDS or interval.precision == "at least")
+    ]
     if len(past) == 1:
         yield "Downtime", _describe_interval(past[0])
     elif past:
@@ -134,7 +141,7 @@ def _list_durations(intervals: Sequence[LeaderlessInterval]) -> str:
 
 def format_interval_length(interval: LeaderlessInterval) -> str:
     """Return ``2.1 s`` or ``at least 3 min 5 s``."""
-    if interval.precision == "at least" and not interval.seconds:
+    if interval.precision == "at least" and interval.seconds < MIN_DOWNTIME_SECONDS:
         return "an unknown time"
     length = format_seconds(interval.seconds)
     return length if interval.precision == "exact" else f"{interval.precision} {length}"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 import tarfile
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -207,6 +208,21 @@ def test_measures_interval_after_leader_crash(tmp_path: Path) -> None:
     assert list_lines(validate_logs(logs, tmp_path)) == [
         "Downtime: no leader for 3 min 10 s from 2026-03-01 04:01:40 (leader 3, then leader 2 in epoch 2)"
     ]
+
+
+def test_summary_omits_intervals_too_short_to_print(flapping: Path) -> None:
+    outcome = validate(flapping)
+    timeline = get_timeline(outcome)
+    short = [
+        replace(interval, end=interval.start + 0.001, precision=precision)
+        for interval, precision in zip(timeline.interruptions, ("exact", "about", "at least"), strict=False)
+    ]
+    (line,) = (
+        line
+        for line in list_lines(replace(outcome, timeline=replace(timeline, intervals=tuple(short))))
+        if line.startswith("Downtime")
+    )
+    assert line.startswith("Downtime: no leader for an unknown time ")
 
 
 def test_crash_of_all_servers_gives_a_lower_bound(tmp_path: Path) -> None:
