@@ -106,11 +106,26 @@ clean:
 	rm -rf src/*.egg-info checker/_core*.so
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
+# Fails before pip starts if the native engine cannot be built. setuptools chooses the compiler in the same way.
+define REQUIRE_TOOLS
+@config() { $(PYTHON) -c "import sysconfig; print(sysconfig.get_config_var('$$1'))"; }; \
+missing() { printf '%s\n' >&2 "error: $$1" "hint: install the build tools, then run make again" \
+	"  Debian, Ubuntu: sudo apt-get install build-essential python3-dev python3-venv" \
+	"  Fedora:         sudo dnf install gcc python3-devel"; exit 1; }; \
+$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
+	{ echo "error: $(PYTHON) is not Python 3.11 or later; choose another with make PYTHON=PATH" >&2; exit 1; }; \
+$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || missing "$(PYTHON) cannot create a virtual environment"; \
+cc=$${CC:-$$(config CC)}; \
+$$cc -fsyntax-only -include stdio.h -xc /dev/null 2>/dev/null || missing "the C compiler '$$cc' is missing or does not work"; \
+[ -e "$$(config INCLUDEPY)/Python.h" ] || missing "the Python headers are missing"
+endef
+
 # A left-over build/ would put deleted modules, or an older core, into the installation.
 .venv/installed: $(SOURCES)
+	$(REQUIRE_TOOLS)
 	$(PYTHON) -m venv .venv
 	rm -rf build
-	.venv/bin/python $(PIP) .
+	ZABCHECK_CORE=required .venv/bin/python $(PIP) .
 	@touch $@
 
 # The clients that no distribution packages, pinned in tests/real/clients/. Spark comes from pyspark.
@@ -134,6 +149,7 @@ $(CLIENTS)/projects: requirements/projects.txt
 
 # Pinned packages. Those for `make test` are installed first, so that it starts sooner.
 .venv-dev/tests: requirements/test.txt $(CORE_SOURCES)
+	$(REQUIRE_TOOLS)
 	rm -f checker/_core*.so
 	$(PYTHON) -m venv .venv-dev
 	$(DEV) $(LOCKED) $<

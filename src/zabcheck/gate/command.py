@@ -12,6 +12,7 @@ from zabcheck.argument_types import IntegerParser, parse_memory
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS, count_usable_cpus
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.checking.search_runner import warn_if_engine_is_missing
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
 from zabcheck.cli.output import (
     continue_on_error,
@@ -110,6 +111,8 @@ def run(arguments: Sequence[str]) -> int:
         return ExitStatus.HOLDS
     require_writable_folder(evidence, "--evidence")
     evidence.remove()
+    if any(check.command[0] == "check" and "--engine" not in check.command for check in checks):
+        warn_if_engine_is_missing()
     rows = [(check.title, str(check.expected)) for check in checks]
     with (
         InterruptHandler(quiet=parsed.quiet, merges_repeats=True),
