@@ -194,7 +194,18 @@ INCIDENT: Keys = (
 
 # model/zookeeper/catalog/bugs.py
 
-BUG: Keys = ("name", "sentence", "needs", "caught_by", "source", "affects", "harm", "trigger", "sign")
+BUG: Keys = (
+    "name",
+    "title",
+    "sentence",
+    "needs",
+    "caught_by",
+    "source",
+    "affects",
+    "harm",
+    "trigger",
+    "sign",
+)
 
 # reports/diagram/data.py, as embedded in HTML reports for page.js
 

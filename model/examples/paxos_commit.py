@@ -79,7 +79,7 @@ class State:
     sent: SetOf[Prepare | Promise | Accept | Accepted | str] = field(default_factory=SetOf)
 
 
-model = Model("paxos-commit", "Gray and Lamport's Paxos Commit, which tolerates coordinator failure", Scope)
+model = Model("paxos-commit", "Gray and Lamport's fault-tolerant Paxos Commit", Scope)
 
 ANSWERS = ("prepared", "aborted")
 

@@ -45,7 +45,7 @@ class State:
     committed: SetOf[tuple[int, int]] = field(default_factory=SetOf)
 
 
-model = Model("raft", "Ongaro and Ousterhout's Raft leader election and log replication", Scope)
+model = Model("raft", "Ongaro and Ousterhout's Raft election and log replication", Scope)
 
 
 @model.identities

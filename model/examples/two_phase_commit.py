@@ -44,7 +44,7 @@ class State:
     messages: SetOf[str | tuple[str, Id]] = field(default_factory=SetOf)
 
 
-model = Model("two-phase-commit", "Gray and Lamport's two-phase commit with one transaction manager", Scope)
+model = Model("two-phase-commit", "Gray and Lamport's two-phase commit", Scope)
 
 
 @model.identities

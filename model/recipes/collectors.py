@@ -315,7 +315,7 @@ def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
 
 model = coordination(
     "collectors",
-    "Cluster management: a coordinator assigns log sources to live collectors",
+    "Cluster management: assigning log sources to live collectors",
     take_part,
     lambda scope: [Node(f"/{c}") for c in list_collectors(scope) if scope.registration == "static"],
     scope=Collectors,

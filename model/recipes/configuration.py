@@ -85,7 +85,7 @@ def follow(scope: Changes) -> Generator[Any, Any, None]:
 
 model = coordination(
     "configuration",
-    "Publish/subscribe: clients track a changing configuration value",
+    "Publish/subscribe: clients track a changing configuration",
     take_part,
     lambda _scope: [Node(DATABASE, 0)],
     scope=Changes,

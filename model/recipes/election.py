@@ -116,7 +116,7 @@ def is_left(mine: Any) -> Generator[Any, Any, bool]:
 
 model = coordination(
     "election",
-    "Master election among clients, with one ephemeral znode",
+    "Master election among clients (not FastLeaderElection)",
     serve,
     lambda _scope: [Node(EPOCH)],
 )

@@ -29,7 +29,7 @@ class Scope:
 
 model = Model(
     "zab",
-    "ZooKeeper's atomic broadcast as specified in Zab.tla, with a leader oracle",
+    "Zab as specified in Zab.tla, with a leader oracle",
     Scope,
     MODEL_GLOSSARY,
 )

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.tty.console import print_heading, print_wrapped
+from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands
 
 if TYPE_CHECKING:
@@ -43,9 +43,10 @@ def print_release(console: Console, release: JsonObject, unmodeled: Sequence[Jso
         console.print()
         _print_bug_overview(console, bug)
     if unmodeled:
-        _print_bug_group(
-            console, "Not modeled", {bug["name"]: f"{bug['harm']}; {bug['remedy']}" for bug in unmodeled}
-        )
+        print_heading(console, "Not modeled")
+    for bug in unmodeled:
+        line = Text(bug["name"], style="cyan").append(f"  {bug['harm']}; {bug['remedy']}", style="dim")
+        print_wrapped(console, line, hanging=2)
     if bugs:
         console.print()
         commands = (("Details", f"zabcheck bugs {bugs[0]['name']}"), ("Reproduce", bugs[0]["command"]))
@@ -82,27 +83,35 @@ def _describe_upgrade(release: JsonObject) -> Field:
     )
 
 
-def print_bug_list(console: Console, bugs: Sequence[JsonObject], unmodeled: Mapping[str, str]) -> None:
-    """Print ``bugs``, which must be sorted by harm, then the ``unmodeled`` issues that are not among them."""
-    print_wrapped(console, Text("Known ZooKeeper bugs, most severe first", style="bold"), indent=0)
-    print_fields(console, (CATALOG_NOTE,))
-    for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
-        histories = {
-            bug["name"]: bug["history"] + ("; not modeled" if bug["not_modeled"] else "") for bug in group
-        }
-        _print_bug_group(console, harm.capitalize(), histories)
-    listed = {bug["name"] for bug in bugs}
-    _print_bug_group(
-        console, "Other issues", {name: why for name, why in unmodeled.items() if name not in listed}
+def print_bug_list(
+    console: Console, release: str, current: Sequence[JsonObject], others: Sequence[JsonObject], *, full: bool
+) -> None:
+    """Print the ``current`` bugs, which affect ``release``, and if ``full`` the ``others``. Both are sorted by harm."""
+    _print_bug_table(console, f"Bugs in ZooKeeper {release}, most severe first", current)
+    if full:
+        console.print()
+        _print_bug_table(console, "Bugs in earlier releases, and the fixes", others, shows_fixes=True)
+    note = (
+        "The catalog has selected consensus bugs, not every ZooKeeper bug. zabcheck found those without a "
+        "JIRA number; they are not reported upstream. * Not modeled."
     )
-    console.print()
-    print_next_commands(console, (("Details", "zabcheck bugs NAME"),))
+    more = "" if full else f", or `zabcheck bugs --all` for {len(others)} more"
+    for line in (note, f"Run `zabcheck bugs NAME` for details{more}."):
+        print_wrapped(console, Text(line, style="dim"), indent=0)
 
 
-def _print_bug_group(console: Console, title: str, descriptions: Mapping[str, str]) -> None:
-    print_heading(console, title)
-    for name, description in descriptions.items():
-        print_wrapped(console, Text(name, style="cyan").append(f"  {description}", style="dim"), hanging=2)
+def _print_bug_table(
+    console: Console, heading: str, bugs: Sequence[JsonObject], *, shows_fixes: bool = False
+) -> None:
+    print_wrapped(console, Text(heading, style="bold"), indent=0)
+    names = {bug["name"]: bug["name"] + "*" * bool(bug["not_modeled"]) for bug in bugs}
+    name_width, title_width = max(map(len, names.values())), max(len(bug["title"]) for bug in bugs)
+    for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
+        print_wrapped(console, Text(harm.capitalize(), style="bold"), indent=0)
+        for bug in group:
+            fixes = ", ".join(bug["fixed_in"]) if shows_fixes else ""
+            name = Text(f"{names[bug['name']]:<{name_width}}  ", style="cyan")
+            print_with_prefix(console, name, Text(f"{bug['title']:<{title_width}}  {fixes}".rstrip()))
 
 
 def print_bug_details(console: Console, bugs: Sequence[JsonObject]) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Claim, native_available
-from zabcheck.cli.demo import BUG_DEMOS, RECORDING_DEMOS
+from zabcheck.cli.demo import BUG_DEMOS, FEATURED, RECORDING_DEMOS
 from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
@@ -18,13 +18,21 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def test_lists_every_demo(zabcheck: Callable[..., Any]) -> None:
+def test_short_listing_fits_one_screen(zabcheck: Callable[..., Any], golden_output) -> None:
     outcome = zabcheck("demo")
+    golden_output(outcome)
+    assert len(outcome.out.splitlines()) < 24
+    assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == list(FEATURED)
+
+
+def test_lists_every_demo(zabcheck: Callable[..., Any]) -> None:
+    outcome = zabcheck("demo", "--all")
     assert outcome.status == 0
-    names = [*RECORDING_DEMOS, *BUG_DEMOS, *SCENARIOS]
-    assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == names
+    assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == [*SCENARIOS, *RECORDING_DEMOS, *BUG_DEMOS]
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
+    names = [*RECORDING_DEMOS, *BUG_DEMOS, *SCENARIOS]
     assert [entry["name"] for entry in json.loads(zabcheck("demo", "--json", "-").out)] == names
+    assert zabcheck("demo", "--quiet").out.split() == names
 
 
 @pytest.mark.slow

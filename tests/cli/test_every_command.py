@@ -29,7 +29,7 @@ EXAMPLES = {
     "prove": ("--obligation initial-state/left-accepted", 0, "proved: 1 of"),
     "refine": ("zab --servers 2 --epochs 1 --transactions 0 --timeouts 0 --restarts 0", 0, "holds"),
     "demo": ("healthy", 0, "Synthetic logs"),
-    "models": ("", 0, "zab"),
+    "models": ("", 0, "Run `zabcheck check NAME`"),
     "properties": ("two-phase-commit", 0, "consistent"),
     "variants": ("two-phase-commit", 0, "hasty"),
     "completion": ("bash", 0, "# AUTOMATICALLY GENERATED"),

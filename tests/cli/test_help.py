@@ -34,6 +34,12 @@ def test_option_help_splits_no_command_or_option(
     assert [line for line in lines if line.count("`") % 2 or re.search(r"\w-$", line)] == []
 
 
+def test_common_bounds_come_first(zabcheck: Callable[..., Any]) -> None:
+    text = zabcheck("check", "failover", "--help").out
+    order = ["--servers N", "--crashes N", "--release NAME", "--max-states N", "--html FILE", "--counter N"]
+    assert sorted(order, key=lambda option: text.index(f"\n  {option}")) == order
+
+
 def test_usage_line_names_only_required_arguments(zabcheck: Callable[..., Any]) -> None:
     assert zabcheck("check", "zab", "--help").out.startswith("usage: zabcheck check [options] [MODEL]\n")
     assert zabcheck("graph", "--help").out.startswith("usage: zabcheck graph [options] -o FILE MODEL\n")

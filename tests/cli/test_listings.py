@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck import __version__
+from zabcheck.model import MODEL_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -30,11 +31,12 @@ def test_prints_help_and_version(zabcheck: Callable[..., Any]) -> None:
     assert zabcheck("--version").out == f"zabcheck {__version__}\n"
 
 
-def test_lists_built_in_models(zabcheck: Callable[..., Any]) -> None:
+def test_lists_each_built_in_model_on_one_line(zabcheck: Callable[..., Any], golden_output) -> None:
     outcome = zabcheck("models")
-    assert outcome.status == 0
-    assert outcome.out.startswith("zab\n")
-    assert "--servers" in outcome.out
+    golden_output(outcome)
+    rows = [line for line in outcome.out.splitlines() if line.startswith(" ")]
+    assert sorted(row.split()[0] for row in rows) == sorted(MODEL_NAMES)
+    assert zabcheck("models", "--quiet").out.split() == list(MODEL_NAMES)
 
 
 @pytest.mark.parametrize("command", ["models", "properties", "variants"])

@@ -62,10 +62,23 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
     ]
 
 
+def list_rows(text: str) -> list[str]:
+    """Return the first word of each indented line, so that a wrapped row shows as an unknown name."""
+    return sorted(re.findall(r"^ +([^\s*]+)", text, re.MULTILINE))
+
+
+def test_lists_the_bugs_of_the_latest_release_on_one_screen(zabcheck) -> None:
+    text = zabcheck("bugs").out
+    (release,) = json.loads(zabcheck("releases", "3.9.5", "--json", "-").out)
+    assert list_rows(text) == sorted(release["bugs"] + release["unmodeled_bugs"])
+    assert len(text.splitlines()) < 24
+
+
 def test_lists_all_bugs_by_severity(zabcheck, golden_output) -> None:
-    outcome = zabcheck("bugs")
+    outcome = zabcheck("bugs", "--all")
     assert outcome.status == 0
     golden_output(outcome)
+    assert list_rows(outcome.out) == sorted(zabcheck("bugs", "--quiet").out.split())
     for bug in json.loads(zabcheck("bugs", "--json", "-").out):
         assert bug["affects"]
         assert bool(bug["caught_by"]) == bool(bug["command"]) == (not bug["not_modeled"])

@@ -73,6 +73,7 @@ class HarmlessMutant(Defect):
 class Bug(Defect):
     """A defect in released versions of ZooKeeper."""
 
+    title: str  # the cause, short enough for one row of `zabcheck bugs`
     # Version ranges, in the syntax of `is_in_ranges`. Where JIRA and the repository's tags disagree, the tags win.
     affects: str
     harm: Harm

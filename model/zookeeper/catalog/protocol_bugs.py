@@ -8,6 +8,7 @@ from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, LogThread
 PROTOCOL_BUGS = (
     Bug(
         name="ZOOKEEPER-1419",
+        title="the vote order has a cycle",
         affects="3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
         trigger="Two servers have the same last zxid but different epochs, and their votes beat each other.",
@@ -19,6 +20,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-975",
+        title="an election ends without a quorum",
         affects="up to 3.3",
         harm=Harm.NO_LEADER,
         trigger="A server restarts and considers itself leader while another leader is serving.",
@@ -29,6 +31,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1514",
+        title="a server leads on an earlier round's votes",
         affects="up to 3.4.3",
         harm=Harm.NO_LEADER,
         trigger="A server restarts and considers itself leader because of votes from an earlier election.",
@@ -39,6 +42,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-3769",
+        title="a truncated vote kills the receiving thread",
         affects="3.4.0-3.5.7, 3.6.0",
         harm=Harm.SERVER_FAILS,
         trigger="A connection breaks in the middle of a vote, and the receiver takes part in no election until it "
@@ -52,6 +56,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-335",
+        title="two leaders can use the same epoch",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
         trigger="A new leader fails before other servers follow it, and the next leader reuses its epoch.",
@@ -62,6 +67,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-790",
+        title="a leader advances its zxid without followers",
         affects="up to 3.3.1",
         harm=Harm.WRITE_LOST,
         trigger="A server that lacks writes is elected, gains no followers, and then also wins the next election.",
@@ -73,6 +79,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2307",
+        title="a failed acceptedEpoch write is not retried",
         affects="3.4.0-3.5.7, 3.6.0-3.6.2",
         harm=Harm.SERVER_FAILS,
         trigger="A server fails to write acceptedEpoch, for example on a full disk, and later cannot start.",
@@ -86,6 +93,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1154",
+        title="a former leader gets DIFF without TRUNC",
         affects="up to 3.3.3",
         harm=Harm.FAILED_WRITE_RETURNS,
         trigger="A leader crashes with a write that no other server has, and rejoins after later writes.",
@@ -97,6 +105,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1156",
+        title="TRUNC removes one transaction too many",
         affects="up to 3.3.3",
         harm=Harm.WRITE_LOST,
         trigger="A rejoining server truncates its log and removes one write too many.",
@@ -107,6 +116,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2845",
+        title="a vote omits logged, unapplied transactions",
         affects="3.4.10-3.4.11, 3.5.3",
         harm=Harm.WRITE_LOST,
         trigger="A leader crashes just after a write, and a follower that has the write on disk votes without it.",
@@ -117,6 +127,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-3911",
+        title="a DIFF is acknowledged without being logged",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.WRITE_LOST,
         trigger="Servers crash just after a new leader has synchronized them, with none of the synchronized writes "
@@ -127,6 +138,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4643",
+        title="currentEpoch is written before the history",
         affects="3.5.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
         trigger="A follower crashes during synchronization with a new leader, and later leads without the writes "
@@ -141,6 +153,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4646",
+        title="NEWLEADER is acknowledged before logging ends",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
         trigger="Servers crash just after a new leader has synchronized them, before the synchronized writes reach "
@@ -154,6 +167,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4685",
+        title="a proposal's ACK is taken for NEWLEADER's",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.NO_LEADER,
         trigger="A new leader needs a lagging follower for its quorum, receives an unexpected ACK from it, and "
@@ -166,6 +180,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4394",
+        title="a COMMIT before UPTODATE finds no proposal",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.SERVER_FAILS,
         trigger="Clients write while a follower synchronizes. The follower fails and has to rejoin.",
@@ -177,6 +192,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-3023",
+        title="a follower serves before it has caught up",
         affects="up to 3.9.2",
         harm=Harm.STALE_READ,
         trigger="A client reads from a follower that has just joined and has not yet applied all synchronized "
@@ -187,6 +203,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4712",
+        title="a follower keeps logging after shutdown",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.FAILED_WRITE_RETURNS,
         trigger="A follower with a slow disk loses its leader, and afterwards logs a write that the next epoch "
@@ -200,6 +217,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-5094",
+        title="writes applied after TRUNC are only in memory",
         affects="3.4.10-3.4.14, since 3.5.3",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A follower receives TRUNC and its leader fails. After a later crash, the follower lacks writes.",
@@ -212,6 +230,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="trunc-of-committed",
+        title="TRUNC removes an acknowledged transaction",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
         trigger="A follower reconnects while clients write, and is told to truncate a write that it acknowledged. "
@@ -228,6 +247,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="epoch-strands-server",
+        title="a server with a later epoch cannot rejoin",
         affects="since 3.4.0",
         harm=Harm.SERVER_FAILS,
         trigger="A server is elected twice, and each time fails or is cut off just after it chooses its epoch. The "
@@ -244,6 +264,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-3642",
+        title="an unfinished SNAP stays only in memory",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A leader crashes while it sends a snapshot. After a later restart, the follower lacks writes.",
@@ -256,6 +277,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2355",
+        title="the last zxid advances before a DIFF arrives",
         affects="up to 3.4.10, 3.5.0-3.5.3",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A connection breaks during synchronization. The follower then lacks writes and keeps deleted "
@@ -266,6 +288,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4925",
+        title="committedLog omits synchronized transactions",
         affects="3.9.3",
         harm=Harm.WRITE_LOST,
         trigger="A follower that received writes during synchronization becomes leader, and omits them when it "
@@ -277,6 +300,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-4882",
+        title="a server rejoins after a failed log write",
         affects="since 3.4.0",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A disk write fails once. After a later restart, the server lacks writes.",
@@ -289,6 +313,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1653",
+        title="a crash in synchronization prevents a restart",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVER_FAILS,
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
@@ -300,6 +325,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2354",
+        title="a crash in synchronization prevents a restart",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
@@ -315,6 +341,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1277",
+        title="the zxid counter overflows into the epoch",
         affects="up to 3.3.4, 3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
         trigger="After 4,294,967,295 writes in one epoch, servers stop serving until they are restarted.",
@@ -326,6 +353,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-962",
+        title="a joining learner misses pending proposals",
         affects="up to 3.3",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A follower joins while clients write, and misses some of those writes.",
@@ -336,6 +364,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1136",
+        title="NEWLEADER overtakes the transactions",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
         trigger="Servers crash after joining a new leader, having acknowledged writes that they had not yet "
@@ -347,6 +376,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1551",
+        title="a joining observer does not log some writes",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVERS_DIVERGE,
         trigger="An observer joins while clients write. After a restart, it lacks those writes.",
@@ -357,6 +387,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-1549",
+        title="TRUNC leaves a transaction in a snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",
         harm=Harm.FAILED_WRITE_RETURNS,
         trigger="A leader crashes with a write that no other server has, is briefly re-elected, and rejoins after "
@@ -371,6 +402,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2418",
+        title="a DIFF has a gap between log and committedLog",
         affects="3.5.0-3.5.10",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A follower that is far behind is synchronized from the leader's transaction log, and misses some "
@@ -391,6 +423,7 @@ PROTOCOL_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-2846",
+        title="a leader sends a log with a gap left by SNAP",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A leader that once received a snapshot synchronizes other servers from its transaction log, which "

@@ -7,6 +7,7 @@ from zabcheck.model.zookeeper.catalog.defects import ONE_RECONFIG, Bug, Harm
 RECONFIG_BUGS = (
     Bug(
         name="ZOOKEEPER-2172",
+        title="a joining server does not activate a reconfig",
         affects="3.5.0-3.5.2",
         harm=Harm.SERVER_FAILS,
         trigger="A server joins during a reconfig and keeps using the old configuration.",
@@ -18,6 +19,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="ZOOKEEPER-3829",
+        title="a leader added by rolling restart stalls",
         affects="3.5.3-3.5.8, 3.6.0-3.6.1",
         harm=Harm.NO_LEADER,
         trigger="A server that was added by a rolling restart becomes leader and commits nothing.",
@@ -32,6 +34,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-forgotten",
+        title="two restarts lose a pending reconfig",
         affects="since 3.5.0",
         harm=Harm.WRITE_LOST,
         trigger="A server acknowledges a reconfig and restarts twice before it learns of the commit. It then helps "
@@ -47,6 +50,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-activated-early",
+        title="UPTODATE activates an uncommitted reconfig",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A server joins while a reconfig is pending, and the leader fails. That server then uses a "
@@ -61,6 +65,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-not-activated",
+        title="a reconfig behind a write is not activated",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
         trigger="A server joins during a reconfig while clients write, and keeps using the old configuration.",
@@ -75,6 +80,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-stalls-writes",
+        title="a write behind a reconfig needs the old quorum",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
         trigger="A client writes during a reconfig, and the old voters lose their quorum before acknowledging that "
@@ -90,6 +96,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-strands-server",
+        title="a leader whose reconfig failed cannot rejoin",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
         trigger="A leader fails with a reconfig that no other server received, and then cannot rejoin the ensemble.",
@@ -104,6 +111,7 @@ RECONFIG_BUGS = (
     ),
     Bug(
         name="reconfig-leader-removed",
+        title="a removed leader is needed but cannot restart",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
         trigger="The leader of two voters removes itself and crashes at the commit. It cannot restart, and the other "

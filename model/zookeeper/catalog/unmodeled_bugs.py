@@ -14,6 +14,7 @@ NO_LOCKS = "the model has no locks"
 UNMODELED = (
     UnmodeledBug(
         name="ZOOKEEPER-4409",
+        title="a closed socket kills a follower's log thread",
         affects="3.7.0-3.8.6, 3.9.0-3.9.2",
         harm=Harm.WRITE_LOST,
         trigger="A follower loses its leader while it logs writes. Its log thread dies, which can leave a gap in "
@@ -25,6 +26,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2959",
+        title="observers count toward an epoch's quorum",
         affects="3.4.0-3.4.12, 3.5.0-3.5.3",
         harm=Harm.WRITE_LOST,
         trigger="An observer connects to a new leader before a quorum of followers does.",
@@ -34,6 +36,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-3104",
+        title="a SNAP has changes that are not yet logged",
         affects="3.4.0-3.5.4",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A follower receives a snapshot while clients write, and the leader fails before the follower has "
@@ -45,6 +48,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-3127",
+        title="a snapshot has only part of a multi",
         affects="3.4.0-3.5.4",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A snapshot starts while a multi is being applied, and a server later loads that snapshot.",
@@ -55,6 +59,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-3144",
+        title="a snapshot misses a change to a session",
         affects="up to 3.5.10",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A snapshot starts while a session is created or closed. Servers then disagree on ephemeral znodes.",
@@ -64,6 +69,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-3306",
+        title="a SNAP has a znode without its ACL",
         affects="up to 3.5.10",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A znode with a new ACL is created during a SNAP, and is then inaccessible on the follower.",
@@ -73,6 +79,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2325",
+        title="a server without snapshots serves partial data",
         affects="up to 3.5.2",
         harm=Harm.SERVERS_DIVERGE,
         trigger="A server restarts after all its snapshots were lost or emptied, and serves an incomplete data tree.",
@@ -82,6 +89,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2623",
+        title="a check outside a multi corrupts the database",
         affects="3.4.0-3.8.4, 3.9.0-3.9.2",
         harm=Harm.SERVER_FAILS,
         trigger="A client sends a check operation outside a multi, which corrupts the database.",
@@ -91,6 +99,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-4846",
+        title="a missing ACL prevents loading a snapshot",
         affects="up to 3.8.4, 3.9.0-3.9.3",
         harm=Harm.SERVER_FAILS,
         trigger="A znode with a new ACL is created during a snapshot, and a server later fails to load its database.",
@@ -101,6 +110,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2332",
+        title="an empty transaction log prevents a restart",
         affects="up to 3.9.2",
         harm=Harm.SERVER_FAILS,
         trigger="A server crashes or fills its disk just after it creates a transaction log, and cannot restart.",
@@ -111,6 +121,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2080",
+        title="a reconfig deadlocks the election",
         affects="3.5.0-3.5.2",
         harm=Harm.SERVER_FAILS,
         trigger="A reconfig makes a server restart its election.",
@@ -119,6 +130,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2778",
+        title="threads deadlock during synchronization",
         affects="3.5.0-3.5.4",
         harm=Harm.SERVER_FAILS,
         trigger="A server receives an election connection while it synchronizes with its leader.",
@@ -127,6 +139,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-4708",
+        title="an unresolved address is taken for a new one",
         affects="3.5.0-3.9.5",
         harm=Harm.NO_LEADER,
         trigger="A server is elected after its own host name failed to resolve.",
@@ -135,6 +148,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="ZOOKEEPER-2819",
+        title="/zookeeper/config keeps the old server list",
         affects="3.5.0-3.5.3",
         harm=Harm.STALE_READ,
         trigger="The membership is changed by a rolling restart.",

@@ -77,7 +77,7 @@ LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --el
 
 model = make_preset(
     "failover",
-    "both durability guarantees across a crash and a vote-by-vote election",
+    "both guarantees across a leader's crash",
     FailoverScope,
     CAUGHT_VARIANTS,
 )

@@ -54,9 +54,7 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
     )
 }
 
-model = make_preset(
-    "fle", "FastLeaderElection alone, from equal and divergent logs", ElectionScope, CAUGHT_VARIANTS
-)
+model = make_preset("fle", "FastLeaderElection alone", ElectionScope, CAUGHT_VARIANTS)
 model.variants["vote-by-sid"] = replace(model.variants["vote-by-sid"], caught_by=("LeaderUpToDate",))
 model.guarantees = {
     "LeaderUpToDate": "the elected leader is up to date",

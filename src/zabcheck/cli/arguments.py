@@ -81,7 +81,7 @@ class HelpFormatter(argparse.HelpFormatter):
         """Rewrap prose and the list of exit codes. Keep paragraphs with indented lines, such as examples, verbatim."""
         paragraphs = []
         for paragraph in re.split(r"\n\n|\n(?=Exit codes:)", text):
-            if paragraph.startswith("Exit codes:"):
+            if paragraph.startswith("Exit codes"):
                 # A code stays with the first word of its meaning.
                 codes = re.sub(r"(?<=[,;:] \d) ", NO_BREAK_SPACE, re.sub(r"\s+", " ", paragraph))
                 lines = _wrap_help(codes, width - len(indent), hanging=len("Exit codes: "))
@@ -241,6 +241,7 @@ class CommandParser(argparse.ArgumentParser):
         group = self._scope_group or self.add_argument_group("bounds")
         group.title = f"bounds of {model.name}"
         group.description = model.sentence
+        minor_group = self.add_argument_group(f"less common bounds of {model.name}")
         self._model_name = model.name
         for field in list_options(model.scope):
             flag, metadata = format_flag(field.name), field.metadata
@@ -254,8 +255,9 @@ class CommandParser(argparse.ArgumentParser):
                 settings["choices"] = metadata["choices"]
                 settings["metavar"] = "NAME" if len(metadata["choices"]) > MAX_LISTED_CHOICES else None
             help_text = f"{metadata['help']} (default: {field.default})".replace("%", "%%")
+            section = minor_group if metadata.get("minor") else group
             try:
-                group.add_argument(flag, dest=SCOPE_PREFIX + field.name, help=help_text, **settings)
+                section.add_argument(flag, dest=SCOPE_PREFIX + field.name, help=help_text, **settings)
             except argparse.ArgumentError as error:
                 raise UsageError(
                     f"scope field '{field.name}' of model '{model.name}' conflicts with the built-in option {flag}",
@@ -266,7 +268,7 @@ class CommandParser(argparse.ArgumentParser):
                 "take the voters, observers, weights and groups from this zoo.cfg, "
                 "instead of --servers and --observers (default: majority quorums)"
             )
-            add_option(group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
+            add_option(minor_group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
 
 
 def format_command(args: argparse.Namespace, *extra: str, omit: str | None = None) -> str:

@@ -12,7 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
-from zabcheck.cli.listings import list_names, show_table
+from zabcheck.cli.listings import list_names, show_tables
 from zabcheck.cli.output import open_stdout
 from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
 from zabcheck.reports.tty.console import create_console, print_wrapped
@@ -20,15 +20,15 @@ from zabcheck.reports.tty.summary import Summary, print_next_commands
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from rich.console import Console
 
     from zabcheck.cli.paths import CommandPaths
 
 DESCRIPTION = """\
-Run a bundled example: a recording of Apache ZooKeeper, a synthetic incident, a counterexample for a
-bug, or a step-by-step scenario of the zookeeper model. Without NAME, list the examples. A recording
+Run a bundled example: a walkthrough of an election or a recovery, a recording of Apache ZooKeeper, a
+synthetic incident, or a counterexample for a bug. Without NAME, list the main examples. A recording
 is unpacked into the directory NAME, which you can then pass to other commands."""
 
 EPILOG = """\
@@ -53,7 +53,20 @@ NEXT_RELEASES = ("Releases", "zabcheck releases 3.8.3")
 NEXT_CHECK = ("Your code", "zabcheck check my_lock.py")
 NEXT_EXPLORE = ("Explore", "zabcheck explore zookeeper")
 
-# Each name in the next two tables has a zip archive in ``zabcheck/recordings``.
+# The examples in the short listing, each with one line.
+FEATURED = {
+    "leader-dies-after-c2": "commits survive although their COMMITs were lost",
+    "orphan-discarded": "a proposal that only a crashed leader had is dropped",
+    "orphan-survives": "it is committed instead if that leader is re-elected",
+    "startup-election": "with equal logs, the higher server id wins",
+    "runtime-election": "in the same epoch, the higher zxid wins",
+    "runtime-election-epoch": "a higher epoch wins over a higher zxid",
+    "lost-write": "3.9.4 loses an acknowledged write",
+    "returned-write": "one 3.9.4 server keeps a discarded write",
+    "discarded-write": "3.8.0 correctly discards a leader-only proposal",
+}
+
+# Each recording and each incident has a zip archive in ``zabcheck/recordings``.
 REAL_RECORDING_DEMOS = {
     "lost-write": CommandDemo(
         "ZooKeeper 3.9.4 acknowledges a write to a client, and loses the write when the leader crashes.",
@@ -72,20 +85,21 @@ REAL_RECORDING_DEMOS = {
         ExitStatus.HOLDS,
     ),
 }
+INCIDENTS = {
+    "healthy": ("three servers elect a leader", ExitStatus.HOLDS),
+    "no-quorum": ("two of three servers are not running", ExitStatus.OUTAGE),
+    "firewall": ("all election connections time out", ExitStatus.OUTAGE),
+    "unresolved": ("the peers' host names do not resolve", ExitStatus.OUTAGE),
+    "promised-epoch": ("a server's epoch is ahead of the leader's", ExitStatus.OUTAGE),
+    "wrong-id": ("a server's myid is not in zoo.cfg", ExitStatus.OUTAGE),
+    "damaged-disk": ("a transaction log fails its CRC check", ExitStatus.OUTAGE),
+    "full-disk": ("a follower runs out of disk space", ExitStatus.OUTAGE),
+    "emptied": ("all servers restart without their data", ExitStatus.VIOLATED),
+    "stopped": ("the ensemble is shut down normally", ExitStatus.HOLDS),
+}
 INCIDENT_DEMOS = {
     name: CommandDemo(f"Synthetic logs: {situation}.", f"validate {name}", NEXT_VALIDATE, status)
-    for name, situation, status in (
-        ("healthy", "three servers elect a leader", ExitStatus.HOLDS),
-        ("no-quorum", "two of three servers are not running", ExitStatus.OUTAGE),
-        ("firewall", "all election connections time out", ExitStatus.OUTAGE),
-        ("unresolved", "the peers' host names do not resolve", ExitStatus.OUTAGE),
-        ("promised-epoch", "a server's epoch is ahead of the leader's", ExitStatus.OUTAGE),
-        ("wrong-id", "a server's myid is not in zoo.cfg", ExitStatus.OUTAGE),
-        ("damaged-disk", "a transaction log fails its CRC check", ExitStatus.OUTAGE),
-        ("full-disk", "a follower runs out of disk space", ExitStatus.OUTAGE),
-        ("emptied", "all servers restart without their data", ExitStatus.VIOLATED),
-        ("stopped", "the ensemble is shut down normally", ExitStatus.HOLDS),
-    )
+    for name, (situation, status) in INCIDENTS.items()
 }
 RECORDING_DEMOS = REAL_RECORDING_DEMOS | INCIDENT_DEMOS
 BUG_DEMOS = {
@@ -128,6 +142,7 @@ BUG_DEMOS = {
 def build_parser() -> CommandParser:
     parser = CommandParser("demo", DESCRIPTION, EPILOG)
     add_option(parser, "NAME", "the example to run", nargs="?")
+    add_option(parser, "--all", "list all examples, as --json and --quiet always do")
     add_json_option(parser)
     add_diagram_options(parser.add_argument_group("diagrams"), "the example's trace")
     add_verbose_option(parser)
@@ -141,7 +156,7 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     command_demos = RECORDING_DEMOS | BUG_DEMOS
     if args.name is None:
-        return _list_demos(ReportWriter(args))
+        return _list_demos(ReportWriter(args), full=args.all)
     require_known(args.name, [*command_demos, *SCENARIOS], "example", "`zabcheck demo`")
     return (
         _run_command_demo(command_demos[args.name], args)
@@ -150,8 +165,8 @@ def run(arguments: Sequence[str]) -> int:
     )
 
 
-def _list_demos(writer: ReportWriter) -> ExitStatus:
-    """List the demos by category."""
+def _list_demos(writer: ReportWriter, *, full: bool) -> ExitStatus:
+    """List the featured demos by category, or with ``full`` all of them."""
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
     if writer.needs_diagram:
@@ -159,26 +174,28 @@ def _list_demos(writer: ReportWriter) -> ExitStatus:
             "--html, --export and --diagram require the name of an example",
             hint="run `zabcheck demo` to list the examples",
         )
-    groups = {
-        title: {name: demo.sentence for name, demo in group.items()}
-        for title, group in (
-            ("Recordings of Apache ZooKeeper", REAL_RECORDING_DEMOS),
-            ("Incidents (synthetic logs)", INCIDENT_DEMOS),
-            ("Shortest counterexamples for bugs", BUG_DEMOS),
-            ("Step-by-step elections and recoveries", SCENARIOS),
-        )
+    demos = {name: demo.sentence for name, demo in (RECORDING_DEMOS | BUG_DEMOS | SCENARIOS).items()}
+    groups: dict[str, Collection[str]] = {
+        "How Zab works (start here)": SCENARIOS,
+        "Recordings of Apache ZooKeeper": REAL_RECORDING_DEMOS,
+        "Incidents (synthetic logs)": INCIDENT_DEMOS,
+        "Shortest counterexamples for bugs": BUG_DEMOS,
+    }
+    lines = demos | {name: situation for name, (situation, _) in INCIDENTS.items()} if full else FEATURED
+    tables = {
+        title: {name: lines[name] for name in lines if name in group} for title, group in groups.items()
     }
 
     def show(console: Console) -> None:
-        print_wrapped(console, Text("Run an example with `zabcheck demo NAME`."), indent=0)
-        for title, descriptions in groups.items():
-            show_table(console, title, descriptions)
+        show_tables(
+            console, "Run an example with `zabcheck demo NAME`. Add `--html FILE` for a picture.", tables
+        )
+        if not full:
+            console.print()
+            more = f"{len(demos) - len(lines)} more (outages, known bugs, locks): `zabcheck demo --all`"
+            print_wrapped(console, Text(more), indent=0)
 
-    entries = [
-        {"name": name, "sentence": description}
-        for group in groups.values()
-        for name, description in group.items()
-    ]
+    entries = [{"name": name, "sentence": sentence} for name, sentence in demos.items()]
     writer.write_and_show(entries, show, names=list_names(entries))
     return ExitStatus.HOLDS
 

@@ -9,6 +9,7 @@ from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
+from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES
 from zabcheck.model_loader import load_model
 
 if TYPE_CHECKING:
@@ -23,6 +24,11 @@ if TYPE_CHECKING:
     ListingEntry = tuple[str, str, Iterable[str]]
 
 MODEL_HELP = "a built-in model, or the path or dotted module name of a .py file"
+MODEL_GROUPS = {
+    "ZooKeeper's protocols": (*PRESETS, "zookeeper", "zab"),
+    "Client recipes": RECIPES,
+    "Examples of other protocols": EXAMPLES,
+}
 
 
 def run_models(arguments: Sequence[str]) -> int:
@@ -39,18 +45,14 @@ def run_models(arguments: Sequence[str]) -> int:
             _describe_model(model), lambda console: _show_model(console, model), names=(title,)
         )
         return ExitStatus.HOLDS
-    from zabcheck.model import MODEL_NAMES
-
     records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
-    entries = [(record["name"], "", (record["sentence"], _format_defaults(record))) for record in records]
-    writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
+    sentences = {record["name"]: record["sentence"] for record in records}
+    tables = {title: {name: sentences[name] for name in names} for title, names in MODEL_GROUPS.items()}
+    intro = "Run `zabcheck check NAME`, or `zabcheck models NAME` for a model's options."
+    writer.write_and_show(
+        records, lambda console: show_tables(console, intro, tables), names=list_names(records)
+    )
     return ExitStatus.HOLDS
-
-
-def _format_defaults(model: JsonObject) -> str:
-    """Return the line with a model's default bounds, or ``""`` if it has no options."""
-    flags = " ".join(f"{option['option']} {option['default']}" for option in model["scope"])
-    return flags and f"Defaults: {flags}"
 
 
 def list_names(records: Iterable[JsonObject]) -> list[str]:
@@ -229,6 +231,17 @@ def _show_model(console: Console, model: Model[Any]) -> None:
     if file := sys.modules[model.scope.__module__].__file__:
         print_heading(console, "Source")
         console.print(f"  {file}", soft_wrap=True, highlight=False)
+
+
+def show_tables(console: Console, introduction: str, tables: dict[str, dict[str, str]]) -> None:
+    """Print a sentence, then each of ``tables`` under its title."""
+    from rich.text import Text
+
+    from zabcheck.reports.tty.console import print_wrapped
+
+    print_wrapped(console, Text(introduction), indent=0)
+    for title, rows in tables.items():
+        show_table(console, title, rows)
 
 
 def show_table(console: Console, title: str, rows: dict[str, str]) -> None:

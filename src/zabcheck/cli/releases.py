@@ -21,16 +21,20 @@ if TYPE_CHECKING:
 CATALOG_LIMIT = "The catalog covers selected bugs in election, replication, recovery and reconfiguration."
 
 
-def show_bugs(name: str | None, writer: ReportWriter) -> int:
-    """List the known bugs by severity, or describe those that ``name`` refers to."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED, UNMODELED_BUGS
+def show_bugs(name: str | None, writer: ReportWriter, *, full: bool = False) -> int:
+    """Describe the bugs that ``name`` refers to, or list those of the latest release, or with ``full`` all."""
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
+    from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES, is_in_ranges
     from zabcheck.reports.commands.releases import print_bug_details, print_bug_list
 
     if name is None:
-        records = [describe_bug(bug) for bug in sort_by_severity((*BUGS, *UNMODELED))]
+        bugs, latest = sort_by_severity((*BUGS, *UNMODELED)), NUMBERED_RELEASES[-1]
+        records = [describe_bug(bug) for bug in bugs]
+        current = _label_harms([describe_bug(bug) for bug in bugs if is_in_ranges(latest, bug.affects)])
+        others = [record for record in _label_harms(records) if record not in current]
         writer.write_and_show(
             records,
-            lambda console: print_bug_list(console, _label_harms(records), UNMODELED_BUGS),
+            lambda console: print_bug_list(console, latest, current, others, full=full),
             names=list_names(records),
         )
         return ExitStatus.HOLDS

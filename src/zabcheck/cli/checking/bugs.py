@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from zabcheck.conformance.builds.schedule import Schedule
 
 DESCRIPTION = f"""\
-List known ZooKeeper bugs by severity, or describe one. {CATALOG_LIMIT}
+List the known bugs of the latest ZooKeeper release by severity, or describe one. {CATALOG_LIMIT}
 
 With --jars, test a build for the named bugs, or for all that have a schedule. Local servers run each
 schedule of faults and delays under a debugger. The result depends on what clients, disks and the
@@ -49,6 +49,7 @@ BUILD_OPTIONS = ("data", "verbose", "github", *CI_FORMATS)
 def build_parser() -> CommandParser:
     parser = CommandParser("bugs", DESCRIPTION, EPILOG)
     add_option(parser, "BUG", "a bug name, such as ZOOKEEPER-4643 or 4643 (default: all)", nargs="*")
+    add_option(parser, "--all", "also list the bugs of earlier releases, as --json and --quiet always do")
     add_json_option(parser)
     group = parser.add_argument_group("testing a build")
     help_text = (
@@ -72,7 +73,7 @@ def run(arguments: Sequence[str]) -> int:
         raise UsageError(
             f"unexpected argument '{args.bug[1]}'", hint="name one bug, or add `--jars DIR` to test a build"
         )
-    return show_bugs(next(iter(args.bug), None), ReportWriter(args))
+    return show_bugs(next(iter(args.bug), None), ReportWriter(args), full=args.all)
 
 
 def select_schedules(names: Sequence[str]) -> list[Schedule]:

@@ -45,8 +45,9 @@ after(), until a round violates a property that `zabcheck check` checks."""
 EPILOG = """\
 Exit codes: 0 stopped normally, or the --tell command succeeded,
             2 usage error, failed command, or too few servers started
-With --recipe: 0 conforms, 1 violation or stuck client,
-               2 invalid recipe or no server responds, 3 inconclusive"""
+
+Exit codes with --recipe: 0 conforms, 1 violation or stuck client,
+            2 invalid recipe or no server responds, 3 inconclusive"""
 
 
 def build_parser() -> CommandParser:
