@@ -14,7 +14,8 @@ from jsonschema import Draft7Validator
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
-from zabcheck.gate.config import EXAMPLE, read_gate_file
+from zabcheck.gate.config import read_gate_file
+from zabcheck.gate.example import EXAMPLE
 from zabcheck.gate.matrix import expand_tables
 from zabcheck.gate.options import collect_options
 from zabcheck.gate.schema import build_gate_schema

@@ -23,7 +23,8 @@ from zabcheck.cli.output import (
 )
 from zabcheck.cli.report_writer import ReportWriter, add_ci_options, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
-from zabcheck.gate.config import EXAMPLE, read_gate_file
+from zabcheck.gate.config import read_gate_file
+from zabcheck.gate.example import build_example
 from zabcheck.gate.matrix import expand_tables
 from zabcheck.gate.report import INDEX_NAME, GateReport
 from zabcheck.gate.resources import ResourcePool, compute_default_memory
@@ -64,7 +65,11 @@ def build_parser() -> CommandParser:
     parser = CommandParser("gate", DESCRIPTION, EPILOG)
     help_text = f"the gate file (default: {DEFAULT_GATE_FILE})"
     add_option(parser, "FILE", help_text, nargs="?", default=DEFAULT_GATE_FILE)
-    add_option(parser, "--init", "create FILE with example checks; an existing file is never overwritten")
+    help_text = (
+        "create FILE with checks of the models and kazoo functions in its directory, or with examples; "
+        "an existing file is never overwritten"
+    )
+    add_option(parser, "--init", help_text)
     add_option(parser, "--list", "validate FILE and print its checks as commands without running them")
     add_option(parser, "--schema", "print the JSON Schema of the gate file")
     help_text = "total number of workers, shared by all running checks (default: one per CPU)"
@@ -138,9 +143,10 @@ def run(arguments: Sequence[str]) -> int:
 
 def _write_example(path: Path) -> None:
     """Create an example gate file (``--init``) without overwriting an existing one."""
+    text = build_example(path.parent)
     try:
         with path.open("x", encoding="utf-8") as file:
-            file.write(EXAMPLE)
+            file.write(text)
     except FileExistsError:
         raise UsageError(f"{path} already exists", hint="edit that file, or pass another file name") from None
     except OSError as error:

@@ -28,50 +28,6 @@ DEEP_LINE_PATTERN = re.compile(r"(?:[\[{][^\[\]{}]{0,40}){8}")
 _KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
 LONG_KEY_PATTERN = re.compile(rf"(?:^|[\[{{,])(?:{_KEY_PART}\.){{{GATE_NESTING.maximum}}}", re.MULTILINE)
 
-EXAMPLE = f"""\
-# `zabcheck gate` runs each table below and compares the result with `expect`.
-# The other keys are options of `zabcheck check` or `zabcheck validate`, without
-# the leading dashes. A list of values defines one check per value.
-
-{FORMAT_KEY} = {GATE_FILE.version}
-{TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
-
-# A check that expects "holds" fails if its bounds never exercise a guarantee.
-{VACUOUS_KEY} = true
-
-# After a leader crash, committed proposals survive, and proposals that only
-# that leader logged are discarded.
-[[check]]
-model = "failover"
-expect = "holds"
-
-# The published Zab specification.
-[[check]]
-model = "zab"
-timeouts = 2
-epochs = 3
-expect = "holds"
-
-# ZooKeeper with all known bugs fixed, under two storage models (two checks).
-[[check]]
-model = "zookeeper"
-release = "fixed"
-storage = ["coarse", "fine"]
-expect = "holds"
-
-# An expected violation: this check fails if the bug is not detected.
-[[check]]
-model = "zookeeper"
-bug = "ZOOKEEPER-4643"
-expect = "violated by LeaderLogCompleteness"
-
-# Validate recordings of your own ensembles. Each matching path is one recording.
-#
-# [[validate]]
-# recordings = "recordings/*"
-# expect = "healthy"
-"""
-
 
 @dataclass(frozen=True)
 class GateTable:
