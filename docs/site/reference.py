@@ -152,7 +152,7 @@ def generate_properties() -> Iterator[str]:
         "both forms. P1 and P2 number the guarantees, not proposals. The s marks the safety part of the first; its "
         "liveness part is `CommittedEventually`."
     )
-    columns = ("Property", "Kind", "Statement", "Source")
+    columns = ("Property", "Kind", "Statement and source")
     groups: dict[tuple[str, ...], list[tuple[str, ...]]] = {}
     for cells, models in _merge_properties(("zab", "zookeeper", *PRESETS)):
         groups.setdefault(models, []).append(cells)
@@ -177,7 +177,8 @@ def _merge_properties(models: Iterable[str]) -> Iterator[tuple[tuple[str, ...], 
     for (name, sentence, source), kind_by_model in kinds.items():
         label = f"`{LONG_NAMES[name]}` (`{name}`)" if name in LONG_NAMES else format_code(name)
         kind = " or ".join(dict.fromkeys(kind_by_model.values()))
-        yield (label, kind, escape_cell(sentence), escape_cell(source)), tuple(kind_by_model)
+        citation = f"<br><small>{escape_cell(source)}</small>" if source else ""
+        yield (label, kind, escape_cell(sentence) + citation), tuple(kind_by_model)
 
 
 def generate_variants() -> Iterator[str]:
