@@ -21,7 +21,7 @@ def format_count(number: float, noun: str = "") -> str:
     digits = f"{number:,.0f}"
     if not noun:
         return digits
-    plural = "ies" if noun.endswith("y") else noun[-1] + "s"
+    plural = "ies" if noun.endswith("y") else noun[-1] + ("es" if noun.endswith("sh") else "s")
     return f"{digits} {noun if digits == '1' else noun[:-1] + plural}"
 
 

@@ -9,13 +9,13 @@ from zabcheck.reports.commands.check_summary import (
     describe_known_bugs,
     describe_trace_ending,
     describe_verdict,
-    label_remarks,
 )
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_composition,
     describe_guarantees,
     describe_scopes,
+    label_remarks,
 )
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -63,7 +63,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
         tuple(
             (
                 checked.verdict,
-                name,
+                result.labels[name],
                 "" if checked.depth is None else str(checked.depth),
                 checked.note or checked.sentence,
             )
@@ -82,7 +82,9 @@ def build_check_page(result: CheckResult) -> ReportPage:
     trace, diagram = result.trace, None
     if trace:
         diagram = build_trace_diagram(
-            trace, result.properties[trace.property].sentence, describe_trace_ending(trace, result)
+            replace(trace, property=result.labels[trace.property]),
+            result.properties[trace.property].sentence,
+            describe_trace_ending(trace, result),
         )
     if trace and diagram and result.counterexample:
         clause = sanitize_line(trace.clause) if trace.clause and trace.since is None else diagram.clause
@@ -158,7 +160,7 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         tuple(
             (
                 " ".join(row_numbers.get((event.track, event.seq), "") for event in finding.events),
-                finding.property,
+                outcome.labels[finding.property],
                 finding.observed,
                 finding.allowed,
                 finding.guard,
@@ -175,7 +177,12 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         "Properties",
         (_VERDICT, "property", "checks", _MEANING),
         tuple(
-            (verdict, checked.property.name, format_count(checked.checked), checked.property.sentence)
+            (
+                verdict,
+                outcome.labels[checked.property.name],
+                format_count(checked.checked),
+                checked.property.sentence,
+            )
             for key, verdict in _RECORDING_VERDICTS.items()
             for checked in outcome.properties
             if checked.verdict == key

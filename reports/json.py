@@ -40,6 +40,7 @@ def serialize_check_result(result: CheckResult, simulation: dict[str, int] | Non
             name: serialize(outcome, json_keys.PROPERTY_RESULT) for name, outcome in properties.items()
         },
         "property_aliases": aliases,
+        "property_labels": dict(result.labels),
         "counterexample": serialize_trace(result.counterexample),
         "witness": serialize_trace(result.witness),
         "undecided_run": serialize_trace(result.undecided_run),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.page import ReportColumn, ReportTable
-from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.timeline import (
     NOUN_BY_SYMPTOM,
     describe_bursts,
@@ -13,7 +13,6 @@ from zabcheck.reports.text.timeline import (
     explain_symptom,
     format_interval_length,
     format_period,
-    format_seconds,
     format_servers,
 )
 from zabcheck.traces.results.incident import format_log_time
@@ -55,7 +54,7 @@ def build_timeline_tables(timeline: IncidentTimeline | None) -> tuple[ReportTabl
                 NOUN_BY_SYMPTOM[total.symptom],
                 format_servers([total.server]),
                 format_count(total.count),
-                format_seconds(total.max_milliseconds / 1000) if total.max_milliseconds else "",
+                format_duration(total.max_milliseconds / 1000) if total.max_milliseconds else "",
                 format_period(total.first, total.last) + " (own clock)" * (total.server in unaligned),
                 explain_symptom(total),
             )

@@ -25,6 +25,13 @@ class Entry(NamedTuple):
 NO_ENTRY = Entry("")
 
 
+class PropertyLabels(dict[str, str]):
+    """Maps a property's name to the label that text shows for it, by default the name. JSON always has the name."""
+
+    def __missing__(self, name: str) -> str:
+        return name
+
+
 @dataclass(frozen=True)
 class Glossary:
     """A catalog of properties by name, with the former names of renamed ones."""
@@ -34,6 +41,8 @@ class Glossary:
     """Maps former names that still work to the current names."""
     changed: Mapping[str, str] = field(default_factory=dict)
     """Maps former names that now denote another property to the current names."""
+    labels: PropertyLabels = field(default_factory=PropertyLabels)
+    """The labels of the main properties."""
 
     def present(self, name: str, known: Collection[str]) -> str:
         """Return the current name, among ``known``, of the property that is or was called ``name``; else ``name``.

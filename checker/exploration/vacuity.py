@@ -106,10 +106,12 @@ def group_by_reason(kind: RemarkKind, reasons: Mapping[str, str], status: str = 
     names: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names.setdefault(reason, []).append(name)
-    listed = {reason: abbreviate_names(group) for reason, group in names.items()}
     return tuple(
         Remark(
-            kind, f"{status} ({reason}): {group}" if status else f"{reason}: {group}", f"{group} ({reason})"
+            kind,
+            f"{f'{status} ({reason})' if status else reason}: {abbreviate_names(group)}",
+            f"{{}} ({reason})",
+            tuple(group),
         )
-        for reason, group in listed.items()
+        for reason, group in names.items()
     )

@@ -79,7 +79,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *_describe_unchecked(problem, verdict),
         *_describe_empty_domains(problem),
         *_describe_low_coverage(problem, stats, vacuity_reasons),
-        *group_by_reason(RemarkKind.NOT_COVERED, exempt),
+        *group_by_reason(RemarkKind.DETAIL, exempt),
         *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
         *_describe_starvation(hits[p.name] for p in reported),
         *model_remarks,
@@ -158,7 +158,7 @@ def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[Remark, ...
     reasons = {
         name: reason for name, reason in unchecked.items() if properties[name].kind is not PropertyKind.GOAL
     }
-    return group_by_reason(RemarkKind.NOT_COVERED, reasons, "not checked")
+    return group_by_reason(RemarkKind.NOT_CHECKED, reasons, "not checked")
 
 
 def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import KnownBug
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
+from zabcheck.model.zookeeper.bounds import describe_bounds
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -51,6 +52,12 @@ def attribute_known_bugs(
 
 
 @model.pass_remarks
+def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
+    """Yield the bounds of a pass in words, and the known bugs that lie beyond them."""
+    yield Remark(RemarkKind.BOUNDS, describe_bounds(scope))
+    yield from list_missed_bugs(scope, selected)
+
+
 def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     """Yield, per selected property, the known bugs in this scope's model that violate it in wider bounds."""
     release_bugs = _list_active_release_bugs(scope)
@@ -63,9 +70,8 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark
                 options = _list_missing_options(scope, needs)
                 missed.append(f"{bug.name} ({' '.join(options) or f'see `zabcheck bugs {bug.name}`'})")
         if missed:
-            yield Remark(
-                RemarkKind.WARNING, f"with other bounds, {name} is violated by {join_with_and(missed)}"
-            )
+            brief = f"with other bounds, {{}} is violated by {join_with_and(missed)}"
+            yield Remark(RemarkKind.WARNING, brief.replace("{}", name, 1), brief, (name,))
 
 
 def _list_active_release_bugs(scope: Scope) -> list[Bug]:

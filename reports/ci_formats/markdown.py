@@ -53,7 +53,7 @@ def _render_suite(suite: Suite) -> Iterator[str]:
     yield ""
     detailed = [case for case in suite.cases if case.status in LEVEL_BY_STATUS and case.details]
     for case in detailed[:_MAX_DETAILED_CASES]:
-        yield f"**{_escape_markdown(sanitize_line(case.name))}**"
+        yield f"**{_escape_markdown(sanitize_line(case.title))}**"
         yield ""
         yield from (f"    {line}".rstrip() for line in sanitize_text(case.details).split("\n"))
         yield ""
@@ -72,7 +72,7 @@ def _group_table_rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
         for index, case in enumerate(suite.cases):
             if case.table_status == status:
                 group_key = case.message if status == "skipped" or not case.message else index
-                rows.setdefault(group_key, ([], case.message))[0].append(case.name)
+                rows.setdefault(group_key, ([], case.message))[0].append(case.title)
         yield from ((label, *row) for row in rows.values())
 
 

@@ -38,7 +38,7 @@ def render_github_annotations(suites: Sequence[Suite]) -> str:
 
 def _format_title(case: Case) -> str:
     status = "vacuous" if case.vacuous else _STATUS_WORDING.get(case.status, case.status)
-    return f"{case.name}: {status}"
+    return f"{case.title}: {status}"
 
 
 def _format_message(suite: Suite, case: Case) -> str:

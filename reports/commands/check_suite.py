@@ -14,9 +14,10 @@ from zabcheck.reports.ci_formats.suite import (
     join_paragraphs,
     wrap_sentences,
 )
-from zabcheck.reports.commands.check_summary import describe_verdict, list_known_bug_remarks
-from zabcheck.reports.commands.guarantees import list_context
-from zabcheck.reports.text.lifecycle import format_lifecycle, format_root_cause
+from zabcheck.reports.commands.check_summary import describe_verdict
+from zabcheck.reports.commands.guarantees import label_remarks, list_context
+from zabcheck.reports.text.lifecycle import format_root_cause
+from zabcheck.reports.text.trace_table import format_trace_table
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, PropertyResult, Trace
@@ -41,7 +42,7 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
     """
     cases = [_build_case(result, name, outcome, command) for name, outcome in result.properties.items()]
     if result.verdict == "incomplete":
-        details = join_paragraphs(wrap_sentences(result.remarks), command=command)
+        details = join_paragraphs(_describe_remarks(result), command=command)
         cases.append(Case("search", "undecided", result.reason, details))
     remarks = () if result.verdict == "violated" else list_context(result)
     return Suite(title, distribute_time(cases, result.seconds), remarks, asked or result.model)
@@ -54,7 +55,7 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     unreached: Status = "failed" if result.verdict == "violated" and not traces else "skipped"
     status = _STATUSES.get(outcome.verdict, unreached)
     message = outcome.note or ("" if status == "passed" else outcome.sentence)
-    details, locations = "", parse_location(outcome.where)
+    summary, details, locations = "", "", parse_location(outcome.where)
     if outcome.verdict == "incomplete" and not outcome.note:
         message = f"inconclusive: {result.reason or 'the search stopped at the first violation'}"
     elif outcome.verdict == "unreached":
@@ -62,20 +63,29 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     if trace:
         is_first = trace is result.counterexample
         message = describe_verdict(result) if is_first else message
-        bug_remarks = list_known_bug_remarks(result) if is_first else ()
-        other_remarks = [remark for remark in result.remarks if remark not in bug_remarks]
-        details = join_paragraphs(
-            wrap_sentences(bug_remarks),
-            _describe_trace(trace),
-            wrap_sentences(other_remarks),
-            command=command,
-        )
+        explanation = wrap_sentences(map(str, result.known_bugs if is_first else ())), _describe_trace(trace)
+        summary = join_paragraphs(*explanation)
+        details = join_paragraphs(*explanation, _describe_remarks(result), command=command)
         last_transition = result.transitions.get(trace.steps[-1].transition) if trace.steps else None
         locations += parse_location(last_transition.where) if last_transition else ()
     elif status == "failed":
-        details = join_paragraphs(wrap_sentences(result.remarks), command=command)
+        details = join_paragraphs(_describe_remarks(result), command=command)
     vacuous = name in result.vacuous
-    return Case(name, status, message, details, locations, description=outcome.sentence, vacuous=vacuous)
+    return Case(
+        name,
+        status,
+        message,
+        details,
+        locations,
+        description=outcome.sentence,
+        vacuous=vacuous,
+        label=result.labels[name],
+        summary=summary,
+    )
+
+
+def _describe_remarks(result: CheckResult) -> list[str]:
+    return wrap_sentences(map(str, label_remarks(result)))
 
 
 def _describe_trace(trace: Trace) -> list[str]:
@@ -85,7 +95,7 @@ def _describe_trace(trace: Trace) -> list[str]:
         [] if trace.clause in ("", lifecycle and lifecycle.reason) else wrap_sentences([trace.clause])
     )
     if lifecycle and lifecycle.moments:
-        return [*clause_lines, *format_lifecycle(lifecycle, DETAILS_WIDTH)]
+        return [*format_trace_table(trace.steps, lifecycle, DETAILS_WIDTH, "Counterexample"), *clause_lines]
     steps = [f"{number}. {step.story or step.name}" for number, step in enumerate(trace.steps, 1)]
     if lifecycle and lifecycle.turning_point:
         steps[lifecycle.turning_point - 1] += f"  <- {format_root_cause(lifecycle)}"

@@ -7,21 +7,25 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from zabcheck.checker.result import SUITE_NAME, NoteKind, RemarkKind
+from zabcheck.reports.commands.checklist import (
+    MAX_NAMED_IN_HEADLINE,
+    build_checklist,
+    list_main_properties,
+    print_checklist,
+)
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_composition,
-    describe_guarantees,
+    describe_failed_scope,
     describe_vacuous,
+    label_remark,
+    label_remarks,
     list_exercised,
 )
-from zabcheck.reports.commands.standard_suite import (
-    describe_failed_scope,
-    describe_suite_guarantees,
-    print_scopes,
-)
 from zabcheck.reports.text.humanize import format_bytes, format_count, format_duration, join_with_and
+from zabcheck.reports.text.losses import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.tty.console import print_wrapped
+from zabcheck.reports.tty.console import QUALIFICATIONS, print_wrapped
 from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
 from zabcheck.reports.tty.summary import Field, Summary, describe_incomplete
 from zabcheck.reports.tty.trace import format_conclusion, print_trace_summary
@@ -38,24 +42,20 @@ _LIVENESS_FAILURES = {
     "recovery": "cannot become true without faults",
     "eventually": "stays false forever",
 }
-_CAVEAT_ORDER = ("Warning", "Undecided", "Vacuous", "Not covered", "Assumes", "Note")
-_REMARK_LABELS = {
-    RemarkKind.VACUOUS: "Vacuous",
-    RemarkKind.NOT_COVERED: "Not covered",
-    RemarkKind.WARNING: "Warning",
-    RemarkKind.ASSUMPTION: "Assumes",
-}
+_CAVEAT_ORDER = ("Bounds", *QUALIFICATIONS, "Note")
+# The checklist counts the properties that these remarks name.
+_COUNTED_REMARKS = (RemarkKind.VACUOUS, RemarkKind.NOT_CHECKED, RemarkKind.DETAIL)
+_MAX_VACUITY_REASONS = 3
 
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
-    if result.model == SUITE_NAME:
-        return _summarize_suite(result)
-    trace = result.trace
+    in_words = [Field("Bounds", r.text) for r in result.typed_remarks if r.kind is RemarkKind.BOUNDS]
     caveats = (
+        *(in_words or describe_bounds(result)),
         *_describe_undecided(result),
-        *label_remarks(result),
-        *_describe_unreached(result),
+        *_explain_vacuity(result),
+        *label_remarks(result, _COUNTED_REMARKS),
         *_estimate_state_space(result),
         *(Field("Note", note) for note in result.notes),
     )
@@ -64,41 +64,28 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         describe_verdict(result),
         (
             *describe_known_bugs(result.known_bugs),
-            *describe_guarantees(result),
             *describe_composition(result),
             *describe_failed_scope(result),
-            *describe_bounds(result),
         ),
-        (lambda console: _show_traces(console, result, trace)) if trace else None,
+        lambda console: _print_body(console, result),
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         Field("Search", _describe_search_size(result, walks)),
     )
 
 
-def _summarize_suite(result: CheckResult) -> Summary:
-    """Return the summary of a suite in which no scope has a violation."""
-    caveats = (*label_remarks(result), *(Field("Note", note) for note in result.notes))
-    return Summary(
-        result.verdict,
-        describe_verdict(result),
-        tuple(describe_suite_guarantees(result)),
-        lambda console: print_scopes(console, result.suite),
-        caveats,
-        Field("Search", _describe_search_size(result, "")),
-    )
-
-
-def _show_traces(console: Console, result: CheckResult, trace: Trace) -> None:
-    """Print the result's trace, then the other violations if the search looked for all."""
-    ending = format_conclusion(trace, "", describe_trace_ending(trace, result))
-    print_trace_summary(console, trace, ending, get_trace_title(trace, result))
-    for other in result.other_violations:
-        outcome = result.properties[other.property]
-        claim = f"Also, the model {describe_violation(other.property, outcome.fault, outcome.sentence)}"
-        print_wrapped(console, Text(sanitize_line(claim), style="bold"), indent=0, hanging=2)
-        print_trace_summary(
-            console, other, format_conclusion(other, "", describe_trace_ending(other, result))
-        )
+def _print_body(console: Console, result: CheckResult) -> None:
+    """Print the checklist of a pass, the result's trace, and the other violations if the search looked for all."""
+    if result.verdict == "holds" and (rows := list(build_checklist(result))):
+        print_checklist(console, rows)
+        if not result.trace:
+            console.print()
+    for trace in filter(None, (result.trace, *result.other_violations)):
+        outcome, label = result.properties[trace.property], result.labels[trace.property]
+        if trace is not result.trace:
+            claim = f"Also, the model {describe_violation(label, outcome.fault, outcome.sentence)}"
+            print_wrapped(console, Text(sanitize_line(claim), style="bold"), indent=0, hanging=2)
+        ending = format_conclusion(trace, "", describe_trace_ending(trace, result), label)
+        print_trace_summary(console, trace, ending, get_trace_title(trace, result))
 
 
 def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
@@ -106,20 +93,13 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
     return tuple(Field("Known bug", f"{bug.name} ({bug.history})") for bug in bugs)
 
 
-def label_remarks(result: CheckResult) -> Iterator[Field]:
-    """Yield a labelled line for each remark, except those on known bugs."""
-    bug_remarks = list_known_bug_remarks(result)
-    typed = {remark.text: remark for remark in result.typed_remarks}
-    for text in result.remarks:
-        if remark := typed.get(text):
-            yield Field(_REMARK_LABELS[remark.kind], remark.brief or text)
-        elif text not in bug_remarks:
-            yield Field("Note", text)
-
-
-def list_known_bug_remarks(result: CheckResult) -> tuple[str, ...]:
-    """Return the remarks that name the known bugs behind the counterexample."""
-    return tuple(map(str, result.known_bugs))
+def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
+    """Yield why the main properties are vacuous, and why the others are unless there are many reasons."""
+    remarks = [remark for remark in result.typed_remarks if remark.kind is RemarkKind.VACUOUS]
+    main = set(list_main_properties(result))
+    for remark in remarks:
+        if len(remarks) <= _MAX_VACUITY_REASONS or main.intersection(remark.properties):
+            yield label_remark(remark, result.labels)
 
 
 def describe_verdict(result: CheckResult) -> str:
@@ -131,11 +111,13 @@ def _describe_outcome(result: CheckResult) -> str:
     subject, trace = sanitize_line(result.subject or result.title), result.counterexample
     if trace:
         violated = result.properties[trace.property]
-        return f"{subject} {describe_violation(trace.property, violated.fault, violated.sentence)}"
+        return f"{subject} {describe_violation(result.labels[trace.property], violated.fault, violated.sentence)}"
     if result.verdict == "incomplete":
         return describe_incomplete(subject, "no violation found", result.stop_reason or result.reason)
     names_by_verdict = {
-        verdict: [name for name, outcome in result.properties.items() if outcome.verdict == verdict]
+        verdict: [
+            result.labels[name] for name, outcome in result.properties.items() if outcome.verdict == verdict
+        ]
         for verdict in ("unreached", "holds", "reached")
     }
     if result.verdict == "violated":
@@ -149,7 +131,9 @@ def _describe_outcome(result: CheckResult) -> str:
             else f"{subject} was explored, but no property was checked"
         )
     holding = " and ".join(names_by_verdict["holds"])
-    if len(names_by_verdict["holds"]) > 2:
+    if STATEMENT_BY_GUARANTEE.keys() <= list_exercised(result).keys() & result.labels.keys():
+        holding = "both guarantees"
+    elif len(names_by_verdict["holds"]) > MAX_NAMED_IN_HEADLINE:
         has_unchecked = any(
             outcome.verdict == "not checked" and outcome.kind != "goal"
             for outcome in result.properties.values()
@@ -160,9 +144,7 @@ def _describe_outcome(result: CheckResult) -> str:
         extent = (
             f" within its constraints, which cut off the search at {format_count(result.cut_states, 'state')}"
         )
-    guarantees = ", and ".join(list_exercised(result).values())
-    claim = f"{subject} satisfies {holding}{extent}{describe_vacuous(result.vacuous)}"
-    return f"{guarantees}; {claim}" if guarantees else claim
+    return f"{subject} satisfies {holding}{extent}{describe_vacuous(result.vacuous, result.labels)}"
 
 
 def describe_violation(name: str, fault: str, sentence: str) -> str:
@@ -184,20 +166,6 @@ def _describe_undecided(result: CheckResult) -> tuple[Field, ...]:
     reason = "; ".join(sorted({outcome.note for outcome in undecided} - {""}))
     advice = reason or f"{'name a model, and ' * bool(result.suite)}use --property NAME or --all-violations"
     return (Field("Undecided", f"{format_count(count, 'other property')} ({advice})"),)
-
-
-def _describe_unreached(result: CheckResult) -> tuple[Field, ...]:
-    """Return the line on the goals that a passing search did not reach, except those named under Vacuous."""
-    coverage_goals = {goal.name for outcome in result.properties.values() if (goal := outcome.coverage_goal)}
-    unreached = [
-        name
-        for name, outcome in result.properties.items()
-        if outcome.verdict == "unreached" and name not in coverage_goals
-    ]
-    if result.verdict != "holds" or not unreached:
-        return ()
-    noun, verb = ("goal", "is") if len(unreached) == 1 else ("goals", "are")
-    return (Field("Not covered", f"{noun} {join_with_and(unreached)} {verb} not reached within the bounds"),)
 
 
 def _estimate_state_space(result: CheckResult) -> tuple[Field, ...]:
@@ -226,7 +194,9 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
         return f"{format_count(states, 'distinct state')} in total, {duration}"
     reduction = " after symmetry reduction" if result.symmetric_states else ""
     reduction += " after reductions" if result.reductions else ""
-    return f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
+    size = f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
+    is_shortest = result.counterexample is not None and result.counterexample.since is None
+    return size + "; no shorter trace exists" * is_shortest
 
 
 def get_trace_title(trace: Trace, result: CheckResult) -> str:

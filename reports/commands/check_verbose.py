@@ -11,10 +11,14 @@ from zabcheck.reports.commands.check_summary import (
     describe_known_bugs,
     describe_trace_ending,
     get_trace_title,
-    label_remarks,
     summarize_check,
 )
-from zabcheck.reports.commands.guarantees import describe_composition, describe_guarantees, describe_scopes
+from zabcheck.reports.commands.guarantees import (
+    describe_composition,
+    describe_guarantees,
+    describe_scopes,
+    label_remarks,
+)
 from zabcheck.reports.text.humanize import (
     format_bytes,
     format_count,
@@ -30,10 +34,12 @@ from zabcheck.reports.tty.console import (
     print_with_prefix,
     print_wrapped,
 )
-from zabcheck.reports.tty.summary import Field, print_fields, print_verdict
+from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands, print_verdict
 from zabcheck.reports.tty.trace import print_conclusion, print_trace_steps
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from rich.console import Console
 
     from zabcheck.checker.result import CheckResult, PropertyResult, Trace
@@ -51,8 +57,10 @@ _KIND_HEADINGS = {
 }
 
 
-def show_result(console: Console, result: CheckResult, *, walks: str = "") -> None:
-    """Print the full report. ``walks`` describes the simulation, and is empty for an exhaustive search."""
+def show_result(
+    console: Console, result: CheckResult, *, walks: str = "", commands: Sequence[tuple[str, str]] = ()
+) -> None:
+    """Print the full report, with labelled ``commands``. ``walks`` is as in `summarize_check`."""
     summary = summarize_check(result, walks)
     print_verdict(console, summary)
     fields = (
@@ -67,6 +75,7 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
     print_fields(console, fields)
     if summary.print_body and result.counterexample and result.counterexample.followed:
         summary.print_body(console)
+    print_next_commands(console, commands)
     _show_properties(console, result)
     _show_transitions(console, result)
     print_heading(console, "Search")
@@ -129,7 +138,7 @@ def _show_simulation_statistics(console: Console, result: CheckResult) -> None:
 def _show_properties(console: Console, result: CheckResult) -> None:
     """Print the decided properties by kind, then the undecided ones grouped by reason."""
     decided = {
-        name: outcome
+        result.labels[name]: outcome
         for name, outcome in result.properties.items()
         if outcome.verdict not in _UNDECIDED_VERDICTS
     }
@@ -144,7 +153,7 @@ def _show_properties(console: Console, result: CheckResult) -> None:
     undecided: dict[str, list[str]] = {}
     for name, outcome in result.properties.items():
         if outcome.verdict in _UNDECIDED_VERDICTS:
-            undecided.setdefault(_explain_undecided(outcome, result), []).append(name)
+            undecided.setdefault(_explain_undecided(outcome, result), []).append(result.labels[name])
     if undecided:
         print_heading(console, "Undecided")
     for reason, names in undecided.items():
@@ -207,8 +216,13 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
 
 def _show_trace(console: Console, title: str, trace: Trace, result: CheckResult) -> None:
     steps = format_count(len(trace.steps), "step")
-    print_heading(console, f"{title}: {trace.property}", f"{steps} from an initial state")
+    label = result.labels[trace.property]
+    print_heading(console, f"{title}: {label}", f"{steps} from an initial state")
     print_trace_steps(console, trace, with_changes=True)
     print_conclusion(
-        console, trace, result.properties[trace.property].sentence, describe_trace_ending(trace, result)
+        console,
+        trace,
+        result.properties[trace.property].sentence,
+        describe_trace_ending(trace, result),
+        label,
     )

@@ -13,6 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.result import PropertyLabels
 from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -37,16 +38,13 @@ STATUS_MARKS: dict[Status, tuple[str, str]] = {
 # Most severe first: the first status that occurs is the gate's verdict.
 STATUS_DESCRIPTIONS = {
     "mistaken": "could not run",
-    "failed": "had an unexpected result",
-    "undecided": "had no conclusive result",
-    "passed": "had the expected result",
+    "failed": "failed",
+    "undecided": "inconclusive",
+    "passed": "passed",
 }
 
-# The summary of a failure shows only its first paragraphs: the violation, the known bug and the trace summary.
-SUMMARY_PARAGRAPHS = 3
 # An interrupt may leave thousands of checks unfinished. The summary only counts those after the first few.
 SUMMARY_INTERRUPTED_CHECKS = 10
-_LABEL_WIDTH = len("Reproduce")
 
 
 @dataclass(frozen=True)
@@ -63,6 +61,8 @@ class GateResult:
     hint: str = ""  # how to fix a check that could not run
     explanation: str = ""  # of a violation or an outage
     command: str = ""  # reproduces that from the gate file's directory
+    summary: str = ""  # the main part of the explanation
+    labels: PropertyLabels = field(default_factory=PropertyLabels)
 
     @property
     def reason_with_hint(self) -> str:
@@ -71,7 +71,7 @@ class GateResult:
     @property
     def description(self) -> str:
         """The reason and hint, followed by the vacuous properties if there are any."""
-        return self.reason_with_hint + describe_vacuous(self.vacuous)
+        return self.reason_with_hint + describe_vacuous(self.vacuous, self.labels)
 
 
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
@@ -86,6 +86,7 @@ class GateEntry:
     expected: str
     result: GateResult
     command: str = ""  # reproduces an unsuccessful check
+    expects_failure: bool = False
 
 
 class ProgressBoard:
@@ -147,7 +148,7 @@ def summarize_gate(
         f"gate {decide_gate_verdict(counts)}",
         _describe_counts(counts) + (f" ({vacuous} vacuous)" if vacuous else ""),
         print_body=lambda console: _print_cases(console, entries, verbose=False),
-        caveats=(Field("Evidence", evidence_page),) if evidence_page else (),
+        caveats=(Field("Report", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if is_shortened else (),
     )
 
@@ -161,23 +162,17 @@ def print_gate(console: Console, summary: Summary, entries: Sequence[GateEntry])
 
 def _describe_counts(counts: Mapping[str, int]) -> str:
     """Describe the number of checks per status, most severe status first."""
-    worst, *others = (status for status in STATUS_DESCRIPTIONS if counts.get(status))
-    total = format_count(sum(counts.values()), "check")
     return ", ".join(
-        (
-            f"{counts[worst]:,} of {total} {STATUS_DESCRIPTIONS[worst]}",
-            *(
-                f"{counts[status]:,} {'inconclusive' if status == 'undecided' else status}"
-                for status in others
-            ),
-        )
+        f"{counts.get(status, 0):,} {description}"
+        for status, description in STATUS_DESCRIPTIONS.items()
+        if counts.get(status) or status == "passed"
     )
 
 
 def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: bool) -> None:
     """Print a block for each unsuccessful check, most severe first, and then a line for each passed check.
 
-    Without ``verbose``, only the first failure is explained, and its explanation is shortened.
+    Without ``verbose``, only the first failure is explained, by its summary.
     """
     order = list(STATUS_DESCRIPTIONS)
     entries = sorted(entries, key=lambda entry: order.index(entry.result.status))
@@ -190,9 +185,8 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
             if interrupted > SUMMARY_INTERRUPTED_CHECKS:
                 continue
         console.print()
-        _print_comparison(console, entry)
-        if verbose or entry is first_explained:
-            _print_explanation(console, entry.result.explanation, None if verbose else SUMMARY_PARAGRAPHS)
+        summary = entry.result.summary if entry is first_explained else ""
+        _print_failure(console, entry, entry.result.explanation if verbose else summary)
     if (omitted := interrupted - SUMMARY_INTERRUPTED_CHECKS) > 0:
         console.print()
         console.print(
@@ -204,40 +198,44 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     if unsuccessful and passed:
         console.print()
     for entry in passed:
-        _print_marked_line(console, entry, f"{entry.title}: {entry.result.description}")
+        _print_marked_line(
+            console,
+            entry,
+            f"{entry.title}: {entry.result.description}{', as expected' * entry.expects_failure}",
+        )
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
     if any(entry.result.status == "failed" for entry in entries):
         console.print()  # separates the last check from the path of the evidence
 
 
-def _print_comparison(console: Console, entry: GateEntry) -> None:
-    """Print the location of an unsuccessful check, its expected and actual result, and its reproduce command."""
+def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None:
+    """Print the result of an unsuccessful check, ``explanation``, and the command that repeats the check."""
     result = entry.result
-    _print_marked_line(console, entry, f"{entry.location}  {entry.title}")
-    prefix = {"mistaken": "error: ", "undecided": "inconclusive: "}.get(result.status, "")
-    fields = [
-        Field("Expected", entry.expected),
-        Field("Actual", prefix + result.reason + describe_vacuous(result.vacuous)),
-        *([Field("Action", result.hint)] if result.hint else []),
-    ]
-    print_fields(console, fields, _LABEL_WIDTH)
-    print_next_commands(console, [("Reproduce", entry.command)] if entry.command else [])
+    lead = {"mistaken": "error", "undecided": "inconclusive"}.get(
+        result.status, f"expected {entry.expected}, got"
+    )
+    _print_marked_line(
+        console, entry, f"{lead}: {result.reason}{describe_vacuous(result.vacuous, result.labels)}"
+    )
+    for line in explanation.splitlines():
+        margin = len(line) - len(line.lstrip())
+        print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line))
+    fields = (Field("Action", result.hint), Field("Check", "" if entry.command else entry.title))
+    print_fields(console, [field for field in fields if field.text], len("Action"))
+    print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], len("Action"))
 
 
 def _print_marked_line(console: Console, entry: GateEntry, text: str) -> None:
-    """Print ``text`` after the check's status mark. It contains a command line, so it is never wrapped."""
-    mark, style = STATUS_MARKS[entry.result.status]
-    line = Text.assemble((mark, style), " ", sanitize_line(text), _format_cache_mark(entry.result))
-    console.print(line, soft_wrap=True)
-
-
-def _print_explanation(console: Console, text: str, max_paragraphs: int | None) -> None:
-    if text:
-        console.print()
-    for line in "\n".join(text.split("\n\n")[:max_paragraphs]).splitlines():
-        margin = len(line) - len(line.lstrip())
-        print_wrapped(console, Text(line.lstrip()), indent=2 + margin, hanging=2)
+    """Print ``text`` after the check's status mark and location. In a log, it stays on one line."""
+    cached = _format_cache_mark(entry.result)
+    line = Text.assemble(
+        STATUS_MARKS[entry.result.status], f" {entry.location}  ", sanitize_line(text), cached
+    )
+    if console.is_terminal:
+        print_wrapped(console, line, indent=0, hanging=2)
+    else:
+        console.print(line, soft_wrap=True)
 
 
 def _format_cache_mark(result: GateResult) -> str:

@@ -1,24 +1,34 @@
-"""The lines that lead a passing result: the model's guarantees, and the bounds within which they hold."""
+"""The labelled lines of a check's result: its guarantees, scopes, bounds and remarks."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.result import RemarkKind, abbreviate_names
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Container, Iterable, Iterator, Sequence
 
-    from zabcheck.checker.result import CheckResult
+    from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
+
+_REMARK_LABELS = {
+    RemarkKind.VACUOUS: "Vacuous",
+    RemarkKind.NOT_COVERED: "Not covered",
+    RemarkKind.NOT_CHECKED: "Not checked",
+    RemarkKind.WARNING: "Warning",
+    RemarkKind.ASSUMPTION: "Assumes",
+    RemarkKind.DETAIL: "Note",
+}
 
 
 def describe_guarantees(result: CheckResult) -> Iterator[Field]:
     """Describe each guarantee that was exercised, with the situation that exercised it."""
     for name, claim in list_exercised(result).items():
         goal = result.properties[name].coverage_goal
-        yield Field("Guarantee", f"{claim} ({name})")
+        yield Field("Guarantee", f"{claim} ({result.labels[name]})")
         if goal and goal.sentence:
             yield Field("Evidence", goal.sentence)
 
@@ -26,14 +36,27 @@ def describe_guarantees(result: CheckResult) -> Iterator[Field]:
 def describe_composition(result: CheckResult) -> Iterator[Field]:
     """Describe each part of a compositional check, with its verdict and size."""
     for part in result.composition:
-        size = f"{format_count(part.distinct_states, 'state')}, {format_duration(part.seconds)}"
-        suffix = "" if part.verdict == "not checked" else f", {size} (checks that {part.claim})"
-        yield Field(part.name.capitalize(), part.verdict + suffix)
+        claim = "" if part.verdict == "not checked" else f" (checks that {part.claim})"
+        yield Field(part.name.capitalize(), _describe_size(part) + claim)
 
 
 def describe_scopes(result: CheckResult) -> Iterator[Field]:
     """Describe each scope of the standard suite, with its verdict and the command that checks it alone."""
-    return (Field("Scope", f"{scope.name}: {scope.verdict} ({scope.command})") for scope in result.suite)
+    for scope in result.suite:
+        yield Field("Scope", f"{scope.name}: {_describe_size(scope)} (`{scope.command}`)")
+
+
+def describe_failed_scope(result: CheckResult) -> Iterator[Field]:
+    """Name the scope that ended the suite, to which ``result`` belongs."""
+    for number, scope in enumerate(result.suite, 1):
+        if scope.verdict not in ("holds", "not checked"):
+            yield Field("Scope", f"{scope.name} ({number} of {len(result.suite)} in the standard suite)")
+
+
+def _describe_size(search: PartResult | ScopeResult) -> str:
+    if search.verdict == "not checked":
+        return search.verdict
+    return f"{search.verdict}, {format_count(search.distinct_states, 'state')}, {format_duration(search.seconds)}"
 
 
 def list_exercised(result: CheckResult) -> dict[str, str]:
@@ -49,9 +72,33 @@ def describe_bounds(result: CheckResult) -> tuple[Field, ...]:
     )
 
 
-def describe_vacuous(names: Sequence[str]) -> str:
+def describe_vacuous(names: Sequence[str], labels: PropertyLabels) -> str:
     """Return the suffix that marks a pass as vacuous; empty if there are no ``names``."""
-    return f" (vacuous: {', '.join(names)})" if names else ""
+    return f" (vacuous: {format_names(names, labels)})" if names else ""
+
+
+def format_names(names: Iterable[str], labels: PropertyLabels) -> str:
+    """List the labels of some properties. The main properties come first, because a long list is shortened."""
+    return abbreviate_names([labels[name] for name in sorted(names, key=lambda name: name not in labels)])
+
+
+def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> Iterator[Field]:
+    """Yield a labelled line for each remark, except those on known bugs, on the bounds, or of an ``omitted`` kind."""
+    bug_remarks = set(map(str, result.known_bugs))
+    typed = {remark.text: remark for remark in result.typed_remarks}
+    for text in result.remarks:
+        if remark := typed.get(text):
+            if remark.kind in _REMARK_LABELS and remark.kind not in omitted:
+                yield label_remark(remark, result.labels)
+        elif text not in bug_remarks:
+            yield Field("Note", text)
+
+
+def label_remark(remark: Remark, labels: PropertyLabels) -> Field:
+    text = remark.brief or remark.text
+    if remark.properties:
+        text = text.replace("{}", format_names(remark.properties, labels), 1)
+    return Field(_REMARK_LABELS[remark.kind], text)
 
 
 def list_context(result: CheckResult) -> tuple[str, ...]:
@@ -62,5 +109,6 @@ def list_context(result: CheckResult) -> tuple[str, ...]:
         *describe_composition(result),
         *describe_scopes(result),
         *describe_bounds(result),
+        *label_remarks(result),
     )
-    return (*map(str, fields), *result.remarks, *commands)
+    return (*map(str, fields), *commands)

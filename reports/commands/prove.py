@@ -10,10 +10,13 @@ from rich.text import Text
 
 from zabcheck.checker.proof.result import INTERRUPTED, RESOURCE_LIMIT, TIMEOUT
 from zabcheck.reports import json_keys
+from zabcheck.reports.commands.checklist import ChecklistRow, print_checklist
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, format_duration
+from zabcheck.reports.text.losses import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_heading, print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
+from zabcheck.traces.results.outcome import GUARANTEE_LABELS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -80,7 +83,7 @@ def summarize_proof(result: ProofResult) -> Summary:
         result.verdict,
         _format_headline(result),
         details=(Field("Mutant", result.mutant_sentence),) if result.mutant else (),
-        print_body=lambda console: _print_counterexample(console, result),
+        print_body=lambda console: _print_body(console, result),
         caveats=tuple(_list_caveats(result)),
         statistics=_format_statistics(result),
     )
@@ -102,6 +105,16 @@ def _format_headline(result: ProofResult) -> str:
     return f"{claim} (a subset; {selected} selected)" if result.is_subset else claim
 
 
+def _proves_guarantees(result: ProofResult) -> bool:
+    claims = {obligation.claim for obligation in result.judged}
+    return (
+        result.verdict == "proved"
+        and not result.is_subset
+        and not result.mutant
+        and claims >= STATEMENT_BY_GUARANTEE.keys()
+    )
+
+
 def _format_statistics(result: ProofResult) -> Field:
     counts = result.counts
     failures = [f"{counts[verdict]:,} {verdict}" for verdict in ("refuted", "unknown") if counts[verdict]]
@@ -121,14 +134,25 @@ def _list_caveats(result: ProofResult) -> Iterator[Field]:
         yield Field("Undecided", f"{', '.join(names[:_MAX_LISTED_OBLIGATIONS])}{rest} ({reason})")
         if result.verdict == "unknown":
             yield Field("Action", _ADVICE_BY_REASON.get(reason, _DEFAULT_ADVICE))
+    if _proves_guarantees(result):
+        yield Field(
+            "Not covered", "ZooKeeper's Java code and liveness; the proof is about the abstract protocol"
+        )
     if result.is_subset:
         unselected = format_count(result.total - len(result.judged), "other obligation")
         yield Field("Not covered", f"{unselected} (omit --obligation to check all)")
 
 
-def _print_counterexample(console: Console, result: ProofResult) -> None:
-    """Print the mutant's violating trace, or else the counterexample to induction."""
-    if result.replay:
+def _print_body(console: Console, result: ProofResult) -> None:
+    """Print the proved guarantees, the mutant's violating trace, or else the counterexample to induction."""
+    if _proves_guarantees(result):
+        rows = [
+            ChecklistRow("✓", text.capitalize(), "", GUARANTEE_LABELS[name])
+            for name, text in STATEMENT_BY_GUARANTEE.items()
+        ]
+        print_checklist(console, rows)
+        console.print()
+    elif result.replay:
         _print_mutant_trace(console, result.replay)
     elif result.refutation:
         _print_refutation(console, result.refutation)
@@ -140,6 +164,8 @@ def print_proof(console: Console, result: ProofResult) -> None:
     summary = summarize_proof(result)
     print_verdict(console, summary)
     print_fields(console, (*summary.details, *summary.caveats, _format_statistics(result)))
+    if _proves_guarantees(result):
+        _print_body(console, result)
     if result.refutation:
         _print_refutation(console, result.refutation)
     if result.replay:
@@ -148,7 +174,7 @@ def print_proof(console: Console, result: ProofResult) -> None:
 
 def _print_refutation(console: Console, refutation: Refutation) -> None:
     """Print the finite state in which an obligation fails, usually a counterexample to induction."""
-    claim = refutation.judged.claim
+    claim = GUARANTEE_LABELS[refutation.judged.claim]
     print_heading(console, f"Counterexample to {claim}", "(this state need not be reachable)")
     sizes = ", ".join(format_count(size, sort) for sort, size in refutation.size.items())
     step = [Field("Step", f"{refutation.step}; + and - mark its changes")] if refutation.step else []
@@ -200,7 +226,10 @@ def _print_mutant_trace(console: Console, replay: MutantRun) -> None:
         print_with_prefix(console, Text(f"{number:>{width}}  "), Text(step))
     print_wrapped(
         console,
-        Text(f"step {len(replay.steps)} violates {' and '.join(replay.violated)}", style="bold red"),
+        Text(
+            f"step {len(replay.steps)} violates {' and '.join(GUARANTEE_LABELS[name] for name in replay.violated)}",
+            style="bold red",
+        ),
     )
 
 

@@ -51,6 +51,7 @@ def summarize_replay(
 ) -> Summary:
     """Summarize whether ``subject`` still has the violation, and whether the servers agree with the model."""
     verdict, trace = _decide_verdict(replay, on_servers), replay.trace
+    label = replay.labels[replay.property]
     if replay.search:
         summary = summarize_check(replay.search)
         if not replay.search.distinct_states:  # a simulation does not count states
@@ -58,7 +59,7 @@ def summarize_replay(
     elif trace and replay.is_witness:
         summary = Summary(
             verdict,
-            f"{subject} reaches {replay.property}",
+            f"{subject} reaches {label}",
             details=(Field("Goal", replay.sentence),) if replay.sentence else (),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is reached"), "Witness"
@@ -67,10 +68,10 @@ def summarize_replay(
     elif trace:
         summary = Summary(
             verdict,
-            f"{subject} {describe_violation(replay.property, replay.fault, replay.sentence)}",
+            f"{subject} {describe_violation(label, replay.fault, replay.sentence)}",
             details=describe_known_bugs(replay.known_bugs),
             print_body=lambda console: print_trace_summary(
-                console, trace, format_conclusion(trace, "", "is false")
+                console, trace, format_conclusion(trace, "", "is false", label)
             ),
         )
     else:
@@ -95,7 +96,7 @@ def _list_caveats(
         yield Field(
             "Note",
             f"the search was repeated because the stored trace no longer "
-            f"{'reaches' if replay.is_witness else 'violates'} {replay.property}: {replay.reason}",
+            f"{'reaches' if replay.is_witness else 'violates'} {replay.labels[replay.property]}: {replay.reason}",
         )
     if replay.first_difference and replay.first_difference != replay.reason:
         yield Field("Note", f"the replay differs from the stored trace: {replay.first_difference}")
@@ -112,7 +113,7 @@ def _list_caveats(
     if outcome and _shows_witness(replay):
         yield Field("Recording", f"validation result is '{outcome.verdict}'")
     elif outcome and replay.trace:
-        violated = [finding.property for finding in outcome.findings if not finding.doubt]
+        violated = [outcome.labels[finding.property] for finding in outcome.findings if not finding.doubt]
         yield Field("Recording", f"violates {join_with_and(violated)}" if violated else "shows no violation")
 
 
@@ -149,7 +150,13 @@ def print_replay(
         print_heading(console, title, format_count(len(trace.steps), "step"))
         print_trace_steps(console, trace, with_changes=True)
         sentence = replay.search.properties[trace.property].sentence if replay.search else replay.sentence
-        print_conclusion(console, trace, sentence, "is reached" if _shows_witness(replay) else "is false")
+        print_conclusion(
+            console,
+            trace,
+            sentence,
+            "is reached" if _shows_witness(replay) else "is false",
+            replay.labels[trace.property],
+        )
     if on_servers is not None:
         print_results = _print_disk_comparison if on_servers.disk_comparisons else _print_client_results
         print_results(console, len(trace.steps) if trace else replay.replayed_steps, on_servers)
@@ -210,7 +217,10 @@ def _print_validation(console: Console, outcome: Outcome, data_directory: str | 
     print_wrapped(console, Text(f"{outcome.verdict}: {outcome.reason}"), hanging=2)
     for finding in outcome.findings:
         print_wrapped(
-            console, Text(f"{finding.property}: ", style="bold").append(finding.observed, style="not bold")
+            console,
+            Text(f"{outcome.labels[finding.property]}: ", style="bold").append(
+                finding.observed, style="not bold"
+            ),
         )
 
 

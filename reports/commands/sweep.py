@@ -12,6 +12,7 @@ from rich.text import Text
 from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.commands.guarantees import format_names
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES
@@ -47,8 +48,11 @@ class SweepRow:
         """The reason for an incomplete result, or else the violated or vacuous properties."""
         if self.result is None:
             return NOT_RUN_MESSAGE
-        violated = [name for name, outcome in self.result.properties.items() if outcome.verdict == "violated"]
-        vacuous = f"vacuous: {', '.join(self.result.vacuous)}" if self.result.vacuous else ""
+        labels = self.result.labels
+        violated = [
+            labels[name] for name, outcome in self.result.properties.items() if outcome.verdict == "violated"
+        ]
+        vacuous = f"vacuous: {format_names(self.result.vacuous, labels)}" if self.result.vacuous else ""
         return self.result.reason or ", ".join(violated) or vacuous
 
 

@@ -66,6 +66,7 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
     """
     causes = _group_by_cause(outcome.findings)
     cases = [_build_case(outcome, result, causes, command) for result in outcome.properties]
+    cases = [replace(case, label=outcome.labels[case.name]) for case in cases]
     if outcome.status is not OverallStatus.HEALTHY:
         cases = _put_status_first(outcome, cases, command)
     return Suite(
@@ -146,13 +147,19 @@ def _build_case(
                 for location in parse_location(event.at)
                 if location.file_exists
             )
-            details = _format_failure_details(outcome, group, command)
-            return Case(name, status, first.observed, details, locations, description=description)
-    return Case(name, "skipped", f"{result.verdict} for the same reason as {own_groups[0][0].property}")
+            summary, details = _format_failure_details(outcome, group, command)
+            return Case(
+                name, status, first.observed, details, locations, description=description, summary=summary
+            )
+    return Case(
+        name,
+        "skipped",
+        f"{result.verdict} for the same reason as {outcome.labels[own_groups[0][0].property]}",
+    )
 
 
-def _format_failure_details(outcome: Outcome, group: list[Finding], command: str) -> str:
-    """Format a group of findings without repeating a sentence. The main group also gets the incident and lifecycle."""
+def _format_failure_details(outcome: Outcome, group: list[Finding], command: str) -> tuple[str, str]:
+    """Return the summary and the details of a group of findings. The main group has the incident and lifecycle."""
     first, *others = group
     is_main = first is outcome.first
     lifecycle = outcome.followed if is_main else None
@@ -163,10 +170,13 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     if isinstance(outcome, ModelTraceOutcome):
         facts += map(str, describe_match(outcome))
     distinct = {(other.property, other.detail): other for other in others if other.detail != first.detail}
-    related = [f"{other.property}: {other.observed}" for other in distinct.values()]
-    return join_paragraphs(
+    related = [f"{outcome.labels[other.property]}: {other.observed}" for other in distinct.values()]
+    explanation = (
         wrap_sentences(describe_outcome(outcome)) if is_main else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
+    )
+    return join_paragraphs(*explanation, () if lifecycle else wrap_sentences(facts)), join_paragraphs(
+        *explanation,
         wrap_sentences(facts),
         wrap_sentences(["Related findings:", *related]) if related else (),
         ["Evidence:", *dict.fromkeys(event.at for event in first.events if event.at)],

@@ -28,14 +28,12 @@ def format_bytes(number: float) -> str:
 
 
 def format_duration(seconds: float) -> str:
-    """Format a duration as ``0.4 s``, ``12 s``, ``3:05`` or ``1:02:03``."""
+    """Format a duration as ``0.4 s``, ``12 s``, ``3 min 5 s`` or ``1 h 2 min 3 s``."""
     if seconds < 9.95:
         return f"{seconds:.1f} s"
-    if seconds < 59.5:
-        return f"{seconds:.0f} s"
     minutes, rest = divmod(round(seconds), 60)
-    hours, minutes = divmod(minutes, 60)
-    return f"{hours}:{minutes:02}:{rest:02}" if hours else f"{minutes}:{rest:02}"
+    parts = ((minutes // 60, "h"), (minutes % 60, "min"), (rest, "s"))
+    return " ".join(f"{number} {unit}" for number, unit in parts if number)
 
 
 def format_rate(number: float, seconds: float, noun: str) -> str:

@@ -66,13 +66,13 @@ def format_lifecycle(
     output = textwrap.wrap(f"{format_lifecycle_heading(lifecycle, title)}:", width, subsequent_indent="  ")
     expected = f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}" if lifecycle.expected else ""
     for event, sentence in events:
-        output += _wrap_with_prefix(" " * (column + 4), (notes or {}).get(event.number, ""), width)
-        output += _wrap_with_prefix(f"  {format_event_time(event):>{column}}  ", sentence, width)
+        output += wrap_with_prefix(" " * (column + 4), (notes or {}).get(event.number, ""), width)
+        output += wrap_with_prefix(f"  {format_event_time(event):>{column}}  ", sentence, width)
         if event.number == lifecycle.turning_point:
-            output += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(lifecycle), width)
-            output += _wrap_with_prefix(" " * (column + 4), expected, width)
+            output += wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(lifecycle), width)
+            output += wrap_with_prefix(" " * (column + 4), expected, width)
             expected = ""
-    return output + _wrap_with_prefix("  ", expected, width)
+    return output + wrap_with_prefix("  ", expected, width)
 
 
 def format_lifecycle_heading(lifecycle: Lifecycle, title: str = "Timeline") -> str:
@@ -114,6 +114,11 @@ def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent
     return [(event, sentence) for event, sentence in zip(dated, sentences, strict=True) if sentence]
 
 
+def describe_role_changes(lifecycle: Lifecycle, before: LifecycleEvent, after: LifecycleEvent) -> str:
+    """Return a sentence on the net effect of the steps between two events; empty if they have none."""
+    return _ChangeDescriber(lifecycle).describe_change(before, replace(after, happening=""))
+
+
 def _backdate_merged_event(
     lifecycle: Lifecycle, describer: _ChangeDescriber, before: LifecycleEvent, event: LifecycleEvent
 ) -> LifecycleEvent:
@@ -140,10 +145,20 @@ def format_actor(lane: str) -> str:
     return _Actor.from_lane(lane).name
 
 
-def _wrap_with_prefix(prefix: str, text: str, width: int) -> list[str]:
+def format_column_title(lane: str) -> str:
+    """Return a server's number, or another actor's name."""
+    actor = _Actor.from_lane(lane)
+    return actor.server_number or actor.name
+
+
+def wrap_with_prefix(prefix: str, text: str, width: int) -> list[str]:
     """Wrap ``text`` after ``prefix``, with a hanging indent of the prefix's width."""
     return textwrap.wrap(
-        text, max(width, len(prefix) + 20), initial_indent=prefix, subsequent_indent=" " * len(prefix)
+        text,
+        max(width, len(prefix) + 20),
+        initial_indent=prefix,
+        subsequent_indent=" " * len(prefix),
+        break_on_hyphens=False,
     )
 
 

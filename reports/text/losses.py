@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
 MAX_LISTED_WRITES = 3
-STATEMENT_BY_GUARANTEE = {"P1s": "committed proposals survive", "P2": "discarded proposals stay discarded"}
+STATEMENT_BY_GUARANTEE = {"P1s": "committed proposals survive", "P2": "dropped proposals stay dropped"}
 
 
 def list_lost_writes(outcome: Outcome) -> list[Operation]:
@@ -103,7 +103,7 @@ def list_guarantee_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     results = {result.property.name: result for result in outcome.properties}
     for name, statement in STATEMENT_BY_GUARANTEE.items():
         if name in results:
-            yield "Guarantee", f"{statement} ({name}): {_describe_comparisons(results[name])}"
+            yield "Guarantee", f"{statement} ({outcome.labels[name]}): {_describe_comparisons(results[name])}"
 
 
 def _describe_comparisons(result: PropertyOutcome) -> str:

@@ -34,7 +34,7 @@ def describe_status_change(event: Base) -> str:
 def describe_violations(outcome: Outcome) -> set[str]:
     """Return one sentence for each conclusive finding."""
     return {
-        f"{finding.property} is violated: {finding.observed}."
+        f"{outcome.labels[finding.property]} is violated: {finding.observed}."
         for finding in outcome.findings
         if not finding.doubt
     }

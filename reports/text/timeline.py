@@ -143,17 +143,8 @@ def format_interval_length(interval: LeaderlessInterval) -> str:
     """Return ``2.1 s`` or ``at least 3 min 5 s``."""
     if interval.precision == "at least" and interval.seconds < MIN_DOWNTIME_SECONDS:
         return "an unknown time"
-    length = format_seconds(interval.seconds)
+    length = format_duration(interval.seconds)
     return length if interval.precision == "exact" else f"{interval.precision} {length}"
-
-
-def format_seconds(seconds: float) -> str:
-    """Format a duration with units, so that it cannot be read as a time of day."""
-    if seconds < 59.5:
-        return format_duration(seconds)
-    minutes, rest = divmod(round(seconds), 60)
-    parts = ((minutes // 60, "h"), (minutes % 60, "min"), (rest, "s"))
-    return " ".join(f"{number} {unit}" for number, unit in parts if number)
 
 
 def describe_leader_change(interval: LeaderlessInterval) -> str:
@@ -222,7 +213,7 @@ def _count_occurrences(group: Sequence[SymptomSummary] | Sequence[WarningBurst])
     count, symptom = sum(item.count for item in group), group[0].symptom
     text = format_count(count, "error" if symptom == "error" else NOUN_BY_SYMPTOM[symptom])
     if longest := max(item.max_milliseconds or 0 for item in group):
-        text += f" of {'up to ' * (count > 1)}{format_seconds(longest / 1000)}"
+        text += f" of {'up to ' * (count > 1)}{format_duration(longest / 1000)}"
     return f"{text} on {format_servers({item.server for item in group})}"
 
 
@@ -264,7 +255,7 @@ def _add_article(noun: str) -> str:
 def describe_clocks(timeline: IncidentTimeline, *, verbose: bool = False) -> str:
     """Name the reference clock and the offsets of the others. Empty if nothing suggests that the clocks differ."""
     clauses = [
-        f"server {clock.server} logs {format_seconds(abs(clock.offset))} {'later' if clock.offset > 0 else 'earlier'}"
+        f"server {clock.server} logs {format_duration(abs(clock.offset))} {'later' if clock.offset > 0 else 'earlier'}"
         for clock in timeline.clocks
         if clock.offset
     ]

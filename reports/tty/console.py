@@ -29,6 +29,9 @@ VERDICT_STYLES = {
     "not decidable": "dim",
 }
 
+# The labels of lines that qualify a result, which are yellow.
+QUALIFICATIONS = ("Warning", "Undecided", "Vacuous", "Not covered", "Not checked", "Assumes")
+
 PIPE_WIDTH = 100  # used when there is no terminal and COLUMNS is not set
 MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose text
 
@@ -105,7 +108,8 @@ def print_with_prefix(console: Console, prefix: Text, text: Text) -> None:
 
 def print_labelled(console: Console, label: str, text: Text, label_width: int = 0) -> None:
     """Print ``label: text``, with ``text`` in a column after labels of up to ``label_width`` characters."""
-    print_with_prefix(console, Text.assemble((f"{label + ':':<{label_width + 1}} ", "dim")), text)
+    style = "yellow" if label in QUALIFICATIONS else "dim"
+    print_with_prefix(console, Text.assemble((f"{label + ':':<{label_width + 1}} ", style)), text)
 
 
 def print_inline_list(console: Console, *items: str) -> None:

@@ -6,9 +6,11 @@ The order is verdict, details, body, caveats, statistics, and suggested commands
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from rich.cells import cell_len
 from rich.text import Text
 
 from zabcheck.checker.result import StopCause, StopReason
@@ -20,6 +22,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from rich.console import Console
+
+# A shell word, or an option with its value. `shlex.join` quotes with both kinds of quotation marks.
+_SHELL_WORD = r"""(?:'[^']*'|"[^"]*"|\S)+"""
+_COMMAND_PART = re.compile(rf"--[a-z-]+ (?!-){_SHELL_WORD}|{_SHELL_WORD}")
 
 
 class Field(NamedTuple):
@@ -77,14 +83,30 @@ def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0
 
 
 def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
-    """Print each command after its label, never wrapped. Omit commands that sanitizing would alter."""
+    """Print each command after its label. Omit commands that sanitizing would alter."""
     printable = [
         (label, command) for label, command in commands if escape_line(sanitize_line(command)) == command
     ]
     label_width = max(label_width, _measure_labels(printable))
     for label, command in printable:
-        line = Text(f"  {label + ':':<{label_width + 1}} ", style="dim").append(command, style="not dim")
-        console.print(line, soft_wrap=True)
+        prefix = f"  {label + ':':<{label_width + 1}} "
+        # A terminal would break a long line inside a word. In a log, one line is easier to search and copy.
+        text = _wrap_command(command, len(prefix), console.width) if console.is_terminal else command
+        console.print(Text(prefix, style="dim").append(text, style="not dim"), soft_wrap=True)
+
+
+def _wrap_command(command: str, column: int, width: int) -> str:
+    """Break a command that starts in ``column`` between its words, with the shell's line continuation."""
+    first, *parts = _COMMAND_PART.findall(command) or [""]
+    lines = [" " * column + first]
+    for left, part in zip(range(len(parts), 0, -1), parts, strict=True):
+        continued = " " * (column + 2) + part
+        # The console would escape a line that starts like a workflow command.
+        if cell_len(f"{lines[-1]} {part}") + 2 * (left > 1) <= width or escape_line(continued) != continued:
+            lines[-1] += f" {part}"
+        else:
+            lines.append(continued)
+    return " \\\n".join(lines)[column:]
 
 
 def _measure_labels(lines: Sequence[tuple[str, str]]) -> int:

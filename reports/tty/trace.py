@@ -8,13 +8,9 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.text.lifecycle import (
-    EXPECTED_LABEL,
-    describe_lifecycle_events,
-    format_lifecycle,
-    format_root_cause,
-)
+from zabcheck.reports.text.lifecycle import EXPECTED_LABEL, format_root_cause
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
+from zabcheck.reports.text.trace_table import CauseLine, format_trace_table
 from zabcheck.reports.text.value_diff import format_diff
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
 
@@ -136,12 +132,12 @@ def print_trace_summary(console: Console, trace: Trace, ending: str, title: str 
     total, lifecycle = len(trace.steps), trace.followed
     steps = format_count(total, "step")
     if lifecycle and lifecycle.moments:
-        shown = sum(event.number > 0 for event, _ in describe_lifecycle_events(lifecycle))
-        title += f" ({shown} of {steps})" if shown < total else f" ({steps})"
-        for line in format_lifecycle(lifecycle, console.width, title):
-            print_wrapped(console, Text(line), indent=0)
+        console.print()
+        for line in format_trace_table(trace.steps, lifecycle, console.width, title):
+            print_wrapped(console, Text(line, style="bold red" * isinstance(line, CauseLine)), indent=0)
         if trace.clause not in ("", lifecycle.reason):
-            print_wrapped(console, Text(ending), hanging=2)
+            print_wrapped(console, Text(ending), indent=0, hanging=2)
+        console.print()
         return
     extent = f"last {MAX_SUMMARY_STEPS} of {steps}" if total > MAX_SUMMARY_STEPS else steps
     print_wrapped(console, Text(f"{title} ({extent}):"), indent=0)
@@ -149,11 +145,11 @@ def print_trace_summary(console: Console, trace: Trace, ending: str, title: str 
     print_wrapped(console, Text(ending), hanging=2)
 
 
-def print_conclusion(console: Console, trace: Trace, sentence: str, conclusion: str) -> None:
+def print_conclusion(console: Console, trace: Trace, sentence: str, conclusion: str, label: str = "") -> None:
     """Print the line from `format_conclusion`, followed by the state fields that the property read."""
     labels = FieldLabels(name for name, _ in trace.initial)
-    line = Text(format_conclusion(trace, sentence, conclusion))
-    line.stylize("bold", 0, len(trace.property))
+    line = Text(format_conclusion(trace, sentence, conclusion, label))
+    line.stylize("bold", 0, len(label or trace.property))
     console.print()
     print_wrapped(console, line)
     width = max((len(labels[name]) for name, _ in trace.evidence), default=0)
@@ -187,13 +183,13 @@ def print_scenario(console: Console, scenario: ScenarioResult) -> None:
         print_wrapped(console, mark.append(expectation.sentence, style="default not bold"), hanging=2)
 
 
-def format_conclusion(trace: Trace, sentence: str, conclusion: str) -> str:
+def format_conclusion(trace: Trace, sentence: str, conclusion: str, label: str = "") -> str:
     """Format a sentence like ``Agreement is false for a = s1 after step 4: ...``.
 
     ``conclusion`` is the predicate ("is false") and ``sentence`` the property's description. For liveness, the step
-    is the one from which the property is required.
+    is the one from which the property is required. ``label`` replaces the property's name.
     """
-    line = f"{trace.property} {conclusion}"
+    line = f"{label or trace.property} {conclusion}"
     if trace.arguments:
         line += " for " + ", ".join(f"{name} = {value}" for name, value in trace.arguments.items())
     step = len(trace.steps) if trace.since is None else trace.since

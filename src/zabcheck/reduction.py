@@ -59,11 +59,14 @@ def run_reduced(query: Query, engine: str | None) -> CheckResult:
 def _add_unconfirmed_violation(result: CheckResult, name: str) -> CheckResult:
     """Tell that the reduced search violates a property, although ``result``, of the unreduced one, does not."""
     if result.verdict == "holds":
-        condition = f"no vote is delivered twice, which would violate {name}"
+        condition = f"no vote is delivered twice, which would violate {result.labels[name]}"
         remark = Remark(RemarkKind.ASSUMPTION, f"the check assumes that {condition}", condition)
         result = replace(result, assumptions=(*result.assumptions, condition))
     else:
-        text = f"{name} is violated in the reduced model, but the search for an unreduced run did not finish"
+        text = (
+            f"{result.labels[name]} is violated in the reduced model, "
+            "but the search for an unreduced run did not finish"
+        )
         remark = Remark(RemarkKind.WARNING, text)
     return replace(
         result, remarks=(*result.remarks, str(remark)), typed_remarks=(*result.typed_remarks, remark)

@@ -12,8 +12,9 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult, Suggestion
-from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
+from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult
+from zabcheck.model.zookeeper.bounds import NOUNS, describe_counts
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
 
 if TYPE_CHECKING:
@@ -119,7 +120,6 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         }
     release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query, results))
     notes = tuple(dict.fromkeys(note for result in results for note in result.search_notes))
-    latest = NUMBERED_RELEASES[-1]
     return replace(
         results[-1],
         model=SUITE_NAME,
@@ -136,9 +136,7 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         typed_remarks=remarks,
         notes=tuple(map(str, notes)),
         search_notes=notes,
-        suggestions=(Suggestion(f"{latest} fails", f"zabcheck check --release {latest}"),)
-        if query.scope.release == FIXED
-        else (),
+        suggestions=(failover.WALKTHROUGH,),
         transitions={
             name: replace(
                 coverage,
@@ -165,8 +163,10 @@ def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
 
 def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
+    largest = describe_counts({name: max(result.scope[name] for result in results) for name in NOUNS})
+    yield Remark(RemarkKind.BOUNDS, f"{len(results)} scopes with at most {largest}, but not all at once")
     if query.scope.release == FIXED:
-        yield Remark(RemarkKind.WARNING, f"no ZooKeeper release has all the fixes of the model '{FIXED}'")
+        yield failover.NO_SUCH_RELEASE
     for name in query.variants:
         if query.model.variants[name].caught_by:
             command = f"zabcheck check zookeeper --variant {name}"

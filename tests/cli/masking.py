@@ -6,7 +6,6 @@ MEASUREMENTS = (
     # A rate is removed altogether, because very short runs do not print one.
     (r" · [\d,.]+( [kM])? \w+/s\b", ""),
     (r"\b(\d+ h \d+ min|\d+ min( \d+ s)?|[\d,.]+ s)\b", "<time>"),
-    (r"(?m)(?<=, )\d+:\d\d$", "<time>"),
     (r"\b[\d,.]+ [kKMG]i?B\b", "<memory>"),
 )
 

@@ -37,17 +37,23 @@ STATUS = {
 }
 
 
+def label(cases: list[tuple[str, str]]) -> list[tuple[str, str]]:
+    labels = {"P1s": "CommittedSurvives", "P2": "UncommittedDiscarded"}
+    return [(labels.get(name, name), status) for name, status in cases]
+
+
 def read_agreeing_cases(outcome: Outcome, folder: Path) -> list[tuple[str, str]]:
     """Assert that all CI formats agree, and return their (name, status) cases.
 
-    JUnit and Markdown list every case; SARIF and the annotations list only problems.
+    JUnit and Markdown list every case; SARIF and the annotations list only problems. Markdown and the annotations
+    are text, which has the labels of the guarantees.
     """
     cases = of_junit((folder / "r.junit").read_bytes())
     problems = [(name, LEVELS[status]) for name, status in cases if status in LEVELS]
     commands = "".join(f"{line}\n" for line in outcome.err.splitlines() if line.startswith("::"))
-    assert sorted(of_markdown((folder / "r.markdown").read_bytes())) == sorted(cases)
+    assert sorted(of_markdown((folder / "r.markdown").read_bytes())) == sorted(label(cases))
     assert of_sarif((folder / "r.sarif").read_bytes()) == problems
-    assert of_annotations(commands) == problems
+    assert of_annotations(commands) == label(problems)
     return cases
 
 

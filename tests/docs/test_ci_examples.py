@@ -169,4 +169,4 @@ def test_the_hook_checks_kazoo_code(application):
     command = (sys.executable, "-m", "pre_commit", "run", "--all-files", "--hook-stage", "pre-push")
     assert "Passed" in run(*command)
     write_files(application, BROKEN_LOCK)
-    assert "gate failed: 1 of 1 check had an unexpected result" in run(*command, status=1)
+    assert "gate failed: 1 failed, 0 passed" in run(*command, status=1)

@@ -55,8 +55,8 @@ FILES = {  # the input files that a page shows, identified by their first charac
 }
 
 
-# Measurements, which vary between runs. A duration of a minute or more is printed as 1:29.
-TIMES = re.compile(r"\b[0-9.]+( s| min| k states/s)\b|(?<=, )\d+:\d\d$", re.MULTILINE)
+# Measurements, which vary between runs.
+TIMES = re.compile(r"\b(\d+ min )?[0-9.]+( s| min| k states/s)\b")
 
 
 def list_commands(text: str) -> Iterator[tuple[str, str]]:

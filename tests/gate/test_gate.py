@@ -260,7 +260,7 @@ def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkey
     assert process.returncode == 2, log
     for result in ("LeaderInBroadcast is reached", "P1s holds", "inconclusive:", "error:", *"✓✗?!"):
         assert log.count(result) == 1, (result, log)
-    assert re.findall(r"^  Reproduce: (.*)", log, re.MULTILINE) == [
+    assert re.findall(r"^  Rerun: +(.*)", log, re.MULTILINE) == [
         "zabcheck check missing.py",
         f"zabcheck check zab {LONG_OPTIONS} --property P1s",
         f"zabcheck check zab {LONG_OPTIONS} --max-depth 2",
@@ -277,5 +277,5 @@ def test_failure_is_explained_and_reproduced_from_the_working_directory(tmp_path
     assert main(["gate", "ci/zabcheck.toml"]) == 1
     out = capsys.readouterr().out
     assert out.startswith("gate failed: ")
-    assert re.findall(r"Reproduce: (.*)", out) == ["cd ci && zabcheck check two-phase-commit --variant hasty"]
+    assert re.findall(r"Rerun: +(.*)", out) == ["cd ci && zabcheck check two-phase-commit --variant hasty"]
     assert "\n  1. " in out, "the counterexample is missing"

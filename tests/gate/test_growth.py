@@ -67,7 +67,7 @@ def test_the_summary_counts_most_interrupted_checks(tmp_path, monkeypatch, capsy
     monkeypatch.chdir(tmp_path)
     run_gate(monkeypatch, 13, NOT_RUN)
     summary = capsys.readouterr().out
-    assert summary.count("Reproduce:") == 10
+    assert summary.count("Rerun:") == 10
     assert "? 3 more checks: the gate was interrupted" in summary
     run_gate(monkeypatch, 13, NOT_RUN, "--verbose")
-    assert capsys.readouterr().out.count("Reproduce:") == 13
+    assert capsys.readouterr().out.count("Rerun:") == 13

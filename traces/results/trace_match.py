@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from zabcheck.checker.result import PropertyLabels
 from zabcheck.traces.results.outcome import Outcome
 
 
@@ -47,3 +48,8 @@ class ModelTraceOutcome(Outcome):
     """An `Outcome` with the run of the model that was found."""
 
     match: TraceMatch
+
+    @property
+    def labels(self) -> PropertyLabels:
+        """Empty, because the model chooses the names of its properties."""
+        return PropertyLabels()

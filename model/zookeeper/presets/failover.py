@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import Suggestion, option, override_default
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
-from zabcheck.model.zookeeper.bug_attribution import list_missed_bugs
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
+from zabcheck.model.zookeeper.bug_attribution import qualify_pass
 from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
 from zabcheck.model.zookeeper.presets.builder import make_preset
 from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE_BOUNDS, NEEDS_ALL_PHASES
@@ -17,7 +18,6 @@ from zabcheck.model.zookeeper.state.server import Phase
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from zabcheck.checker.dsl.report_data import Remark
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
 
@@ -74,6 +74,12 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 }
 # The options with which the bug trunc-of-committed loses a write.
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
+NO_SUCH_RELEASE = Remark(
+    RemarkKind.WARNING,
+    f"no release has all these fixes. With 2 crashes, {NUMBERED_RELEASES[-1]} can lose a committed write: "
+    "`zabcheck demo trunc-of-committed`",
+)
+WALKTHROUGH = Suggestion("See why", "zabcheck demo leader-dies-after-c2")
 
 model = make_preset(
     "failover",
@@ -99,15 +105,13 @@ for _property in model.base.properties.values():
 
 
 @model.pass_remarks
-def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Remark | Suggestion]:
-    """Yield remarks on a pass: the bugs that need wider bounds, and that ``fixed`` is not a real release."""
-    yield from list_missed_bugs(scope, selected)
+def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[Remark | Suggestion]:
+    """Yield the remarks on a pass, including that ``fixed`` is not a real release."""
+    yield from qualify_pass(scope, selected)
     if scope.release == FIXED:
-        latest = NUMBERED_RELEASES[-1]
-        yield f"release '{FIXED}' is the model with all known bugs fixed; no ZooKeeper release has all these fixes"
-        yield Suggestion(
-            f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE_OPTIONS}"
-        )
+        command = f"zabcheck check failover --release {NUMBERED_RELEASES[-1]} {LOST_WRITE_OPTIONS}"
+        yield from (NO_SUCH_RELEASE, Remark(RemarkKind.DETAIL, f"`{command}` finds the lost write"))
+        yield WALKTHROUGH
 
 
 @model.goal(name="UnannouncedCommitSurvives", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)

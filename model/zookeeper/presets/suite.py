@@ -17,9 +17,11 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Model
 
-_COMMITTED = "committed proposals survive and reach every server"
-# By property: the guarantee of which it is a part.
-GUARANTEES = {"P1s": _COMMITTED, "CommittedEventually": _COMMITTED, "P2": failover.model.guarantees["P2"]}
+# By property: the guarantee that it expresses.
+GUARANTEES = {
+    **failover.model.guarantees,
+    "CommittedEventually": "committed proposals eventually reach every server",
+}
 # The situations that exercise the guarantees. The suite fails unless each occurs in some scope.
 REQUIRED_GOALS = (
     "UnannouncedCommitSurvives",

@@ -246,7 +246,11 @@ def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Sui
     if (messages := gate_messages.get()) is None:
         return build(command)
     if (suite := build("")).has_failed:
-        messages.update(explanation=sanitize_text(describe_problems(suite)), command=command)
+        explanation = describe_problems(suite)
+        summary = next(case.summary for case in suite.cases if case.status == "failed") or explanation
+        messages.update(
+            explanation=sanitize_text(explanation), summary=sanitize_text(summary), command=command
+        )
     return suite
 
 

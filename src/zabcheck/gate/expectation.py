@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.result import PropertyLabels
 from zabcheck.model.properties import MODEL_GLOSSARY
 
 if TYPE_CHECKING:
@@ -60,6 +61,15 @@ class Expectation:
         )
 
     @property
+    def brief(self) -> str:
+        """The expectation as the gate file states it."""
+        return f'"{self}"' + " with fail-on-vacuous" * (self.fails_on_vacuous and self.form == "holds")
+
+    @property
+    def expects_failure(self) -> bool:
+        return self._expects_violation or self.form == "reproduced"
+
+    @property
     def arguments(self) -> tuple[str, ...]:
         """The options that restrict a check to the expected property, and request a witness for a goal."""
         if self.form == "violated by PROPERTY":
@@ -85,7 +95,8 @@ class Expectation:
             return "passed", f"{self.name} is reached"
         if verdict in ("incomplete", "inconclusive"):
             return "undecided", result["reason"] or verdict
-        violated = [name for name, status in properties.items() if status == "violated"]
+        labels = PropertyLabels(result.get("property_labels", {}))
+        violated = [labels[name] for name, status in properties.items() if status == "violated"]
         if verdict in ("violated", "violates") and violated:
             return "failed", f"{_format_subject(violated)} violated"
         unreached = [name for name, status in properties.items() if status == "unreached"]

@@ -100,9 +100,10 @@ class GateReport:
 
     def _build_entry(self, check: GateCheck, result: GateResult) -> GateEntry:
         command = "" if result.status == "passed" else self._format_command(check, result)
-        return GateEntry(
-            check.title, f"{self._path}:{check.line}", check.expected.description, result, command
-        )
+        # The result names the expected property, so the options that select it are left out.
+        words = check.display_arguments[: len(check.display_arguments) - len(check.expected.arguments)]
+        location, expects_failure = f"{self._path}:{check.line}", check.expected.expects_failure
+        return GateEntry(" ".join(words), location, check.expected.brief, result, command, expects_failure)
 
     def _build_case(self, number: int, check: GateCheck, result: GateResult) -> Case:
         """Build the CI test case of a check. Duplicate titles are disambiguated by the expectation."""

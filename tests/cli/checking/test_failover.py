@@ -33,7 +33,7 @@ def read_json(name):
 
 
 def find_command(output, subject):
-    """Return the arguments of the suggested command that has the argument ``subject``, a goal or a release."""
+    """Return the arguments of the suggested command that has the argument ``subject``, a goal."""
     suggestions = re.findall(r"^  [^:\n]+: +zabcheck (.*)$", output, re.MULTILINE)
     (command,) = (command for command in suggestions if subject in command.split())
     return shlex.split(command)
@@ -45,7 +45,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
     )
     assert outcome.status == 0
     golden_output(outcome)
-    assert find_command(outcome.out, "3.9.5")[:4] == ["check", "failover", "--release", "3.9.5"]
+    assert "`zabcheck check failover --release 3.9.5 " in zabcheck("check", *SMALL, "--verbose").out
     result = read_json("result.json")
     assert result["vacuous"] == []
     assert [result["property_details"][name]["coverage_goal"]["reached"] for name in ("P1s", "P2")] == [
@@ -59,7 +59,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
 @pytest.mark.parametrize("guarantee", ["P1s", "P2"])
 def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guarantee):
     goal = {"P1s": "UnannouncedCommitSurvives", "P2": "LeaderOnlyProposalTruncated"}[guarantee]
-    command = find_command(zabcheck("check", *SMALL).out, goal)
+    command = find_command(zabcheck("check", *SMALL, "--verbose").out, goal)
     assert zabcheck(*command, "--json", "run.json").status == 0
     steps = [step["transition"] for step in read_json("run.json")["witness"]["steps"]]
     before_crash = set(steps[: steps.index("crash")])
@@ -238,7 +238,7 @@ def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path, gold
         (cell,) = read_json("gate.json")["cells"]
         assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("passed", ["P2"], 1)
         assert "::warning " in outcome.err
-        assert "vacuous: P2" in ET.parse("gate.xml").find(".//skipped").get("message")  # noqa: S314
+        assert "vacuous: UncommittedDiscarded" in ET.parse("gate.xml").find(".//skipped").get("message")  # noqa: S314
 
 
 @pytest.mark.slow

@@ -103,14 +103,14 @@ def test_headline_states_the_consequence_of_a_violation(golden: Any, samples: An
     golden(render_summary(result).splitlines()[0])
 
 
-def test_commands_are_never_wrapped(samples: Any) -> None:
+def test_commands_are_not_wrapped_in_a_log(samples: Any) -> None:
     command = "zabcheck check zab --servers 3 --html 'a file.html' " + "--verbose " * 12
     stream = io.StringIO()
     print_summary(
         create_console(stream, 40),
         dataclasses.replace(summarize_check(samples.holds), next_commands=(("Details", command),)),
     )
-    assert stream.getvalue().endswith(f"  Details:     {command}\n")
+    assert stream.getvalue().endswith(f"  Details: {command}\n")
 
 
 def test_verbose_report_of_a_pass(golden: Any, samples: Any) -> None:

@@ -19,7 +19,7 @@ def test_findings_with_one_cause_fail_one_case(monkeypatch, golden) -> None:
     suite = build_validation_suite(outcome, (str(LOST),), "zabcheck validate lost-write.zip")
     (failed,) = (case for case in suite.cases if case.status == "failed")
     for name in sorted(violated - {failed.name}):
-        assert f"\n{name}: " in failed.details
+        assert f"\n{outcome.labels[name]}: " in failed.details
         (other,) = (case for case in suite.cases if case.name == name)
         assert other.status == "skipped"
         golden(other.message)

@@ -108,11 +108,11 @@ def test_reports_phase_after_search() -> None:
     after = dataclasses.replace(simulate_search()[-1], phase="building the graph")
     log = io.StringIO()
     LogReporter(log)(after)
-    assert log.getvalue() == "1:00  6,000,000 states  building the graph  60.0 MiB\n"
+    assert log.getvalue() == "1 min  6,000,000 states  building the graph  60.0 MiB\n"
     display = create_reporter(Terminal(), "zab")
     assert isinstance(display, LiveReporter)
     assert display.render(after).plain.splitlines()[1:] == [
-        "  1:00 · 6,000,000 states · building the graph · 60.0 MiB"
+        "  1 min · 6,000,000 states · building the graph · 60.0 MiB"
     ]
 
 

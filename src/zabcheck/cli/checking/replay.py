@@ -21,7 +21,7 @@ from zabcheck.checker.dsl.scope import format_flags, list_former_values
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
-from zabcheck.checker.result import KnownBug
+from zabcheck.checker.result import KnownBug, PropertyLabels
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
@@ -123,7 +123,8 @@ def run(arguments: Sequence[str]) -> int:
         query = prepare_query(model, stored.scope | {"release": args.release})
         print_remarks(query, args)
     # A result stores every bound, so infer which ones the user had set.
-    query = replace(query, given=frozenset(collect_explicit_values(model, query.scope)))
+    given = frozenset(collect_explicit_values(model, query.scope))
+    query = replace(query, given=given, labels=PropertyLabels(query.labels | stored.property_labels))
     can_run_in_process = (
         is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(query.varied_scope, args)
     )
@@ -170,7 +171,8 @@ def _replay_or_search(
     """
     model, scope = query.model, query.varied_scope
     replayed = restart_on_dict_order(lambda: confirm_violation(replay_trace(model, scope, recorded)))
-    result = replayed.result
+    result = replace(replayed.result, labels=query.labels)
+    replayed = replace(replayed, result=result)
     if result.trace is not None and result.is_witness:
         return replayed
     if result.trace is not None and not replayed.is_unconfirmed:

@@ -1,0 +1,193 @@
+"""Properties of the summaries of the built-in models on a terminal of 24 rows and 80 columns.
+
+The oracle is the JSON report of the same run.
+"""
+
+import io
+import json
+import re
+import shlex
+import subprocess
+from contextlib import redirect_stdout
+from pathlib import Path
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from zabcheck.cli.main import main
+from zabcheck.model import MODEL_NAMES
+from zabcheck.reports.tty.console import create_console
+from zabcheck.reports.tty.summary import print_next_commands
+
+pytestmark = [needs_core, pytest.mark.usefixtures("in_tmp_path")]
+
+ROWS, COLUMNS = 24, 80
+LABELS = {"P1s": "CommittedSurvives", "P2": "UncommittedDiscarded"}
+COARSE = "--election coarse --discovery coarse"
+# Options with which a model passes in a few seconds. The other models do so with their defaults.
+SMALL_BOUNDS = {
+    "zookeeper": "--release fixed --grain coarse --discovery coarse",
+    "failover": COARSE,
+    "fle": "--servers 2",
+}
+QUALIFIED_PASSES = (
+    "zookeeper --servers 1 --crashes 0 --transactions 0",
+    "zookeeper --servers 2",
+    "zab --servers 2 --ghosts 0",
+    "failover --servers 2",
+    "failover --servers 2 --compose",
+    f"failover {COARSE} --transactions 0",
+    f"failover {COARSE} --no-liveness",
+)
+VIOLATIONS = (
+    f"failover {COARSE} --variant acknowledged-before-logged --property CommittedSurvives",
+    f"failover {COARSE} --variant acknowledged-before-logged --servers 5",
+    f"failover {COARSE} --variant no-trunc --property UncommittedDiscarded",
+    "zookeeper",
+    "zab --variant restart-loses-log",
+    "fle --variant vote-order=zxid-sid",
+    "lock --variant finds-without-sync",
+)
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+@pytest.fixture
+def show(monkeypatch):
+    """Return a function that runs `check` on a terminal, and returns the screen and the JSON report."""
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.delenv("TTY_COMPATIBLE", raising=False)
+
+    def run(arguments, columns=COLUMNS):
+        monkeypatch.setenv("COLUMNS", str(columns))
+        with redirect_stdout(Terminal()) as stream:
+            main(["check", *arguments.split(), "--json", "r.json"])
+        screen = re.sub(r"\x1b\[[\d;]*m", "", stream.getvalue()).replace("  Wrote:", "\0")
+        return re.sub(r"\0.*\n", "", screen), json.loads(Path("r.json").read_bytes())
+
+    return run
+
+
+def list_properties(report, **conditions):
+    """List the properties, except goals and former names, whose details have the given values."""
+    return [
+        name
+        for name, details in report["property_details"].items()
+        if details["kind"] != "goal" and name not in report["property_aliases"]
+        if details.items() >= conditions.items()
+    ]
+
+
+def add_numbers(pattern, text):
+    return sum(map(int, re.findall(pattern, text)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "arguments",
+    [*(f"{name} {SMALL_BOUNDS.get(name, '')}".strip() for name in MODEL_NAMES), *QUALIFIED_PASSES],
+)
+def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
+    screen, report = show(arguments)
+    lines, text = screen.splitlines(), " ".join(screen.split())
+    assert report["verdict"] == "holds"
+    assert len(lines) < ROWS, screen  # the prompt needs a row
+    assert max(map(len, lines)) <= COLUMNS, screen
+    assert not re.search(r"\b(P1s|P2)\b", screen)
+    assert ("Bounds:" in screen) == bool(report["bounds"])
+
+    holding, vacuous = list_properties(report, verdict="holds"), list_properties(report, vacuous=True)
+    not_covered = " ".join(re.findall(r"Not covered:(.*\n(?:   .*\n)*)", screen))
+    assert {LABELS.get(name, name) for name in holding}.isdisjoint(re.findall(r"\w+", not_covered))
+
+    marks = {label: mark for mark, label in re.findall(r"^  ([✓!]) .*  (\w+)$", screen, re.MULTILINE)}
+    named = [name for name in list_properties(report) if LABELS.get(name, name) in marks]
+    assert {*report["guarantees"], *(LABELS.keys() & holding)} <= set(named)
+    for name in named:
+        assert (marks[LABELS.get(name, name)] == "✓") == (name in holding and name not in vacuous)
+    assert add_numbers(r"(\d+) propert\w+ not checked", text) == len(
+        {*list_properties(report)} - {*holding, *named}
+    )
+    if len(holding) > 2:
+        assert add_numbers(r"[✓!] (\d+) (?:other )?(?:safety|liveness)", text) == len({*holding} - {*named})
+        assert add_numbers(r"(\d+) never exercised", text) == len({*vacuous} - {*named})
+    else:
+        assert all(name in text for name in holding)
+        assert ("Vacuous:" in screen) == bool(vacuous)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("arguments", VIOLATIONS)
+def test_a_counterexample_accounts_for_every_step_once(show, arguments):
+    for columns in (COLUMNS, 50):
+        screen, report = show(arguments, columns)
+        trace = report["counterexample"]
+        rows = re.findall(r"^ +(\d+)(?:-(\d+))?  ", screen, re.MULTILINE)
+        numbers = [number for first, last in rows for number in range(int(first), int(last or first) + 1)]
+        assert numbers == list(range(1, len(trace["steps"]) + 1)), screen
+        assert (str(trace["followed"]["turning_point"]), "") in rows, "the cause is folded"
+        assert max(map(len, screen.splitlines())) <= columns, screen
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("arguments", VIOLATIONS[:5])
+def test_the_table_shows_where_each_server_has_the_transaction(show, arguments):
+    screen, report = show(arguments)
+    lifecycle = report["counterexample"]["followed"]
+    cells = rf"((?: +(?:-|disk|memory)){{{len(lifecycle['lanes'])}}})$"
+    rows = re.findall(rf"^ +(?:\d+-)?(\d+)  .*?{cells}", screen, re.MULTILINE)
+    assert int(rows[-1][0]) == len(report["counterexample"]["steps"])
+    for number, shown in rows:
+        moment = [moment for moment in lifecycle["moments"] if moment["number"] <= int(number)][-1]
+        places = [each["place"] and ("disk" if each["durable"] else "memory") for each in moment["standings"]]
+        assert shown.split() == [place or "-" for place in places]
+
+
+@pytest.mark.parametrize(
+    ("options", "shown", "hidden"),
+    [
+        ("--property P1s", "P1s", "CommittedSurvives"),
+        ("--property CommittedSurvives", "CommittedSurvives", "P1s"),
+    ],
+)
+def test_text_has_the_name_that_the_user_typed(zabcheck, options, shown, hidden):
+    reports = "--json r.json --junit r.xml --markdown r.md --html r.html"
+    checked = zabcheck(*f"check zab --servers 2 --variant restart-loses-log {options} {reports}".split())
+    replayed = zabcheck("replay", "r.json", "--verbose")
+    for text in (checked.out, replayed.out, Path("r.md").read_text("utf-8")):
+        assert (shown in text, hidden in text) == (True, False)
+    assert f"({shown})" in Path("r.html").read_text("utf-8")
+    assert json.loads(Path("r.json").read_bytes())["counterexample"]["property"] == "P1s"
+    assert ' name="P1s"' in Path("r.xml").read_text("utf-8")
+
+
+def test_a_users_property_named_like_a_guarantee_keeps_its_name(zabcheck):
+    source = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text("utf-8")
+    Path("mine.py").write_text(source.replace("def consistent(", "def P2("), "utf-8")
+    output = zabcheck("check", "mine.py", "--variant", "hasty").out
+    assert ("P2" in output, "UncommittedDiscarded" in output) == (True, False)
+
+
+@pytest.mark.parametrize("width", [30, 45, 80])
+def test_a_wrapped_command_has_the_same_words_in_a_shell(width):
+    words = [
+        "check",
+        "it's  a file.py",
+        "--variant",
+        "no-trunc",
+        "--html",
+        'a "b"',
+        *["--verbose"] * 8,
+        "::x",
+    ]
+    stream = Terminal()
+    print_next_commands(create_console(stream, width), [("Run", shlex.join(words))])
+    command = re.sub(r"\x1b\[[\d;]*m", "", stream.getvalue()).removeprefix("  Run: ")
+    assert "\\\n" in command
+    echoed = subprocess.run(
+        ["/bin/sh", "-c", f"printf '%s\\n' {command}"], capture_output=True, text=True, check=True
+    )
+    assert echoed.stdout.splitlines() == words
