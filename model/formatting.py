@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+from zabcheck.model.transaction import is_next_zxid
 
-    from zabcheck.model.transaction import Txn
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Sequence
+
+    from zabcheck.model.transaction import Txn, Zxid
 
 
 def join_with_and(items: Iterable[object]) -> str:
@@ -33,6 +35,12 @@ def format_server_name(server: object) -> str:
 def format_zxids(txns: Iterable[Txn]) -> str:
     """Format the zxids of transactions as ``2.1 and 2.2``, or ``nothing`` if there are none."""
     return join_with_and(txn.zxid for txn in txns) or "nothing"
+
+
+def format_zxid_list(zxids: Sequence[Zxid]) -> str:
+    """Format zxids as ``2.1 and 2.2``, or a longer run of consecutive ones as ``1.1 to 1.123``."""
+    is_run = len(zxids) > 3 and all(map(is_next_zxid, zxids, zxids[1:]))
+    return f"{zxids[0]} to {zxids[-1]}" if is_run else join_with_and(zxids) or "nothing"
 
 
 def format_log(txns: Iterable[Txn]) -> str:

@@ -215,12 +215,28 @@ def narrate(sentence: Callable[[], str]) -> None:
         _narration.append(sentence())
 
 
+def narrate_change(
+    observe: Callable[[], T], run: Callable[[], object], describe: Callable[[T, T], str]
+) -> None:
+    """Call ``run``, and describe it from the results of ``observe`` before and after.
+
+    As with `narrate`, the other two functions are called only when a trace is built. The sentence precedes those
+    that ``run`` narrates.
+    """
+    if not _narration_enabled:
+        run()
+        return
+    position, before = len(_narration), observe()
+    run()
+    _narration.insert(position, describe(before, observe()))
+
+
 def capture_narration(run_step: Callable[[], object]) -> str:
     """Call ``run_step`` with narration enabled and return the sentences of the last step that it ran."""
     _narration_enabled.append(True)
     try:
         run_step()
-        return "; ".join(_narration)
+        return "; ".join(filter(None, _narration))
     finally:
         _narration_enabled.clear()
         _narration.clear()

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
-from zabcheck.model.formatting import format_log
+from zabcheck.model.formatting import format_log, format_zxid_list
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
@@ -223,6 +223,7 @@ class EnsembleOutbox:
                 ghosts.led.add(epoch)
             case EpochEstablished(_, epoch, history):
                 narrate(lambda: f"epoch {epoch} is established")
+                narrate(lambda: _describe_commits([t.zxid for t in history if t not in ghosts.committed]))
                 for txn in history:
                     ghosts.committed.add(txn)
                 is_latest = epoch > ghosts.established_epoch
@@ -238,7 +239,7 @@ class EnsembleOutbox:
                     ghosts.established_epoch = epoch
                     ghosts.initial_history = history
             case TxnCommitted(_, _, txn):
-                narrate(lambda: f"{txn.zxid} is committed")
+                narrate(lambda: _describe_commits([txn.zxid]))
                 ghosts.committed.add(txn)
             case TxnProposed(_, txn):
                 ghosts.proposed.add(txn)
@@ -248,6 +249,10 @@ class EnsembleOutbox:
                 if new.version > changes.latest.version:
                     narrate(lambda: f"configuration {new.describe()} is active")
                     changes.latest = new
+
+
+def _describe_commits(zxids: list[Zxid]) -> str:
+    return f"{format_zxid_list(zxids)} {'are' if zxids[1:] else 'is'} committed" if zxids else ""
 
 
 def make_initial_log(scope: Scope) -> Log:

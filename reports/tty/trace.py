@@ -13,6 +13,7 @@ from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.text.trace_table import CauseLine, format_trace_table
 from zabcheck.reports.text.value_diff import format_diff
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
+from zabcheck.reports.tty.summary import Summary, print_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -158,13 +159,13 @@ def print_conclusion(console: Console, trace: Trace, sentence: str, conclusion: 
         print_wrapped(console, fact, indent=4, hanging=2)
 
 
+def summarize_scenario(scenario: ScenarioResult) -> Summary:
+    return Summary("holds" if scenario.holds else "violated", scenario.sentence)
+
+
 def print_scenario(console: Console, scenario: ScenarioResult) -> None:
-    """Print a scripted scenario: each stage's remark and steps, then whether each expectation holds."""
-    print_wrapped(
-        console,
-        Text(f"{scenario.name}: ", style="bold").append(scenario.sentence, style="not bold"),
-        indent=0,
-    )
+    """Print a scripted scenario: its verdict, each act's caption and steps, then whether each claim holds."""
+    print_verdict(console, summarize_scenario(scenario))
     total = sum(len(stage.steps) for stage in scenario.acts)
     printer, printed = StepPrinter(console, scenario.initial, total), 0
     for stage in scenario.acts:

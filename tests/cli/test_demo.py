@@ -98,7 +98,8 @@ def test_reports_failure_to_unpack(zabcheck, tmp_path: Path, golden_error) -> No
 def test_every_expectation_of_a_scenario_holds(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert (outcome.status, outcome.err) == (0, "")
-    assert outcome.out.startswith(f"{name}: ")
+    assert outcome.out.startswith("holds: ")
+    assert outcome.out.endswith(f"zabcheck explore {name}\n")
     *_, end = outcome.out.split("\n\nExpected outcome\n")
     claims = [line for line in end.splitlines() if line.startswith("  ✓ ")]
     assert len(claims) == len(SCENARIOS[name].claims)
@@ -116,7 +117,7 @@ def test_writes_scenario_as_json(zabcheck: Callable[..., Any], tmp_path: Path) -
     assert [claim["holds"] for claim in document["claims"]] == [True] * 3
     assert document["acts"][1]["steps"][0]["transition"] == "leader_process_request"
     outcome = zabcheck("demo", "orphan-survives", "--json", tmp_path / "played.json")
-    assert outcome.out.startswith("orphan-survives: ")
+    assert outcome.out.startswith("holds: Only a crashed leader has a proposal.")
     assert json.loads((tmp_path / "played.json").read_text(encoding="utf-8")) == document
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import format_log, format_server_name
+from zabcheck.model.formatting import format_server_name
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.assertions import ack_consistent, commit_consistent, proposal_consistent
 from zabcheck.model.zab.ghosts import record_broadcast, record_commit
@@ -27,7 +27,7 @@ def leader_process_request(state: State, leader: Id) -> None:
     require(me.phase is Phase.BROADCAST)
     require(spent.transactions < state.scope.transactions)
     zxid = state.scope.rules.next_zxid(me.history.last_zxid, me.current_epoch)
-    narrate(lambda: f"{format_server_name(leader)} logs a client request as {zxid}")
+    narrate(lambda: f"{format_server_name(leader)} logs a client request as {zxid} and counts its own ACK")
     me.history.append(LogEntry(Txn(zxid, spent.requests), frozenset({leader})))
     spent.requests += 1
     spent.transactions = max(server.history.length for server in state.servers.values())
@@ -64,8 +64,9 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
         rules.log(me.history, txn)
         narrate(
             lambda: (
-                f"{format_server_name(follower)} acknowledges {txn.zxid} "
-                f"with {format_log(me.history.txns)} on disk"
+                f"{format_server_name(follower)} writes {txn.zxid} to disk and acknowledges it"
+                if me.history.last_zxid == txn.zxid
+                else f"{format_server_name(follower)} acknowledges {txn.zxid} without writing it to disk"
             )
         )
         state.send(follower, leader, Ack(txn.zxid))
@@ -85,6 +86,7 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
         ),
     )
     if rules.acknowledges_redundant_proposal():
+        narrate(lambda: "it still sends an ACK")
         state.send(follower, leader, Ack(txn.zxid))
 
 
@@ -144,3 +146,4 @@ def follower_process_commit(state: State, follower: Id, leader: Id) -> None:
         )
         if pending.zxid == zxid:
             me.last_committed = LastCommitted(index, zxid)
+            narrate(lambda: f"it delivers {zxid}")

@@ -11,7 +11,7 @@ from zabcheck.model.zab.history import make_log_acked_by
 from zabcheck.model.zab.messages import Ackepoch, Cepoch, Newepoch, Newleader
 from zabcheck.model.zab.scope import model, ordered_pair
 from zabcheck.model.zab.state import Phase, Proposal, Reported, Role
-from zabcheck.model.zab.transitions.faults import disconnect_follower
+from zabcheck.model.zab.transitions.faults import change_history, disconnect_follower
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -86,11 +86,7 @@ def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
     require(me.leader == leader)
 
     if not rules.may_accept(newepoch.epoch, me.accepted_epoch):
-        narrate(
-            lambda: (
-                f"{format_server_name(follower)} leaves {format_server_name(leader)}, having accepted a later epoch"
-            )
-        )
+        narrate(lambda: f"{format_server_name(follower)} has accepted a later epoch and returns to LOOKING")
         disconnect_follower(state, leader, follower)
         return
 
@@ -135,12 +131,13 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
         me.current_epoch = epoch
         if epoch in state.epoch_leaders:
             state.epoch_leaders[epoch].add(leader)
-        me.history.value = make_log_acked_by(rules.initial_history(leader, reports), leader)
+        initial = make_log_acked_by(rules.initial_history(leader, reports), leader)
+        change_history(leader, me, lambda: setattr(me.history, "value", initial))
         me.phase = Phase.SYNCHRONIZATION
         narrate(
             lambda: (
-                f"{format_server_name(leader)} leads epoch {epoch} with log {format_log(me.history.txns)} "
-                f"after ACKEPOCH from {format_server_name(follower)}"
+                f"{format_server_name(leader)} leads epoch {epoch} "
+                f"and selects the initial history {format_log(me.history.txns)}"
             )
         )
         connected = (

@@ -20,7 +20,7 @@ def update_leader(state: State, server: Id) -> None:
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(state.oracle != server)
-    narrate(lambda: f"{format_server_name(server)} is elected")
+    narrate(lambda: f"the leader oracle selects {format_server_name(server)} as prospective leader")
     state.oracle = server
     start_leading(me, server)
 
@@ -32,7 +32,7 @@ def follow_leader(state: State, server: Id) -> None:
     require(me.role is Role.LOOKING)
     require(state.oracle is not None)
     if state.oracle == server:
-        narrate(lambda: f"{format_server_name(server)} is elected")
+        narrate(lambda: f"{format_server_name(server)} becomes prospective leader again")
         start_leading(me, server)
     else:
         narrate(lambda: f"{format_server_name(server)} follows {format_server_name(state.oracle)}")

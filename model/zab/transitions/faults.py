@@ -8,14 +8,18 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import format_server_name
+from zabcheck.checker.dsl.primitives import narrate_change
+from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.zab.assertions import message_legal
 from zabcheck.model.zab.messages import TO_FOLLOWER, TO_LEADER
 from zabcheck.model.zab.scope import model, ordered_pair, server
 from zabcheck.model.zab.state import Phase, Role
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.checker import Id
+    from zabcheck.model.transaction import Txn
     from zabcheck.model.zab.state import Server, State
 
 
@@ -50,7 +54,17 @@ def restart(state: State, server: Id) -> None:
         else:
             become_looking(me)
             drop_messages_to(state, server)
-    state.scope.rules.restart(me)
+    change_history(server, me, lambda: state.scope.rules.restart(me))
+
+
+def change_history(server: Id, me: Server, change: Callable[[], None]) -> None:
+    """Call ``change``, and narrate the transactions that it removes from a server's history."""
+
+    def describe(before: tuple[Txn, ...], after: tuple[Txn, ...]) -> str:
+        discarded = [txn for txn in before if txn not in after]
+        return f"{format_server_name(server)} discards {format_zxids(discarded)}" if discarded else ""
+
+    narrate_change(lambda: me.history.txns, change, describe)
 
 
 def lose_follower(state: State, leader: Id, follower: Id) -> None:
@@ -58,6 +72,7 @@ def lose_follower(state: State, leader: Id, follower: Id) -> None:
     peers = state.servers[leader].peers
     learners = sum(peer_state.learner for peer, peer_state in peers.items() if peer != follower)
     if state.has_quorum(learners):
+        narrate(lambda: f"{format_server_name(follower)} returns to LOOKING")
         disconnect_follower(state, leader, follower)
     else:
         stop_leading(state, leader)

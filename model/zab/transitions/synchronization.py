@@ -11,7 +11,7 @@ from zabcheck.model.zab.ghosts import record_established
 from zabcheck.model.zab.messages import Ackld, Commitld, Newleader
 from zabcheck.model.zab.scope import model, ordered_pair
 from zabcheck.model.zab.state import LastCommitted, Phase, Role
-from zabcheck.model.zab.transitions.faults import disconnect_follower
+from zabcheck.model.zab.transitions.faults import change_history, disconnect_follower
 
 if TYPE_CHECKING:
     from zabcheck.checker import Id
@@ -27,11 +27,7 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
     require(me.leader == leader)
 
     if not rules.keeps_promise(newleader.epoch, me.accepted_epoch):
-        narrate(
-            lambda: (
-                f"{format_server_name(follower)} leaves {format_server_name(leader)}, having accepted another epoch"
-            )
-        )
+        narrate(lambda: f"{format_server_name(follower)} has accepted another epoch and returns to LOOKING")
         disconnect_follower(state, leader, follower)
         return
 
@@ -40,11 +36,11 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
         lambda: f"{format_server_name(follower)} receives NEWLEADER in the {me.phase.value} phase",
     )
     me.current_epoch = newleader.epoch
-    rules.adopt(me.history, newleader.history)
+    change_history(follower, me, lambda: rules.adopt(me.history, newleader.history))
     state.send(follower, leader, Ackld(me.history.last_zxid))
     narrate(
         lambda: (
-            f"{format_server_name(follower)} writes the history of {format_server_name(leader)} to disk and sends ACKLD"
+            f"{format_server_name(follower)} writes the history {format_log(me.history.txns)} to disk and sends ACKLD"
         )
     )
 
@@ -80,7 +76,7 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
         me.last_committed = LastCommitted(rules.established_up_to(me), zxid)
         me.phase = Phase.BROADCAST
         record_established(state, me)
-        narrate(lambda: f"epoch {me.current_epoch} is established")
+        narrate(lambda: f"epoch {me.current_epoch} is established with history {format_log(me.history.txns)}")
         for peer, peer_state in me.peers.items():
             if (
                 peer != leader

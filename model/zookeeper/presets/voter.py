@@ -31,7 +31,7 @@ from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.scope import Scope, describe_release, nonempty_subsets, ordered_voters, voter
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 from zabcheck.model.zookeeper.state.vote_history import can_support, is_eligible, rank_vote
-from zabcheck.model.zookeeper.transitions.narration import describe_election_state
+from zabcheck.model.zookeeper.transitions.election_narration import describe_election_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import narrate, require
+from zabcheck.checker import require
 from zabcheck.model.zookeeper.protocol.leader import become_leader, is_epoch_decided, on_followerinfo
 from zabcheck.model.zookeeper.protocol.learner import connect
 from zabcheck.model.zookeeper.protocol.threads import become_learner
 from zabcheck.model.zookeeper.state.messages import FollowerInfo, Role
 from zabcheck.model.zookeeper.state.server import Stage
+from zabcheck.model.zookeeper.transitions import effects, narration
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
@@ -43,30 +44,36 @@ def lead(state: State, leader: int) -> None:
     """End a server's election with itself as the leader."""
     require(not defers_decisions(state.scope) or state.scope.is_quorum(frozenset({leader})))
     _require_decision(state, leader, leader)
-    state.act(leader, become_leader)
-    narrate(lambda: f"server {leader} ends its election and becomes leader")
+    effects.act(state, leader, become_leader, lambda effect: effect.describe("ends its election"))
 
 
 def follow(state: State, learner: int, leader: int) -> None:
     """End a server's election with another server as the leader. A deferred decision includes the first packet."""
     _require_decision(state, learner, leader)
     if not defers_decisions(state.scope):
-        state.act(learner, lambda me, _: become_learner(me, leader))
-        narrate(lambda: f"server {learner} ends its election and follows {leader}")
+        effects.act(
+            state,
+            learner,
+            lambda me, _: become_learner(me, leader),
+            lambda effect: effect.describe("ends its election"),
+        )
         return
     other = state.servers[leader]
     require(other.role in (Role.LOOKING, Role.LEADING))
     require(other.handlers[learner].stage is Stage.ABSENT and not state.are_apart(learner, leader))
-    verb = "follows" if other.is_leading else "elects"
     if not other.is_leading:
-        state.act(leader, become_leader)
-    state.act(learner, lambda me, _: become_learner(me, leader))
+        effects.act(state, leader, become_leader, effects.Effect.describe)
+    effects.act(state, learner, lambda me, _: become_learner(me, leader), effects.Effect.describe)
     state.act(learner, connect)
     packet = state.links[leader][learner].take(FollowerInfo)
-    state.act(leader, lambda me, out: on_followerinfo(me, learner, packet, out))
+    effects.act(
+        state,
+        leader,
+        lambda me, out: on_followerinfo(me, learner, packet, out),
+        lambda effect: narration.describe_packet(effect, learner, packet),
+    )
     if other.is_leading and is_epoch_decided(other):
         other.connecting = frozenset(state.scope.voters)  # a reduction: the members no longer matter
-    narrate(lambda: f"server {learner} {verb} server {leader}, which receives its FOLLOWERINFO")
 
 
 def forget_epoch_acks(state: State, leader: int) -> None:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import narrate, require
+from zabcheck.checker import require
 from zabcheck.model.zookeeper.assertions import no_false_election
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.scope import model, ordered_pair, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.model.zookeeper.transitions import narration
+from zabcheck.model.zookeeper.transitions import effects
+from zabcheck.model.zookeeper.transitions.election_narration import describe_notification, describe_quorum
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
@@ -22,8 +23,12 @@ def process_notification(state: State, receiver: int, sender: int) -> None:
     me = state.servers[receiver]
     require(me.role is not Role.DOWN and not me.deaf)
     require(not state.are_apart(receiver, sender))
-    state.act(receiver, lambda me, out: election.on_notification(me, sender, notification, out))
-    narrate(lambda: narration.describe_notification(state.servers[receiver], sender, notification))
+    effects.act(
+        state,
+        receiver,
+        lambda me, out: election.on_notification(me, sender, notification, out),
+        lambda effect: describe_notification(effect, sender, notification),
+    )
 
 
 @model.transition(over=server)
@@ -38,12 +43,7 @@ def finalize_election(state: State, server: int) -> None:
             not has_serving_leader or election.has_quorum(me, me.recvset),
             lambda: f"server {server} elects itself while a quorum follows another leader",
         )
-    state.act(server, election.finalize)
-    narrate(
-        lambda: (
-            f"server {server} ends its election {narration.describe_election_state(state.servers[server])}"
-        )
-    )
+    effects.act(state, server, election.finalize, lambda effect: effect.describe("ends its election"))
 
 
 @model.transition(over=server)
@@ -61,5 +61,9 @@ def resend_notifications(state: State, server: int) -> None:
     require(
         all(state.mail[sid][server].is_empty for sid in reachable) or election.can_finalize(me, me.recvset)
     )
-    narrate(lambda: f"server {server} resends its vote")
-    state.act(server, election.resend_vote)
+    effects.act(
+        state,
+        server,
+        election.resend_vote,
+        lambda effect: effect.describe("resends its vote", describe_quorum(me) if me.finalizing else ""),
+    )

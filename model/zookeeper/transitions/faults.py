@@ -19,7 +19,7 @@ from zabcheck.model.zookeeper.scope import (
 )
 from zabcheck.model.zookeeper.state.messages import LeaderInfo, Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage
-from zabcheck.model.zookeeper.transitions import narration
+from zabcheck.model.zookeeper.transitions import effects, narration
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
@@ -37,7 +37,7 @@ def crash(state: State, server: int) -> None:
     """A server crashes, losing its memory and the packets in transit to and from it."""
     require(state.servers[server].role is not Role.DOWN)
     require(state.spent.crashes < state.scope.crashes)
-    narrate(lambda: f"server {server} crashes")
+    narrate(lambda: narration.describe_crash(state.servers[server]))
     state.spent.crashes += 1
     if (record := state.ghosts.at_crash) and state.servers[server].is_leading:
         _record_leader_crash(state, server, record)
@@ -145,13 +145,12 @@ def log_write_fail(state: State, server: int) -> None:
     """A transaction log write fails and the server returns to LOOKING; a server that exits instead is a crash."""
     require(state.spent.write_failures < state.scope.write_failures)
     state.spent.write_failures += 1
-    narrate(lambda: narration.describe_log_write_failure(state.servers[server]))
 
     def fail(me: Server, out: Outbox) -> None:
         threads.on_log_write_failure(me)
         (leader_protocol.resign if me.is_leading else learner_protocol.leave_leader)(me, out)
 
-    state.act(server, fail)
+    effects.act(state, server, fail, narration.describe_log_write_failure)
 
 
 @model.transition(over=learner_and_leader, fault=True)
@@ -160,11 +159,13 @@ def epoch_write_fail(state: State, learner: int, leader: int) -> None:
     require(state.spent.write_failures < state.scope.write_failures)
     packet = state.links[learner][leader].take(LeaderInfo)
     require(packet.epoch > state.servers[learner].promised_epoch)
-    narrate(
-        lambda: f"server {learner} fails to write acceptedEpoch {packet.epoch} and leaves server {leader}"
-    )
     state.spent.write_failures += 1
-    state.act(learner, lambda me, out: learner_protocol.on_epoch_write_failure(me, packet, out))
+    effects.act(
+        state,
+        learner,
+        lambda me, out: learner_protocol.on_epoch_write_failure(me, packet, out),
+        lambda effect: effect.describe(f"fails to write acceptedEpoch {packet.epoch}"),
+    )
 
 
 @model.transition(over=learner_and_leader, fault=True)
@@ -173,9 +174,13 @@ def learner_time_out(state: State, learner: int, leader: int) -> None:
     require(state.servers[learner].leader == leader)
     require(not state.servers[learner].steps)
     require(state.spent.timeouts < state.scope.timeouts)
-    narrate(lambda: f"server {learner} times out and leaves its leader, server {leader}")
     state.spent.timeouts += 1
-    state.act(learner, learner_protocol.leave_leader)
+    effects.act(
+        state,
+        learner,
+        learner_protocol.leave_leader,
+        lambda effect: effect.describe(f"times out waiting for server {leader}"),
+    )
 
 
 @model.transition(over=leader_and_learner, fault=True)

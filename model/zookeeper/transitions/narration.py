@@ -1,16 +1,16 @@
-"""Descriptions of steps, for counterexample traces.
+"""Descriptions of the steps of discovery, synchronization and broadcast.
 
-A packet is described after its receiver has handled it, so that the description can state the outcome.
+Each function takes the `Effect` of a step that has just run, so that the description states the outcome.
 """
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
-from zabcheck.model.formatting import format_zxids, join_with_and
-from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.model.formatting import format_zxid_list, join_with_and
+from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.catalog.switches import Sync
-from zabcheck.model.zookeeper.protocol.learner import is_noop_step
 from zabcheck.model.zookeeper.state.messages import (
     Ack,
     AckEpoch,
@@ -21,158 +21,195 @@ from zabcheck.model.zookeeper.state.messages import (
     LeaderInfo,
     NewLeader,
     Proposal,
-    Role,
     Snap,
     Trunc,
     UpToDate,
 )
-from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES, Phase, Stage
+from zabcheck.model.zookeeper.state.server import Phase, Stage
+from zabcheck.model.zookeeper.transitions.effects import list_unwritten, subtract
 
 if TYPE_CHECKING:
-    from zabcheck.model.transaction import Txn, Zxid
-    from zabcheck.model.zookeeper.ensemble import State
-    from zabcheck.model.zookeeper.state.log import Queue
-    from zabcheck.model.zookeeper.state.messages import Notification, Packet
+    from collections.abc import Iterable, Iterator
+
+    from zabcheck.model.configuration import Change
+    from zabcheck.model.zookeeper.state.messages import End, Packet
     from zabcheck.model.zookeeper.state.server import Server
+    from zabcheck.model.zookeeper.transitions.effects import Effect
 
 
-def describe_election(leader: Server, supporters: tuple[int, ...]) -> str:
-    """Describe a coarse election, with the new epoch if discovery has completed."""
-    if supporters == (leader.sid,):
-        return f"server {leader.sid} elects itself"
-    suffix = "" if leader.phase is Phase.DISCOVERY else f", which leads epoch {leader.epoch}"
-    return f"servers {join_with_and(supporters)} elect server {leader.sid}{suffix}"
-
-
-def describe_packet(state: State, receiver: int, sender: int, packet: Packet) -> str:
-    """Describe a packet that ``receiver`` has just handled, and its effect."""
-    receiver_name, sender_name = f"server {receiver}", f"server {sender}"
-    me = state.servers[receiver]
+def describe_packet(effect: Effect, sender: int, packet: Packet) -> str:
+    """Describe how a server has handled a packet."""
+    me = effect.me
     match packet:
-        case FollowerInfo(epoch) if not me.is_leading:
-            return f"{receiver_name} resigns, because {sender_name} has accepted the later epoch {epoch}"
-        case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
-            return f"{receiver_name} rejects {sender_name}, which has a later configuration"
-        case Commit(designated=int()) | Inform(designated=int()):
-            return f"{receiver_name} receives {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
-        case UpToDate() if me.membership:
-            return f"{receiver_name} receives UPTODATE{_describe_activation(me)}"
-        case FollowerInfo():
-            if me.handlers[sender].stage is Stage.INFO:
-                return f"{receiver_name} receives FOLLOWERINFO from {sender_name}"
-            return f"{receiver_name} sends LEADERINFO for epoch {me.epoch} to {sender_name}"
+        case FollowerInfo(epoch):
+            return effect.describe(_describe_followerinfo(effect, sender, epoch))
+        case LeaderInfo(epoch) if effect.role_change:
+            return effect.describe(f"has accepted epoch {me.promised_epoch}", f"rejects epoch {epoch}")
         case LeaderInfo(epoch):
-            if me.leader is None:
-                return f"{receiver_name} leaves {sender_name}, having accepted an epoch later than {epoch}"
-            return f"{receiver_name} accepts epoch {epoch} and sends ACKEPOCH"
+            verb = "has already accepted" if epoch == effect.before.promised_epoch else "accepts"
+            return effect.describe(f"{verb} epoch {epoch}", f"sends ACKEPOCH with last zxid {me.tree.zxid}")
         case AckEpoch():
-            return f"{receiver_name} {_describe_ackepoch(state, receiver, sender)}"
+            return effect.describe(*_list_ackepoch_phrases(effect, sender))
+        case Diff():
+            contents = _list_synced(effect.state.links[me.sid][sender].value)
+            return effect.describe(f"receives {_describe_sync(packet, contents)} from server {sender}")
         case Trunc(zxid):
-            return (
-                f"{receiver_name} truncates {'its whole log' if zxid == ZERO_ZXID else f'its log to {zxid}'}"
-            )
+            return effect.describe(f"receives TRUNC {zxid}", _describe_drop(effect))
         case Snap():
-            return f"{receiver_name} loads the snapshot from {sender_name} into memory"
-        case NewLeader(epoch):
-            return f"{receiver_name} {'receives' if me.steps else 'acknowledges'} NEWLEADER for epoch {epoch}"
+            return effect.describe(f"loads {_describe_sync(packet, ())} into memory", _describe_drop(effect))
+        case NewLeader(epoch) if me.steps:
+            return effect.describe(f"receives NEWLEADER for epoch {epoch}")
+        case NewLeader():
+            return effect.describe(acknowledges_newleader=True)
         case UpToDate():
-            return f"{receiver_name} receives UPTODATE{' and starts serving' if me.phase is Phase.BROADCAST else ''}"
+            return effect.describe("receives UPTODATE", _describe_activation(effect))
         case Proposal(txn):
-            return f"{receiver_name} {_describe_proposal(me, txn.zxid)}"
-        case Commit(zxid):
-            if me.leader is None:
-                return f"{receiver_name} fails on COMMIT {zxid}, which is not its next proposal"
-            return f"{receiver_name} receives COMMIT {zxid}"
-        case Inform(txn):
-            return f"{receiver_name} receives INFORM {txn.zxid}"
-        case Diff() | Ack():
-            return f"{receiver_name} receives {type(packet).__name__.upper()} from {sender_name}"
+            return effect.describe(_describe_proposal(effect, sender, txn.zxid))
+        case Commit() | Inform():
+            return effect.describe(*_list_commit_phrases(effect, packet), commits=True)
+        case Ack(zxid):
+            return effect.describe(describe_ack(effect, sender, zxid))
 
 
-def _describe_activation(me: Server) -> str:
-    """Describe a learner's configuration and role after a packet that may have activated a reconfig."""
-    uses = f"uses configuration {me.configuration.describe()}"
-    if me.connected:
-        return f" and {uses}"
-    return f", {uses} {'and leaves its leader' if me.role is Role.LOOKING else describe_election_state(me)}"
+def describe_discovery_outcome(effect: Effect, sender: int, packet: Packet) -> str:
+    """Describe a packet of coarse discovery only if it has ended a role or connection, or started a sync."""
+    me = effect.me
+    is_rejected = me.is_leading and me.handlers[sender].stage is Stage.ABSENT
+    starts_sync = isinstance(packet, AckEpoch) and effect.list_sent(sender)
+    return describe_packet(effect, sender, packet) if effect.role_change or is_rejected or starts_sync else ""
 
 
-def _describe_ackepoch(state: State, leader: int, learner: int) -> str:
-    """Describe a leader's response to ACKEPOCH: dropping the learner, waiting, or the kind of sync."""
-    me = state.servers[leader]
-    match me.handlers[learner].stage:
-        case Stage.ABSENT:
-            return f"rejects server {learner}, which has a more recent history"
-        case Stage.ACKED:
-            return f"receives ACKEPOCH from server {learner}"
-    is_first = me.phase is Phase.SYNCHRONIZATION and len(me.list_learners(*FORWARDING_STAGES)) == 1
-    prefix = f"leads epoch {me.epoch} and " if is_first else ""
-    for packet in state.links[learner][leader].value:
-        match packet:
-            case Trunc(zxid):
-                return f"{prefix}sends TRUNC {zxid} to server {learner}"
-            case Diff() | Snap():
-                return f"{prefix}sends {type(packet).__name__.upper()} to server {learner}"
-    return f"{prefix}synchronizes server {learner}"
+def _describe_followerinfo(effect: Effect, learner: int, accepted: int) -> str:
+    """Describe a leader's response to FOLLOWERINFO."""
+    me = effect.me
+    if effect.role_change:
+        return f"learns that server {learner} has accepted the later epoch {accepted}"
+    if me.handlers[learner].stage is Stage.ABSENT:
+        return f"rejects server {learner}, which has a later configuration"
+    if informed := [sid for sid in me.handlers if LeaderInfo(me.epoch) in effect.list_sent(sid)]:
+        return f"sends LEADERINFO for epoch {me.epoch} to server{'s' * bool(informed[1:])} {join_with_and(informed)}"
+    return f"receives FOLLOWERINFO from server {learner}"
 
 
-def _describe_proposal(me: Server, zxid: Zxid) -> str:
-    """Describe whether a learner buffered, queued or logged the proposal that it has just received."""
-    if any(txn.zxid == zxid for txn in me.not_logged.value):
-        return f"buffers proposal {zxid} in memory"
-    if any(txn.zxid == zxid for txn in me.to_log.value):
-        return f"queues proposal {zxid} for its log thread"
-    return f"writes {zxid} to disk and acknowledges it"
+def _list_ackepoch_phrases(effect: Effect, learner: int) -> Iterator[str]:
+    """Describe a leader's response to ACKEPOCH: dropping the learner, waiting, or what it sends to each learner."""
+    me = effect.me
+    if me.handlers[learner].stage is Stage.ABSENT:
+        yield f"rejects server {learner}, which has a more recent history"
+        return
+    if effect.before.phase is Phase.DISCOVERY and me.phase is not Phase.DISCOVERY:
+        yield f"leads epoch {me.epoch}"
+    if not effect.list_sent(learner):
+        yield f"receives ACKEPOCH from server {learner}"
+    for sid in me.handlers:
+        sent = effect.list_sent(sid)
+        for index, packet in enumerate(sent):
+            if isinstance(packet, Diff | Trunc | Snap):
+                yield f"sends server {sid} {_describe_sync(packet, _list_synced(sent[index:]))}"
 
 
-def describe_ack(me: Server, learner: int, zxid: Zxid) -> str:
-    """Describe an ACK that a leader is about to handle."""
+def _list_synced(packets: Iterable[Packet | End]) -> list[Zxid]:
+    """Return the committed transactions among the packets that precede NEWLEADER."""
+    before_newleader = takewhile(lambda packet: not isinstance(packet, NewLeader), packets)
+    return [packet.zxid for packet in before_newleader if isinstance(packet, Commit)]
+
+
+def _describe_sync(packet: Diff | Trunc | Snap, following: Iterable[Zxid]) -> str:
+    """Describe the first packet of a synchronization, with the transactions that it carries or that follow it."""
+    zxids = [txn.zxid for txn in packet.tree.log] if isinstance(packet, Snap) else list(following)
+    if isinstance(packet, Trunc):
+        return f"TRUNC {packet.zxid}" + (f" followed by {format_zxid_list(zxids)}" if zxids else "")
+    kind = type(packet).__name__.upper()
+    return f"a {kind} with {format_zxid_list(zxids)}" if zxids else f"an empty {kind}"
+
+
+def _describe_drop(effect: Effect) -> str:
+    """Describe the transactions that TRUNC or SNAP removed from the tree, unless it removed them from disk too."""
+    before, after = effect.before, effect.after
+    removed = subtract(before.disk, after.disk)
+    dropped = [zxid for zxid in subtract(before.tree, after.tree) if zxid not in removed]
+    return f"drops {effect.name(*dropped)} from memory" if dropped else ""
+
+
+def _describe_activation(effect: Effect) -> str:
+    """Describe the configuration that a learner has activated, if any."""
+    configuration = effect.me.configuration
+    is_new = configuration.version != effect.before.configuration.version
+    return f"uses configuration {configuration.describe()}" if is_new else ""
+
+
+def _describe_proposal(effect: Effect, leader: int, zxid: Zxid) -> str:
+    """Describe a proposal that a learner has buffered or queued. If it is logged, the effect says so."""
+    if len(effect.after.not_logged) > len(effect.before.not_logged):
+        return f"buffers proposal {effect.name(zxid)} in memory"
+    if len(effect.after.to_log) > len(effect.before.to_log):
+        return f"queues proposal {effect.name(zxid)} for its log thread"
+    return "" if Ack(zxid) in effect.list_sent(leader) else f"receives proposal {effect.name(zxid)}"
+
+
+def _list_commit_phrases(effect: Effect, packet: Commit | Inform) -> Iterator[str]:
+    """Describe how a learner has handled COMMIT or INFORM, or their variants that activate a configuration."""
+    kind = type(packet).__name__.upper() + ("" if packet.designated is None else "ANDACTIVATE")
+    zxid = packet.zxid if isinstance(packet, Commit) else packet.txn.zxid
+    if effect.role_change and packet.designated is None:
+        yield f"has no proposal for {kind} {effect.name(zxid)}"
+        return
+    yield f"receives {kind} {effect.name(zxid)}"
+    yield _describe_activation(effect)
+
+
+def describe_ack(effect: Effect, learner: int, zxid: Zxid) -> str:
+    """Describe an ACK that a leader has handled. The outbox reports what it commits."""
     subject = str(zxid)
-    if zxid.counter == 0:
-        subject = "UPTODATE" if me.handlers[learner].stage is Stage.ACTIVE else "NEWLEADER"
-    return f"server {me.sid} receives ACK {'' if zxid.counter else 'of '}{subject} from server {learner}"
+    if zxid == Zxid(effect.me.epoch, 0):
+        subject = "of UPTODATE" if effect.before.stages[learner] is Stage.ACTIVE else "of NEWLEADER"
+    return f"receives ACK {subject} from server {learner}"
 
 
-def describe_sync_step(me: Server) -> str:
-    """Describe a learner's next step in handling NEWLEADER or UPTODATE."""
-    step = me.steps[0]
-    waiting = format_zxids(me.not_logged.value)
-    if is_noop_step(me, step):
-        return f"server {me.sid} skips a synchronization step that has no effect"
-    match step:
-        case Sync.TRUNCATE_LOG:
-            action = f"truncates its log to {me.tree.zxid}"
-        case Sync.SNAPSHOT:
-            action = f"writes a snapshot up to {me.tree.zxid} to disk"
-        case Sync.EPOCH:
-            action = f"writes currentEpoch {me.promised_epoch} to disk"
-        case Sync.QUEUE_ALL:
-            action = f"queues {waiting} for its log thread"
-        case Sync.LOG_ALL:
-            action = f"writes {waiting} to disk"
-        case Sync.LOG_COMMITTED:
-            action = f"logs and applies {join_with_and(me.packets_committed.value)}"
+def describe_sync_step(effect: Effect) -> str:
+    """Describe a learner's step in handling NEWLEADER or UPTODATE."""
+    me, before = effect.me, effect.before
+    match before.steps[0]:
         case Sync.ACK_NEWLEADER:
-            action = f"acknowledges NEWLEADER for epoch {me.promised_epoch}"
+            return effect.describe(acknowledges_newleader=True)
+        case Sync.EPOCH:
+            phrase = f"writes currentEpoch {me.current_epoch} to disk"
         case Sync.ACK_UPTODATE:
-            action = "acknowledges UPTODATE"
-        case Sync.START:
-            action = f"starts serving in epoch {me.promised_epoch}"
-        case Sync.LOG_REST if me.to_acknowledge:
-            action = f"acknowledges {join_with_and(me.to_acknowledge)}"
-        case Sync.LOG_REST:
-            action = f"queues {waiting} for its log thread"
-        case Sync.COMMIT_REST:
-            action = f"commits {join_with_and(me.packets_committed.value)}"
-    return f"server {me.sid} {action}"
+            phrase = "acknowledges UPTODATE"
+        case Sync.SNAPSHOT if me.disk.value != before.stored:
+            phrase = f"takes a snapshot at {me.tree.zxid}"
+        case Sync.COMMIT_REST if before.packets_committed:
+            phrase = f"handles COMMIT {effect.name(*before.packets_committed)}"
+        case _ if queued := subtract(effect.after.to_log, before.to_log):
+            phrase = f"queues {effect.name(*queued)} for its log thread"
+        case _:
+            phrase = ""
+    return effect.describe(phrase, commits=True)
 
 
-def describe_log_write(me: Server) -> str:
-    """Describe the log thread's next write."""
-    thread, zxid = f"the log thread of server {me.sid}", _peek_zxid(me.to_log)
-    if not me.scope.switches.logs_before_ack:
-        return f"{thread} acknowledges {zxid} without writing it"
-    return f"{thread} writes {zxid} to disk"
+def describe_request(effect: Effect, change: Change | None = None) -> str:
+    """Describe the outcome of a client write, or of a request for a ``change`` of membership."""
+    if effect.role_change:
+        return effect.describe("has exhausted its zxid counter")
+    zxid = effect.me.last_proposed
+    subject = f"reconfig {effect.name(zxid)} to {change.describe()}" if change else effect.name(zxid)
+    return _describe_logging(effect, zxid, f"proposes {subject}")
+
+
+def describe_log_write(effect: Effect) -> str:
+    """Describe the log thread's step."""
+    return _describe_logging(effect, effect.before.to_log[0].zxid)
+
+
+def _describe_logging(effect: Effect, zxid: Zxid, *phrases: str) -> str:
+    """Describe a step in which the log thread may have handled ``zxid``. A leader then counts its own ACK."""
+    me, before, after = effect.me, effect.before, effect.after
+    phrases = (*phrases, *effect.list_disk_phrases())
+    has_own_ack = any(pending.txn.zxid == zxid and me.sid in pending.acks for pending in after.outstanding)
+    if has_own_ack or before.last_committed < zxid <= after.last_committed:
+        subject = "" if phrases else f" of {effect.name(zxid)}"
+        phrases += (f"counts its own ACK{subject}{effect.describe_missing_write(zxid)}",)
+    return f"server {me.sid} {join_with_and(phrases) or f'does not write {zxid} to disk'}"
 
 
 def describe_orphan_write(me: Server) -> str:
@@ -180,45 +217,17 @@ def describe_orphan_write(me: Server) -> str:
     return f"the old log thread of server {me.sid} writes {me.orphans[0].zxid} to disk"
 
 
-def describe_log_write_failure(me: Server) -> str:
-    """Describe the failure of the log thread's next write."""
-    return f"server {me.sid} fails to write {_peek_zxid(me.to_log)} to disk and returns to LOOKING"
+def describe_log_write_failure(effect: Effect) -> str:
+    """Describe the failure of the log thread's write."""
+    return effect.describe(f"fails to write {effect.before.to_log[0].zxid} to disk")
 
 
-def describe_apply(me: Server) -> str:
-    """Describe the transaction that the commit thread applies next."""
-    return f"the commit thread of server {me.sid} applies {_peek_zxid(me.to_apply)}"
+def describe_apply(effect: Effect) -> str:
+    """Describe the commit thread's step."""
+    return effect.describe(commits=True)
 
 
-def _peek_zxid(queue: Queue[Txn]) -> Zxid:
-    """Return the zxid at the head of a non-empty queue."""
-    return queue.value[0].zxid
-
-
-def describe_request(me: Server) -> str:
-    """Describe the outcome of a client write that a leader has just handled."""
-    if not me.is_leading:
-        return f"server {me.sid} stops leading because its zxid counter is exhausted"
-    return f"server {me.sid} proposes {me.last_proposed}"
-
-
-def describe_notification(me: Server, sender: int, notification: Notification) -> str:
-    """Describe a notification that a server has just handled, and its resulting vote or role."""
-    leader = notification.vote.leader
-    match notification.role:
-        case Role.LOOKING if leader in me.scope.sids:
-            received = f"server {me.sid} receives server {sender}'s vote for {leader}"
-        case Role.LOOKING:
-            received = f"server {me.sid} receives a leader query from server {sender}"
-        case _:
-            received = f"server {me.sid} learns from server {sender} that {leader} is leader"
-    return f"{received}, {describe_election_state(me)}"
-
-
-def describe_election_state(me: Server) -> str:
-    """Describe a server's role or current vote, as a clause that starts with "and"."""
-    if me.is_leading:
-        return "and becomes leader"
-    if me.leader is not None:
-        return f"and follows {me.leader}"
-    return f"and votes for {me.proposal.leader}" if me.proposal else "and does not vote"
+def describe_crash(me: Server) -> str:
+    """Describe a crash that is about to happen, with the transactions that the server has only in memory."""
+    lost = list_unwritten(me)
+    return f"server {me.sid} crashes" + (f" and loses {format_zxid_list(lost)}" if lost else "")

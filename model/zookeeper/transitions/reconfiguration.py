@@ -13,6 +13,7 @@ from zabcheck.model.zookeeper.protocol import reconfiguration
 from zabcheck.model.zookeeper.scope import Scope, model, ordered_pair
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.transitions import effects, narration
 from zabcheck.model.zookeeper.transitions.faults import halt
 
 if TYPE_CHECKING:
@@ -44,8 +45,12 @@ def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
         version=next_zxid(me.last_proposed, me.epoch),
     )
     require(reconfiguration.check_reconfig(me, new) is None)
-    narrate(lambda: f"server {leader} proposes reconfig {new.version} to {change.describe()}")
-    state.act(leader, lambda me, out: leader_protocol.propose(me, Reconfig(new), out))
+    effects.act(
+        state,
+        leader,
+        lambda me, out: leader_protocol.propose(me, Reconfig(new), out),
+        lambda effect: narration.describe_request(effect, change),
+    )
 
 
 @model.transition(over=lambda scope: ordered_pair(scope) if scope.reconfig_enabled else ())

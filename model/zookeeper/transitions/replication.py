@@ -35,7 +35,8 @@ from zabcheck.model.zookeeper.state.messages import (
     UpToDate,
 )
 from zabcheck.model.zookeeper.state.server import Phase, Stage
-from zabcheck.model.zookeeper.transitions import abstract_election, narration
+from zabcheck.model.zookeeper.transitions import abstract_election, effects, narration
+from zabcheck.model.zookeeper.transitions.election_narration import describe_election
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -68,19 +69,23 @@ def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
     PACKET_HANDLERS[type(packet)](me, sender, packet, out)
 
 
-def deliver_silently(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
-    """Deliver and return the next packet on a link, without narration. Not enabled unless its class is ``kind``."""
+def deliver(
+    state: State,
+    receiver: int,
+    sender: int,
+    kind: type[Packet],
+    describe: Callable[[effects.Effect, int, Packet], str] = narration.describe_packet,
+) -> None:
+    """Deliver the next packet on a link and narrate the step. Not enabled unless its class is ``kind``."""
     if kind in QUEUED_SYNC_PACKETS and state.links[receiver][sender].next_is(kind):
         require(state.servers[sender].handlers[receiver].stage is not Stage.SYNCED)
     packet = state.links[receiver][sender].take(kind)
-    state.act(receiver, lambda me, out: handle_packet(me, sender, packet, out))
-    return packet
-
-
-def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> None:
-    """Deliver the next packet on a link and narrate the step. Not enabled unless its class is ``kind``."""
-    packet = deliver_silently(state, receiver, sender, kind)
-    narrate(lambda: narration.describe_packet(state, receiver, sender, packet))
+    effects.act(
+        state,
+        receiver,
+        lambda me, out: handle_packet(me, sender, packet, out),
+        lambda effect: describe(effect, sender, packet),
+    )
 
 
 # Election
@@ -108,12 +113,12 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     )
     require(not any(state.are_apart(a, b) for a in supporters for b in supporters if a < b))
     require_bound(all(me.promised_epoch < state.scope.epochs for me in servers), "--epochs")
+    narrate(lambda: describe_election(best, servers))
     for sid in supporters:
         if sid != leader:
             state.act(sid, lambda me, _: threads.become_learner(me, leader))
     state.act(leader, leader_protocol.become_leader)
     run_coarse_discovery(state, leader, tuple(sid for sid in supporters if sid != leader))
-    narrate(lambda: narration.describe_election(best, supporters))
 
 
 def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
@@ -164,7 +169,7 @@ def run_coarse_discovery(state: State, leader: int, learners: tuple[int, ...]) -
         for learner in learners:
             receiver, sender = (leader, learner) if to_leader else (learner, leader)
             if state.links[receiver][sender].next_is(kind):
-                deliver_silently(state, receiver, sender, kind)
+                deliver(state, receiver, sender, kind, narration.describe_discovery_outcome)
 
 
 # Discovery
@@ -262,8 +267,7 @@ def learner_process_uptodate(state: State, learner: int, leader: int) -> None:
 @model.transition(over=server)
 def learner_continue_sync(state: State, learner: int) -> None:
     """A learner takes its next step in handling NEWLEADER or UPTODATE."""
-    narrate(lambda: narration.describe_sync_step(state.servers[learner]))
-    state.act(learner, learner_protocol.continue_sync)
+    effects.act(state, learner, learner_protocol.continue_sync, narration.describe_sync_step)
 
 
 # Broadcast
@@ -276,8 +280,9 @@ def leader_process_request(state: State, leader: int) -> None:
     require(state.spent.transactions < state.scope.transactions)
     state.spent.transactions += 1
     value = state.requested(state.spent.transactions)
-    state.act(leader, lambda me, out: leader_protocol.propose(me, value, out))
-    narrate(lambda: narration.describe_request(state.servers[leader]))
+    effects.act(
+        state, leader, lambda me, out: leader_protocol.propose(me, value, out), narration.describe_request
+    )
 
 
 @model.transition(over=learner_and_leader)
@@ -304,7 +309,6 @@ def leader_process_ack(state: State, leader: int, learner: int) -> None:
     me, ghosts = state.servers[leader], state.ghosts
     active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_participant
     packet = state.links[leader][learner].take(Ack)
-    narrate(lambda: narration.describe_ack(me, learner, packet.zxid))
     if active and packet.zxid == Zxid(me.epoch, 0) and ghosts.established_epoch == me.epoch:
         state_consistent.check(
             ghosts.initial_history.is_prefix_of(state.servers[learner].tree.log),
@@ -312,14 +316,18 @@ def leader_process_ack(state: State, leader: int, learner: int) -> None:
                 f"server {learner} acknowledges UPTODATE before applying the initial history of epoch {me.epoch}"
             ),
         )
-    state.act(leader, lambda me, out: handle_packet(me, learner, packet, out))
+    effects.act(
+        state,
+        leader,
+        lambda me, out: handle_packet(me, learner, packet, out),
+        lambda effect: narration.describe_packet(effect, learner, packet),
+    )
 
 
 @model.transition(over=server)
 def log_thread_write(state: State, server: int) -> None:
     """A server's log thread writes the next record, fsyncs the log and acknowledges the proposal."""
-    narrate(lambda: narration.describe_log_write(state.servers[server]))
-    state.act(server, threads.write_next)
+    effects.act(state, server, threads.write_next, narration.describe_log_write)
 
 
 @model.transition(over=server)
@@ -332,8 +340,7 @@ def orphaned_log_thread_write(state: State, server: int) -> None:
 @model.transition(over=server)
 def commit_thread_apply(state: State, server: int) -> None:
     """A server's commit thread applies the next committed transaction."""
-    narrate(lambda: narration.describe_apply(state.servers[server]))
-    state.act(server, threads.apply_next)
+    effects.act(state, server, threads.apply_next, narration.describe_apply)
 
 
 # Closed connections and lost quorums
@@ -351,8 +358,12 @@ def learner_notice_end(state: State, learner: int, leader: int) -> None:
     require(me.connected)
     require(not me.steps)
     require(state.links[learner][leader].next_is(End))
-    narrate(lambda: f"server {learner} loses its connection to server {leader} and returns to LOOKING")
-    state.act(learner, learner_protocol.leave_leader)
+    effects.act(
+        state,
+        learner,
+        learner_protocol.leave_leader,
+        lambda effect: effect.describe(f"loses its connection to server {leader}"),
+    )
 
 
 @model.transition(over=leader_and_learner)
@@ -371,8 +382,12 @@ def learner_find_no_leader(state: State, learner: int, leader: int) -> None:
     require(me.leader == leader)
     require(not me.connected)
     require(not state.servers[leader].is_leading or state.are_apart(learner, leader))
-    narrate(lambda: f"server {learner} cannot connect to server {leader} and returns to LOOKING")
-    state.act(learner, learner_protocol.leave_leader)
+    effects.act(
+        state,
+        learner,
+        learner_protocol.leave_leader,
+        lambda effect: effect.describe(f"cannot connect to server {leader}"),
+    )
 
 
 @model.transition(over=voter)
@@ -382,12 +397,14 @@ def leader_lose_quorum(state: State, leader: int) -> None:
     require(me.is_leading)
     contacts = {sid for sid in me.voters if sid == leader or _may_follow(state, leader, sid)}
     require(not leader_protocol.keeps_quorum(me, frozenset(contacts)) or _is_stuck(state, leader))
-    narrate(lambda: f"server {leader} has no quorum and stops leading")
+    effects.act(state, leader, _flush_and_resign, lambda effect: effect.describe("has no quorum"))
+
+
+def _flush_and_resign(me: Server, out: Outbox) -> None:
     # The log thread flushes on shutdown, and its ACK counts. Only a reconfig's commit has a lasting effect then.
     while len(me.configurations) > 1 and not me.to_log.is_empty:
-        state.let(me, threads.write_next)
-    if me.is_leading:
-        state.act(leader, leader_protocol.resign)
+        threads.write_next(me, out)
+    leader_protocol.resign(me, out)
 
 
 def _may_follow(state: State, leader: int, sid: int) -> bool:

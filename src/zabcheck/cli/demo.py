@@ -16,7 +16,7 @@ from zabcheck.cli.listings import list_names, show_tables
 from zabcheck.cli.output import open_stdout
 from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
 from zabcheck.reports.tty.console import create_console, print_wrapped
-from zabcheck.reports.tty.summary import Summary, print_next_commands
+from zabcheck.reports.tty.summary import print_next_commands
 
 if TYPE_CHECKING:
     import argparse
@@ -51,7 +51,6 @@ class CommandDemo:
 NEXT_VALIDATE = ("Your logs", "zabcheck validate DIRECTORY")
 NEXT_RELEASES = ("Releases", "zabcheck releases 3.8.3")
 NEXT_CHECK = ("Your code", "zabcheck check my_lock.py")
-NEXT_EXPLORE = ("Explore", "zabcheck explore zookeeper")
 
 # The examples in the short listing, each with one line.
 FEATURED = {
@@ -282,7 +281,7 @@ def _run_scenario(args: argparse.Namespace) -> ExitStatus:
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
     from zabcheck.reports.html import build_scenario_page
     from zabcheck.reports.json import serialize_scenario
-    from zabcheck.reports.tty.trace import print_scenario
+    from zabcheck.reports.tty.trace import print_scenario, summarize_scenario
 
     writer = ReportWriter(args)
     result = play(model, SCENARIOS[args.name])
@@ -290,12 +289,12 @@ def _run_scenario(args: argparse.Namespace) -> ExitStatus:
     def show(console: Console) -> None:
         print_scenario(console, result)
         console.print()
-        print_next_commands(console, (NEXT_EXPLORE,))
+        print_next_commands(console, (("Explore", f"zabcheck explore {args.name}"),))
 
     writer.write_and_show(
         serialize_scenario(result),
         show,
         page=lambda: build_scenario_page(result),
-        names=(Summary("holds" if result.holds else "violated", result.sentence).verdict_line,),
+        names=(summarize_scenario(result).verdict_line,),
     )
     return ExitStatus.HOLDS if result.holds else ExitStatus.VIOLATED

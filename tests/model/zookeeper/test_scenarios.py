@@ -12,6 +12,8 @@ from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, VoteOrder
 from zabcheck.model.zookeeper.scenarios import SCENARIOS, SCRIPTED_TRANSITIONS
 
+RUN_ALL = Let(frozenset({1, 2, 3}), SCRIPTED_TRANSITIONS)
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
@@ -24,10 +26,72 @@ def test_all_expectations_hold(example: Script) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
-def test_every_act_after_the_first_takes_steps(example: Script) -> None:
-    first, *others = play(model, example).acts
+def test_acts_with_steps_lie_between_the_initial_state_and_the_outcome(example: Script) -> None:
+    first, *others, last = play(model, example).acts
     assert all(act.steps for act in others)
-    assert first.remark
+    assert (first.steps, last.steps) == ((), ())
+
+
+# What a caption says about the state at the end of its act: a part of the caption, and the rendered fields.
+CAPTION_FACTS = {
+    "startup-election": {
+        "adopts that vote": {"servers[1].proposal": "2 (0.0, epoch 0)", "servers[1].finalizing": "True"},
+        "also knows of a quorum": {"servers[2].finalizing": "True"},
+        "One reply is not a quorum": {"servers[3].role": "LOOKING"},
+    },
+    "runtime-election": {
+        "so it is committed": {"servers[2].last_committed": "1.123", "servers[2].role": "LEADING"},
+        "keeps its own vote": {"servers[1].proposal": "1 (1.123, epoch 1)", "servers[1].finalizing": "False"},
+    },
+    "runtime-election-epoch": {
+        "not synchronized yet": {"servers[1].current_epoch": "1", "servers[3].current_epoch": "2"},
+        "adopts that vote": {"servers[1].proposal": "3 (1.122, epoch 2)", "servers[1].finalizing": "True"},
+    },
+    "leader-dies-after-c2": {
+        "counts as one ACK": {"servers[3].outstanding": "⟨1.1=1 (3), 1.2=2 (3)⟩"},
+        "C1:": {"ghosts.committed": "{1.1=1}", "servers[1].tree": "⟨⟩"},
+        "C2:": {"ghosts.committed": "{1.1=1, 1.2=2}"},
+        "No follower has received 1.3": {
+            "servers[1].disk": "⟨1.1=1, 1.2=2⟩",
+            "servers[2].disk": "⟨1.1=1⟩",
+            "servers[3].disk": "⟨1.1=1, 1.2=2, 1.3=3⟩",
+            "servers[1].tree": "⟨⟩",
+            "servers[2].tree": "⟨⟩",
+        },
+        "sends it in a DIFF": {"servers[2].sync_mode": "DIFF", "servers[2].not_logged": "⟨1.2=2⟩"},
+        "whole history on disk": {"servers[2].disk": "⟨1.1=1, 1.2=2⟩", "ghosts.established_epoch": "1"},
+        "epoch 2 is established": {"ghosts.established_epoch": "2"},
+        "still on disk": {"servers[3].disk": "⟨1.1=1, 1.2=2, 1.3=3⟩", "servers[3].role": "LOOKING"},
+        "sends TRUNC 1.2": {"links[3][1]": "⟨Trunc(zxid=1.2), NewLeader(epoch=2)⟩"},
+        "truncates its log": {"servers[3].disk": "⟨1.1=1, 1.2=2⟩"},
+    },
+    "orphan-discarded": {
+        "Only its own disk": {"servers[3].disk": "⟨1.1=1, 1.2=2⟩", "ghosts.committed": "{1.1=1}"},
+        "is empty": {"servers[1].sync_mode": "DIFF", "links[1][2]": "⟨NewLeader(epoch=2)⟩"},
+    },
+    "orphan-survives": {
+        "whole history on disk": {"servers[1].disk": "⟨1.1=1, 1.2=2⟩", "ghosts.committed": "{1.1=1}"},
+        "commits the whole history": {"ghosts.committed": "{1.1=1, 1.2=2}"},
+    },
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_captions_agree_with_the_state(name: str) -> None:
+    result = play(model, SCENARIOS[name])
+    fields, found = dict(result.initial), {}
+    for act in result.acts:
+        fields |= {change.field: change.after for step in act.steps for change in step.changes}
+        for part, facts in CAPTION_FACTS[name].items():
+            if part in act.remark:
+                found[part] = {field: fields[field] for field in facts}
+    assert found == CAPTION_FACTS[name]
+
+
+def find_act(example: Script, caption: str) -> int:
+    """Return the index of the act whose caption starts with ``caption``."""
+    return next(index for index, act in enumerate(example.acts) if act.remark.startswith(caption))
 
 
 def test_trunc_removes_the_orphan_from_disk() -> None:
@@ -85,10 +149,11 @@ def test_different_vote_order_elects_a_different_leader(name: str, order: VoteOr
 
 def test_zookeeper_1154_keeps_the_orphan(golden) -> None:
     example = SCENARIOS["orphan-discarded"]
-    run_all = Let(frozenset({1, 2, 3}), SCRIPTED_TRANSITIONS)
-    writes = Act("2 writes before 3 returns.", (Do("leader_process_request", (2,)), run_all))
-    returns = Act("3 returns.", (Do("restart", (3,)), Do("join", (3, 2)), run_all))
-    example = replace(example, acts=(*example.acts[:4], writes, returns))
+    writes = Act("2 writes before 3 returns.", (Do("leader_process_request", (2,)), RUN_ALL))
+    returns = Act("3 returns.", (Do("restart", (3,)), Do("join", (3, 2)), RUN_ALL))
+    example = replace(
+        example, acts=(*example.acts[: find_act(example, "Server 3 restarts")], writes, returns)
+    )
     assert play(model, example).stopped == ""
     kept = play(model, example, model.variants["ZOOKEEPER-1154"].apply(example.scope))
     golden(kept.stopped)
@@ -100,7 +165,10 @@ def test_p3_survives_if_a_follower_logged_it() -> None:
         "Server 1 receives COMMIT 1.1 and logs 1.3.",
         (Do("learner_process_commit", (1, 3)), Do("learner_process_proposal", (1, 3))),
     )
-    result = play(model, replace(example, acts=(*example.acts[:4], logs, *example.acts[4:])))
+    recovers = Act("All recover.", (Do("restart", (3,)), Do("join", (3, 1)), RUN_ALL))
+    crash, discovery = find_act(example, "Server 3 crashes"), find_act(example, "Discovery")
+    acts = (*example.acts[:crash], logs, *example.acts[crash:discovery], recovers)
+    result = play(model, replace(example, acts=acts))
     assert result.stopped == ""
-    survives_without, serve, never_committed = (claim.holds for claim in result.claims)
-    assert (survives_without, serve, never_committed) == (False, True, False)
+    ends_without, starts_without, never_committed, serve = (claim.holds for claim in result.claims)
+    assert (ends_without, starts_without, never_committed, serve) == (False, False, False, True)

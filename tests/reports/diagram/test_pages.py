@@ -169,10 +169,10 @@ def test_filters_steps_by_kind_and_lane(page: Page, file: Path) -> None:
     for lane in ("s1", "s2"):
         tab.get_by_role("button", name=lane, exact=True).click()
     assert tab.locator(".step:not(.other) .name").all_inner_texts()[:4] == [
-        "server 3 proposes 1.1",
+        "server 3 proposes 1.1, writes it to disk and counts its own ACK",
         "server 3 receives ACK 1.1 from server 1; 1.1 is committed",
         "server 3 receives ACK 1.1 from server 2",
-        "server 3 proposes 1.2",
+        "server 3 proposes 1.2, writes it to disk and counts its own ACK",
     ]
 
 

@@ -1,0 +1,156 @@
+"""What a step changed on one server, found by comparing the server before and after the step.
+
+Descriptions are built from this comparison, so they stay true for every release, mutant and grain.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.primitives import narrate_change
+from zabcheck.model.formatting import format_zxid_list, join_with_and
+from zabcheck.model.transaction import Zxid
+from zabcheck.model.zookeeper.state.messages import Ack, Role
+from zabcheck.model.zookeeper.state.server import Phase
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+    from zabcheck.model.transaction import Txn
+    from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.state.messages import End, Packet
+    from zabcheck.model.zookeeper.state.server import Outbox, Server
+
+
+def act(
+    state: State, sid: int, action: Callable[[Server, Outbox], None], describe: Callable[[Effect], str]
+) -> None:
+    """Run `State.act`, and narrate it with ``describe``."""
+    narrate_change(
+        lambda: ServerView(state, sid),
+        lambda: state.act(sid, action),
+        lambda before, after: describe(Effect(state, before, after)),
+    )
+
+
+class ServerView:
+    """A copy of the fields of a server that descriptions compare."""
+
+    def __init__(self, state: State, sid: int) -> None:
+        me = state.servers[sid]
+        self.sid, self.role, self.phase, self.leader = sid, me.role, me.phase, me.leader
+        self.round, self.proposal, self.finalizing = me.round, me.proposal, me.finalizing
+        self.promised_epoch, self.configuration, self.steps = me.promised_epoch, me.configuration, me.steps
+        self.disk, self.records, self.tree = me.disk.log.txns, me.disk.records, me.tree.log.txns
+        self.to_log, self.not_logged, self.last_committed = (
+            me.to_log.value,
+            me.not_logged.value,
+            me.last_committed,
+        )
+        self.stored, self.packets_committed = me.disk.value, me.packets_committed.value
+        self.outstanding = me.outstanding.value
+        self.stages = {peer: handler.stage for peer, handler in me.handlers.items()}
+        self.links = {peer: state.links[peer][sid].value for peer in me.handlers}
+
+
+def subtract(txns: Iterable[Txn], others: Iterable[Txn]) -> tuple[Zxid, ...]:
+    """Return the zxids of the ``txns`` that ``others`` lacks. A log can hold a transaction twice."""
+    return tuple(txn.zxid for txn in (Counter(txns) - Counter(others)).elements())
+
+
+def list_unwritten(me: Server) -> tuple[Zxid, ...]:
+    """Return the zxids of the transactions that a server has only in memory."""
+    queues = (me.to_apply.value, me.pending.value, me.to_log.value, me.not_logged.value)
+    proposed = (proposal.txn for proposal in me.outstanding.value)
+    return subtract(sorted({*me.tree.log, *me.orphans, *proposed}.union(*queues)), me.disk.log)
+
+
+class Effect:
+    """The effect of one step on the server ``me``, and phrases that describe it."""
+
+    def __init__(self, state: State, before: ServerView, after: ServerView) -> None:
+        self.state, self.before, self.after = state, before, after
+        self.me = state.servers[after.sid]
+        self._last_named: tuple[Zxid, ...] = ()
+
+    def name(self, *zxids: Zxid) -> str:
+        """Name transactions in a sentence: by zxid, or by a pronoun if they were the last to be named."""
+        is_repeated, self._last_named = zxids == self._last_named, zxids
+        if zxids and is_repeated:
+            return "them" if zxids[1:] else "it"
+        return format_zxid_list(zxids)
+
+    def list_sent(self, peer: int) -> tuple[Packet | End, ...]:
+        """Return the packets that the step queued for ``peer``."""
+        old, new = self.before.links[peer], self.after.links[peer]
+        return new[len(old) :] if new[: len(old)] == old else new
+
+    def describe(self, *phrases: str, acknowledges_newleader: bool = False, commits: bool = False) -> str:
+        """Return a sentence of ``phrases``, followed by the server's disk writes, ACKs and change of role.
+
+        If the step ``commits`` transactions, the sentence also names those that the server applies.
+        """
+        effects = list(self.list_disk_phrases(acknowledges_newleader=acknowledges_newleader))
+        if commits and (applied := subtract(self.after.tree, self.before.tree)):
+            effects.append(f"applies {self.name(*applied)}")
+        effects.append(self.role_change)
+        predicate = join_with_and(filter(None, (*phrases, *effects))) or "takes a step that changes no data"
+        return f"server {self.me.sid} {predicate}"
+
+    def list_disk_phrases(self, *, acknowledges_newleader: bool = False) -> Iterator[str]:
+        """Yield what the server removed from disk, wrote and acknowledged, in the order in which it did so."""
+        before, after = self.before, self.after
+        if removed := subtract(before.disk, after.disk):
+            yield f"removes {self.name(*removed)} from disk"
+        unlogged = subtract(before.records, after.records)
+        if kept := [zxid for zxid in unlogged if self.me.disk.has(zxid)]:
+            yield f"removes {self.name(*kept)} from its log but not from its snapshot"
+        written = subtract(after.disk, before.disk) or subtract(after.records, before.records)
+        acknowledged = self._list_acknowledged()
+        # The log thread runs after the packet thread, so it writes these after the ACK of NEWLEADER.
+        late = [zxid for zxid in written if acknowledges_newleader and zxid in acknowledged]
+        if early := [zxid for zxid in written if zxid not in late]:
+            yield f"writes {self.name(*early)} to disk"
+        if acknowledges_newleader:
+            yield self._describe_newleader_ack(late)
+        if late:
+            yield f"writes {self.name(*late)} to disk"
+        if acknowledged:
+            yield f"acknowledges {self.name(*acknowledged)}{self.describe_missing_write(*acknowledged)}"
+
+    def _list_acknowledged(self) -> list[Zxid]:
+        """Return the zxids of the proposals for which the step sent an ACK."""
+        sent = (packet for peer in self.after.links for packet in self.list_sent(peer))
+        epoch_start = Zxid(self.me.promised_epoch, 0)
+        return [packet.zxid for packet in sent if isinstance(packet, Ack) and packet.zxid != epoch_start]
+
+    def _describe_newleader_ack(self, written_later: list[Zxid]) -> str:
+        committed = (*(txn.zxid for txn in self.after.tree), *self.after.packets_committed)
+        if missing := [zxid for zxid in committed if zxid in written_later or not self.me.disk.has(zxid)]:
+            return f"acknowledges NEWLEADER without {self.name(*missing)} on disk"
+        return f"acknowledges NEWLEADER for epoch {self.me.promised_epoch}"
+
+    def describe_missing_write(self, *acknowledged: Zxid) -> str:
+        """Return a suffix for an ACK of transactions that are not on disk, or ``""`` if all are."""
+        logged = {txn.zxid for txn in (*self.after.disk, *self.after.records)}
+        missing = [zxid for zxid in acknowledged if zxid not in logged]
+        return f" without writing {self.name(*missing)} to disk" if missing else ""
+
+    @property
+    def role_change(self) -> str:
+        """A phrase for the role that the server took in the step, or ``""`` if it kept its role."""
+        before, after = self.before, self.after
+        starts_again = after.phase is Phase.DISCOVERY and before.phase is not Phase.DISCOVERY
+        if (before.role, before.leader) == (after.role, after.leader) and not starts_again:
+            return "starts serving" if self._starts_serving else ""
+        if after.leader is not None:
+            return f"{'observes' if after.role is Role.OBSERVING else 'follows'} server {after.leader}"
+        if after.role is Role.LOOKING:
+            return "stops leading" if before.role is Role.LEADING else "returns to LOOKING"
+        return "becomes leader" if after.role is Role.LEADING else "exits"
+
+    @property
+    def _starts_serving(self) -> bool:
+        """Whether a learner entered the broadcast phase. For a leader, the step says that its epoch is established."""
+        return self.me.is_learner and self.before.phase is not self.after.phase is Phase.BROADCAST
