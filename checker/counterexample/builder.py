@@ -15,7 +15,7 @@ from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
 from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_narration
-from zabcheck.checker.dsl.values import is_same_value, render, render_repr
+from zabcheck.checker.dsl.values import is_same_value, render, render_change
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.result import FieldChange, Step, Trace
@@ -151,10 +151,8 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
 
 def render_state(evaluator: Evaluator, state: State) -> tuple[tuple[str, str], ...]:
     """Return ``(label, rendered value)`` for each field of a state, except the failed assertions."""
-    return tuple(
-        (field.label, evaluator.render_value(value))
-        for field, value in zip(evaluator.schema.fields[:-1], state, strict=False)
-    )
+    labels = (field.label for field in evaluator.schema.fields[:-1])
+    return tuple(zip(labels, evaluator.render_fields(state), strict=False))
 
 
 def render_named_values(arguments: dict[str, Any]) -> dict[str, str]:
@@ -164,16 +162,10 @@ def render_named_values(arguments: dict[str, Any]) -> dict[str, str]:
 def diff_states(evaluator: Evaluator, before: State, after: State) -> tuple[FieldChange, ...]:
     """Return the fields that differ between two states, with their rendered values."""
     return tuple(
-        FieldChange(field.label, *_render_distinctly(old, new))
+        FieldChange(field.label, *render_change(old, new))
         for field, old, new in zip(evaluator.schema.fields[:-1], before, after, strict=False)
         if not is_same_value(old, new)
     )
-
-
-def _render_distinctly(old: object, new: object) -> tuple[str, str]:
-    """Render two different values, falling back to ``repr`` if they would look the same."""
-    old_text, new_text = render(old), render(new)
-    return (old_text, new_text) if old_text != new_text else (render_repr(old), render_repr(new))
 
 
 def _explain_verdict(

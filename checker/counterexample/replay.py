@@ -14,7 +14,6 @@ from zabcheck.checker.counterexample.builder import (
     ReplayError,
     build_counterexample,
     diff_states,
-    render_state,
 )
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.counterexample.recovery import Continuation, search_continuations
@@ -147,7 +146,7 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
         if isinstance(match, str):
             return path, states, difference, f"step {number}, {_format_call(step)}, {match}"
         path_step, after = match
-        if not difference and diff_states(evaluator, states[-1], after) != step.changes:
+        if not difference and not _has_effect(evaluator, states[-1], after, step):
             difference = f"step {number}, {_format_call(step)}, has a different effect"
         path.append(path_step)
         states.append(after)
@@ -156,8 +155,13 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
 
 def find_initial_index(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> int | None:
     """Return the index of the initial state that renders as ``fields``, or ``None``."""
-    rendered = (render_state(evaluator, root) for root in evaluator.initial)
-    return next((index for index, candidate in enumerate(rendered) if candidate == fields), None)
+    labels = [field.label for field in evaluator.schema.fields[:-1]]
+    # Older files have the second form.
+    for render_root in (evaluator.render_fields, lambda root: map(evaluator.render_value, root)):
+        for index, root in enumerate(evaluator.initial):
+            if tuple(zip(labels, render_root(root), strict=False)) == fields:
+                return index
+    return None
 
 
 def find_matching_steps(
@@ -191,7 +195,16 @@ def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathSte
     )
     if not enabled:
         return "is not enabled" if candidates else "does not exist in the model"
-    return max(enabled, key=lambda match: diff_states(evaluator, state, match[1]) == step.changes)
+    return max(enabled, key=lambda match: _has_effect(evaluator, state, match[1], step))
+
+
+def _has_effect(evaluator: Evaluator, before: State, after: State, step: Step) -> bool:
+    """Return whether a stored step has these changes. Older files have ``repr`` for values that look the same."""
+    changes = diff_states(evaluator, before, after)
+    return len(changes) == len(step.changes) and all(
+        change == stored or (change.field == stored.field and change.before == change.after)
+        for change, stored in zip(changes, step.changes, strict=True)
+    )
 
 
 def _check_violation(

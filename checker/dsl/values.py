@@ -345,6 +345,30 @@ def make_unique_renderer(values: Iterable[Any]) -> Callable[[Any], str]:
     return lambda value: render_repr(value) if (name := render(value)) in ambiguous else name
 
 
+def render_change(old: object, new: object) -> tuple[str, str]:
+    """Render two different values, with ``repr`` if they would look the same.
+
+    zabcheck's own classes omit bookkeeping on purpose, so two values that contain them may look the same.
+    """
+    old_text, new_text = render(old), render(new)
+    if old_text != new_text or _contains_summary(old):
+        return old_text, new_text
+    return render_repr(old), render_repr(new)
+
+
+def _contains_summary(value: object) -> bool:
+    """Return whether ``value`` contains an instance of a dataclass of zabcheck that has its own ``__str__``."""
+    kind: Any = type(value)
+    if (
+        is_frozen_dataclass(value)
+        and kind.__str__ is not object.__str__
+        and is_shipped_module(kind.__module__)
+    ):
+        return True
+    get_parts = tuple if isinstance(value, frozenset) else _make_parts_getter(kind)
+    return get_parts is not None and any(map(_contains_summary, get_parts(value)))
+
+
 def render_repr(value: object) -> str:
     """Return ``repr(value)`` with the members of sets in canonical order, so that it is the same in every process."""
     kind: Any = type(value)

@@ -23,7 +23,7 @@ from zabcheck.checker.dsl.primitives import (
     require,
     set_step_context,
 )
-from zabcheck.checker.dsl.values import Exact, make_unique_renderer
+from zabcheck.checker.dsl.values import Exact, is_same_value, make_unique_renderer, render, render_repr
 from zabcheck.checker.errors import CheckerError, ContractError, is_model_frame, locate_caller
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
@@ -356,9 +356,32 @@ class Evaluator:
 
     @cached_property
     def render_value(self) -> Callable[[Any], str]:
-        """A function that renders instance arguments and initial values so that distinct values look distinct."""
+        """A function that renders instance arguments so that distinct values look distinct.
+
+        Stored steps are found by this text, so it must not change. Older files use it for initial values too.
+        """
         initial_states = self.initial if len(self.initial) > 1 else ()
         return make_unique_renderer(chain(*(i.arguments for i in self.selection.instances), *initial_states))
+
+    def render_fields(self, state: State) -> tuple[str, ...]:
+        """Render the fields of a state. If two initial states look alike, ``repr`` shows where they differ."""
+        texts = tuple(map(render, state))
+        twins = self._initial_by_text.get(texts, ())
+        return (
+            tuple(
+                text if all(is_same_value(value, twin[index]) for twin in twins) else render_repr(value)
+                for index, (text, value) in enumerate(zip(texts, state, strict=True))
+            )
+            if state in twins
+            else texts
+        )
+
+    @cached_property
+    def _initial_by_text(self) -> dict[tuple[str, ...], list[State]]:
+        groups: dict[tuple[str, ...], list[State]] = {}
+        for state in self.initial:
+            groups.setdefault(tuple(map(render, state)), []).append(state)
+        return groups
 
     def render_arguments(self, instance: Instance) -> dict[str, str]:
         """Return an instance's rendered arguments by parameter name."""

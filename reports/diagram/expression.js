@@ -1,20 +1,31 @@
 // Watch expressions, a subset of Python's syntax. Must agree with reports/tty/watch_expressions.py.
 // All values are the strings that the trace stores. A RangeError during evaluation means "undefined", shown as "?".
+// Another Error means that the text of a value does not determine the result.
 const WORD = "[\\p{L}\\p{N}_]",
   NO_FIELD = "unknown field",
   UNREADABLE = "invalid syntax at: ";
-const FALSY_VALUES = ["False", "None", "0", "", "⟨⟩", "{}", "[]", "()"];
+const FALSY_VALUES = ["False", "None", "0", "", "[]", "()"];
+// A Python repr, which traces use for values that would look alike, or a truncated value.
+const OPAQUE_TEXT = /Zxid\(epoch=|frozenset\(|<\w+\.\w+: |(?:^|[=(]|, )'|^\(.|… \([\d,]+ characters\)$/;
 
 const escapeRegExp = (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
-const isTruthy = (value) => !FALSY_VALUES.includes(value);
+const isCollection = (value) => /^[⟨{]/.test(value);
+const isTruthy = (value) => (isCollection(value) ? splitElements(value).length > 0 : !FALSY_VALUES.includes(value));
 const formatBoolean = (condition) => (condition ? "True" : "False");
 
-// Returns the top-level elements of the first tuple or set in `value`.
+function failUndetermined(value, reason) {
+  throw new Error(`${value.length > 30 ? `${value.slice(0, 29)}…` : value} ${reason}`);
+}
+
+// Returns the top-level elements of a sequence or set, without a suffix such as "at 2.0".
 function splitElements(value) {
   const start = value.search(/[⟨{([]/),
     parts = [""];
   for (let i = start, depth = 0; start >= 0 && i < value.length; i++) {
-    if ("⟩})]".includes(value[i]) && --depth === 0) return parts.join("") ? parts : [];
+    if ("⟩})]".includes(value[i]) && --depth === 0) {
+      if (!isCollection(value)) failUndetermined(value, "is not a sequence or set");
+      return parts.join("") ? parts : [];
+    }
     if (depth === 1 && value.startsWith(", ", i)) {
       parts.push("");
       i++;
@@ -37,13 +48,22 @@ function parseInteger(value) {
   return BigInt(value);
 }
 
-const containsToken = (left, right) =>
-  new RegExp(`(?<!${WORD}|[.-])${escapeRegExp(left)}(?!${WORD}|\\.)`, "u").test(right);
+// Returns whether an element of `container` is `item`, or has it as a whole word.
+// An integer within an element could be a server id, an epoch or a value, so it decides nothing.
+function isIn(item, container) {
+  const elements = isCollection(container) ? splitElements(container) : [container];
+  if (elements.includes(item)) return true;
+  const word = new RegExp(`(?<!${WORD}|[.-])${escapeRegExp(item)}(?!${WORD}|\\.)`, "u"),
+    element = elements.find((text) => word.test(text));
+  if (element !== undefined && /^-?\d+$/.test(item)) failUndetermined(element, `has ${item} only as a part`);
+  return element !== undefined;
+}
+
 const COMPARISONS = {
   "==": (a, b) => a === b,
   "!=": (a, b) => a !== b,
-  in: containsToken,
-  "not in": (a, b) => !containsToken(a, b),
+  in: isIn,
+  "not in": (a, b) => !isIn(a, b),
   "<": (a, b) => compareNumeric(a, b) < 0,
   "<=": (a, b) => compareNumeric(a, b) <= 0,
   ">": (a, b) => compareNumeric(a, b) > 0,
@@ -179,7 +199,12 @@ function compileExpression(text, fields) {
     }
     const { field, word } = tokens[position++] ?? {};
     if (field === undefined && word === undefined) throw new SyntaxError("expected a field or a value");
-    return (state) => (field === undefined ? word : state.get(field));
+    if (field === undefined) return () => word;
+    return (state) => {
+      const value = state.get(field);
+      if (tokens.length > 1 && OPAQUE_TEXT.test(value)) failUndetermined(value, "is truncated or in Python's notation");
+      return value;
+    };
   }
 
   const root = parseOr();

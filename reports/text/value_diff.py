@@ -54,6 +54,8 @@ def split_first_bracketed(text: str) -> tuple[BracketedValue, str] | None:
 
 def format_diff(before: str, after: str) -> str:
     """Format the change between two values, such as ``+⟨1.2⟩``, falling back to ``before → after``."""
+    if before == after:
+        return "changes in a part that is not shown"
     old, new = parse_bracketed(before), parse_bracketed(after)
     if old and new and (old.prefix, old.brackets) == (new.prefix, new.brackets):
         diff = None

@@ -1,7 +1,8 @@
 """Watch expressions (``replay --watch``), which are evaluated in every state of a trace.
 
 The syntax is a subset of Python's (docs/guides/reports.md). All values are the strings that the trace stores, so no
-model code runs. ``diagram/expression.js`` implements the same language for HTML reports and must agree with this one.
+model code runs, and an operation whose result the text does not determine is an error.
+``diagram/expression.js`` implements the same language for HTML reports and must agree with this one.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from rich.text import Text
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.text.value_diff import split_first_bracketed
+from zabcheck.reports.text.value_diff import abbreviate, split_first_bracketed
 from zabcheck.reports.tty.console import print_heading, print_with_prefix
 from zabcheck.reports.tty.trace import FieldLabels
 
@@ -29,12 +30,21 @@ if TYPE_CHECKING:
 UNKNOWN = "?"  # the value of an undefined expression, such as a sum with None
 MAX_VALUE_WIDTH = 30  # terminal columns
 GRAMMAR = "field names, constants, integers, [n], len(), + - *, == != < <= > >=, in, not, and, or"
-FALSY_VALUES = ("False", "None", "0", "", "⟨⟩", "{}", "[]", "()")
+FALSY_VALUES = ("False", "None", "0", "", "[]", "()")
+COLLECTION_BRACKETS = ("⟨", "{")
+# A Python repr, which traces use for values that would look alike, or a truncated value.
+_OPAQUE_TEXT = re.compile(
+    r"Zxid\(epoch=|frozenset\(|<\w+\.\w+: |(?:^|[=(]|, )'|^\(.|… \([\d,]+ characters\)$"
+)
 _ALLOWED_NODES = (
     *(ast.Expression, ast.BoolOp, ast.And, ast.Or, ast.UnaryOp, ast.Not, ast.USub),
     *(ast.Compare, ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE, ast.In, ast.NotIn),
     *(ast.BinOp, ast.Add, ast.Sub, ast.Mult, ast.Subscript, ast.Call, ast.Name, ast.Load, ast.Constant),
 )
+
+
+class _UndeterminedError(Exception):
+    """The text of a value does not determine the result of an operation. The arguments are the text and the reason."""
 
 
 class WatchExpression:
@@ -79,19 +89,34 @@ class WatchExpression:
         return repr(match["zxid"]) if match["zxid"] else match[0]
 
     def evaluate(self, state: Mapping[str, str]) -> str:
-        """Return the expression's value in ``state``, or `UNKNOWN` if it is undefined there."""
+        """Return the expression's value in ``state``, or `UNKNOWN` if it is undefined there.
+
+        Raises:
+            UsageError: the stored text does not determine the value.
+        """
         try:
             return self._evaluate_node(self._tree.body, state)
         except (ValueError, IndexError):
             return UNKNOWN
+        except _UndeterminedError as error:
+            value, reason = error.args
+            raise UsageError(
+                f"--watch: cannot evaluate '{self.text}': {abbreviate(value, MAX_VALUE_WIDTH)} {reason}",
+                hint="a trace stores values as text; watch the field itself to see them",
+            ) from None
 
     def _evaluate_node(self, node: ast.expr, state: Mapping[str, str]) -> str:
         def evaluate(operand: ast.expr) -> str:
             return self._evaluate_node(operand, state)
 
         match node:
+            case ast.Name(id=name) if name in self._field_by_placeholder:
+                value = state[self._field_by_placeholder[name]]
+                if node is not self._tree.body and _OPAQUE_TEXT.search(value):
+                    raise _UndeterminedError(value, "is truncated or in Python's notation")
+                return value
             case ast.Name(id=name):
-                return state[self._field_by_placeholder[name]] if name in self._field_by_placeholder else name
+                return name
             case ast.BoolOp(op=op, values=[*first, last]):
                 for operand in first:
                     if is_truthy(value := evaluate(operand)) == isinstance(op, ast.Or):
@@ -117,27 +142,43 @@ class WatchExpression:
 
 def is_truthy(value: str) -> bool:
     """Apply Python's truth rules to a formatted value."""
-    return value not in FALSY_VALUES
+    return bool(split_elements(value)) if value.startswith(COLLECTION_BRACKETS) else value not in FALSY_VALUES
 
 
 def split_elements(value: str) -> tuple[str, ...]:
-    """Return the elements of the first tuple or set in ``value``. Raise `ValueError` if there is none."""
+    """Return the elements of a sequence or set, without a suffix such as ``at 2.0``. Raise `ValueError` for a word."""
     parsed = split_first_bracketed(value)
     if parsed is None:
         raise ValueError(value)
+    if not value.startswith(COLLECTION_BRACKETS):
+        raise _UndeterminedError(value, "is not a sequence or set")
     return parsed[0].parts
 
 
+def _contains(container: str, item: str) -> bool:
+    """Return whether an element of ``container`` is ``item``, or has it as a whole word.
+
+    An integer within an element could be a server id, an epoch or a value, so it decides nothing.
+    """
+    elements = split_elements(container) if container.startswith(COLLECTION_BRACKETS) else (container,)
+    if item in elements:
+        return True
+    word = re.compile(rf"(?<![\w.-]){re.escape(item)}(?![\w.])")
+    element = next(filter(word.search, elements), None)
+    if element is not None and re.fullmatch(r"-?\d+", item):
+        raise _UndeterminedError(element, f"has {item} only as a part")
+    return element is not None
+
+
 def _compare(op: ast.cmpop, left: str, right: str) -> bool:
-    """Compare formatted values. ``in`` matches whole tokens; ordering is numeric, and by component for zxids."""
+    """Compare formatted values. Ordering is numeric, and by component for zxids."""
     match op:
         case ast.Eq():
             return left == right
         case ast.NotEq():
             return left != right
         case ast.In() | ast.NotIn():
-            is_in = re.search(rf"(?<![\w.-]){re.escape(left)}(?![\w.])", right) is not None
-            return is_in == isinstance(op, ast.In)
+            return _contains(right, left) == isinstance(op, ast.In)
     first, second = ([int(part) for part in value.split(".")] for value in (left, right))
     if isinstance(op, (ast.Lt, ast.GtE)):
         return (first < second) == isinstance(op, ast.Lt)
@@ -158,8 +199,8 @@ def parse_watch_expressions(trace: Trace, texts: Iterable[str]) -> list[WatchExp
 def print_watch_values(console: Console, trace: Trace, expressions: Iterable[WatchExpression]) -> None:
     """Print each expression's initial value, and every step that changes the value."""
     for expression in expressions:
-        print_heading(console, sanitize_line(expression.text))
         changes = list(_iter_value_changes(expression, trace))
+        print_heading(console, sanitize_line(expression.text))
         width = min(max(len(value) for _, value in changes), MAX_VALUE_WIDTH)
         for number, value in changes:
             prefix = Text(f"{number or '':>4}  ", style="dim").append(

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.checker.dsl.values import Id, render
+from zabcheck.checker.dsl.values import Id, render, render_repr
 from zabcheck.traces.log_entry import Pairs, Rendered
 
 if TYPE_CHECKING:
@@ -33,7 +33,10 @@ class Item(NamedTuple):
 def matches(logged: Any, value: Any) -> bool:
     """Return whether a logged value describes the model's ``value``."""
     if isinstance(logged, Rendered):
-        return logged in (render(value), repr(value))
+        # Exports use a repr for values that look alike, in which sets are sorted.
+        return logged in (render(value), repr(value)) or (
+            "frozenset({" in logged and logged == render_repr(value)
+        )
     if isinstance(logged, Item):
         found = [item for key, item in _list_items(value) if matches_key(logged.key, key)]
         if not found:

@@ -23,6 +23,11 @@ STATE = {
     "links[2][1]": "⟨⟩",
     "led": "{1, 3}",
     "a b's": "x",
+    "tree": "⟨⟩ at 2.0",
+    "files": "⟨1.1=1⟩ (log ⟨1.1=1, 1.2=2⟩, snapshot ⟨⟩ at 0.0)",
+    "vote": "LOOKING votes 2 (1.1, epoch 1) in round 3",
+    "old": "Stored(log=Log(last=Txn(zxid=Zxid(epoch=1, counter=1), value=-1)), base=0)",
+    "long": "⟨1.1=1, 1.2… (2,345 characters)",
 }
 VALUES = {
     "servers[1].role": "LEADING",
@@ -50,7 +55,27 @@ VALUES = {
     "led[7]": "?",
     "led and servers[1].leader and len(servers[1].leader)": "None",
     "a b's == x": "True",
+    "3.0 in servers[1].disk": "False",
+    "1.2 in files": "False",
+    "len(files)": "1",
+    "not tree": "True",
+    "2.0 in links[1][2]": "True",
+    "LOOKING in vote and 4 not in vote": "True",
+    "1.1 in servers[1].leader": "False",
+    "old": STATE["old"],
 }
+# The text of the values does not determine these.
+UNDETERMINED = (
+    "1.1 in old",
+    "len(old)",
+    "old == tree",
+    "1.3 in long",
+    "len(vote)",
+    "len(links[1][2][0])",
+    "vote[0]",
+    "1 in servers[1].disk",
+    "3 not in vote",
+)
 INVALID = (
     "LEADING",
     "servers[1].rol == LEADING",
@@ -65,6 +90,14 @@ INVALID = (
 @pytest.mark.parametrize(("text", "value"), VALUES.items())
 def test_evaluates_expression(text: str, value: str) -> None:
     assert WatchExpression(text, [*STATE]).evaluate(STATE) == value
+
+
+@pytest.mark.parametrize("text", UNDETERMINED)
+def test_does_not_guess_from_the_text_of_a_value(text: str, golden: Any) -> None:
+    expression = WatchExpression(text, [*STATE])
+    with pytest.raises(UsageError) as error:
+        expression.evaluate(STATE)
+    golden(error.value)
 
 
 @pytest.mark.parametrize("text", INVALID)
@@ -82,4 +115,7 @@ def test_javascript_implementation_agrees(page: Page) -> None:
     }"""
     page.tab.add_script_tag(content=script)
     assert {text: page.tab.evaluate(evaluate, [text, STATE]) for text in VALUES} == VALUES
-    assert all(isinstance(page.tab.evaluate(evaluate, [text, STATE]), Exception) for text in INVALID)
+    assert all(
+        isinstance(page.tab.evaluate(evaluate, [text, STATE]), Exception)
+        for text in (*INVALID, *UNDETERMINED)
+    )
