@@ -55,7 +55,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         *(in_words or describe_bounds(result)),
         *_describe_undecided(result),
         *_explain_vacuity(result),
-        *label_remarks(result, _COUNTED_REMARKS),
+        *_label_caveats(result),
         *_estimate_state_space(result),
         *(Field("Note", note) for note in result.notes),
     )
@@ -64,7 +64,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         describe_verdict(result),
         (
             *describe_known_bugs(result.known_bugs),
-            *describe_composition(result),
+            *describe_composition(result, with_claims=result.verdict != "holds"),
             *describe_failed_scope(result),
         ),
         lambda console: _print_body(console, result),
@@ -94,12 +94,23 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
 
 
 def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
-    """Yield why the main properties are vacuous, and why the others are unless there are many reasons."""
+    """Yield why the main properties are vacuous; else why the others are, unless there are many reasons."""
     remarks = [remark for remark in result.typed_remarks if remark.kind is RemarkKind.VACUOUS]
     main = set(list_main_properties(result))
-    for remark in remarks:
-        if len(remarks) <= _MAX_VACUITY_REASONS or main.intersection(remark.properties):
-            yield label_remark(remark, result.labels)
+    few = remarks if len(remarks) <= _MAX_VACUITY_REASONS else []
+    for remark in [remark for remark in remarks if main.intersection(remark.properties)] or few:
+        yield label_remark(remark, result.labels)
+
+
+def _label_caveats(result: CheckResult) -> Iterator[Field]:
+    """Yield the remarks that the checklist does not count. The fixed assumptions of a composition share a line."""
+    if result.composition and result.assumptions:
+        yield from label_remarks(result, (*_COUNTED_REMARKS, RemarkKind.ASSUMPTION))
+        yield Field(
+            "Assumes", f"{len(result.assumptions)} conditions on the two parts, which --verbose lists"
+        )
+    else:
+        yield from label_remarks(result, _COUNTED_REMARKS)
 
 
 def describe_verdict(result: CheckResult) -> str:

@@ -46,6 +46,7 @@ NOT_RUN = {  # with the reason
 }
 FILES = {  # the input files that a page shows, identified by their first characters
     "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
+    "docs/guides/model-checking.md": {"on_disk.py": "# on_disk.py"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},

@@ -155,7 +155,7 @@ def test_the_table_shows_where_each_server_has_the_transaction(show, arguments):
 )
 def test_text_has_the_name_that_the_user_typed(zabcheck, options, shown, hidden):
     reports = "--json r.json --junit r.xml --markdown r.md --html r.html"
-    checked = zabcheck(*f"check zab --servers 2 --variant restart-loses-log {options} {reports}".split())
+    checked = zabcheck(*f"check zab --variant restart-loses-log {options} {reports}".split())
     replayed = zabcheck("replay", "r.json", "--verbose")
     for text in (checked.out, replayed.out, Path("r.md").read_text("utf-8")):
         assert (shown in text, hidden in text) == (True, False)
@@ -166,7 +166,7 @@ def test_text_has_the_name_that_the_user_typed(zabcheck, options, shown, hidden)
 
 def test_a_users_property_named_like_a_guarantee_keeps_its_name(zabcheck):
     source = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text("utf-8")
-    Path("mine.py").write_text(source.replace("def consistent(", "def P2("), "utf-8")
+    Path("mine.py").write_text(re.sub(r"\bconsistent\b", "P2", source), "utf-8")
     output = zabcheck("check", "mine.py", "--variant", "hasty").out
     assert ("P2" in output, "UncommittedDiscarded" in output) == (True, False)
 
