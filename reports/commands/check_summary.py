@@ -141,9 +141,9 @@ def _describe_outcome(result: CheckResult) -> str:
             if names_by_verdict["reached"]
             else f"{subject} was explored, but no property was checked"
         )
-    holding = " and ".join(names_by_verdict["holds"])
+    verb, holding = "satisfies", " and ".join(names_by_verdict["holds"])
     if STATEMENT_BY_GUARANTEE.keys() <= list_exercised(result).keys() & result.labels.keys():
-        holding = "both guarantees"
+        verb, holding = "keeps", "both guarantees"
     elif len(names_by_verdict["holds"]) > MAX_NAMED_IN_HEADLINE:
         has_unchecked = any(
             outcome.verdict == "not checked" and outcome.kind != "goal"
@@ -155,7 +155,7 @@ def _describe_outcome(result: CheckResult) -> str:
         extent = (
             f" within its constraints, which cut off the search at {format_count(result.cut_states, 'state')}"
         )
-    return f"{subject} satisfies {holding}{extent}{describe_vacuous(result.vacuous, result.labels)}"
+    return f"{subject} {verb} {holding}{extent}{describe_vacuous(result.vacuous, result.labels)}"
 
 
 def describe_violation(name: str, fault: str, sentence: str) -> str:

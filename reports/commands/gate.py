@@ -220,7 +220,7 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     )
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
-        print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line))
+        print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
     fields = (Field("Action", result.hint), Field("Check", "" if entry.command else entry.title))
     print_fields(console, [field for field in fields if field.text], len("Action"))
     print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], len("Action"))
