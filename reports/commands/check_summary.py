@@ -55,7 +55,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         *(in_words or describe_bounds(result)),
         *_describe_undecided(result),
         *_explain_vacuity(result),
-        *_label_caveats(result),
+        *label_remarks(result, _COUNTED_REMARKS),
         *_estimate_state_space(result),
         *(Field("Note", note) for note in result.notes),
     )
@@ -64,7 +64,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         describe_verdict(result),
         (
             *describe_known_bugs(result.known_bugs),
-            *describe_composition(result, with_claims=result.verdict != "holds"),
+            *describe_composition(result),
             *describe_failed_scope(result),
         ),
         lambda console: _print_body(console, result),
@@ -100,17 +100,6 @@ def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
     few = remarks if len(remarks) <= _MAX_VACUITY_REASONS else []
     for remark in [remark for remark in remarks if main.intersection(remark.properties)] or few:
         yield label_remark(remark, result.labels)
-
-
-def _label_caveats(result: CheckResult) -> Iterator[Field]:
-    """Yield the remarks that the checklist does not count. The fixed assumptions of a composition share a line."""
-    if result.composition and result.assumptions:
-        yield from label_remarks(result, (*_COUNTED_REMARKS, RemarkKind.ASSUMPTION))
-        yield Field(
-            "Assumes", f"{len(result.assumptions)} conditions on the two parts, which --verbose lists"
-        )
-    else:
-        yield from label_remarks(result, _COUNTED_REMARKS)
 
 
 def describe_verdict(result: CheckResult) -> str:

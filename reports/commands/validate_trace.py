@@ -82,7 +82,7 @@ def describe_match(outcome: ModelTraceOutcome) -> Iterator[Field]:
             "Inferred", ", ".join(f"{count:,} × {name}" for name, count in match.inferred_steps.items())
         )
     if outcome.verdict == "conforms" and (
-        held := [result.property.name for result in outcome.properties[1:]]
+        held := [outcome.labels[result.property.name] for result in outcome.properties[1:]]
     ):
         yield Field(
             "Holds", join_with_and(held) if len(held) <= _MAX_LISTED_PROPERTIES else f"{len(held)} properties"

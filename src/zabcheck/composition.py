@@ -182,9 +182,6 @@ def _list_remarks(query: Query, result: CheckResult) -> Iterator[Remark]:
         yield Remark(RemarkKind.WARNING, "the vote-by-vote election may not realize this witness")
     if result.verdict == "holds":
         if not query.options.properties:
-            skipped = "liveness, Deadlock and NoFalseElection"
-            yield Remark(
-                RemarkKind.NOT_COVERED, f"{skipped} ({NOT_PRESERVED})", f"{skipped} (omit --compose)"
-            )
+            yield Remark(RemarkKind.NOT_COVERED, f"liveness, Deadlock and NoFalseElection ({NOT_PRESERVED})")
         for text in composition.ASSUMPTIONS:
             yield Remark(RemarkKind.ASSUMPTION, f"the composition assumes that {text}", text)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from zabcheck.checker.result import PropertyLabels
@@ -48,8 +48,9 @@ class ModelTraceOutcome(Outcome):
     """An `Outcome` with the run of the model that was found."""
 
     match: TraceMatch
+    model_labels: PropertyLabels = field(default_factory=PropertyLabels)
 
     @property
     def labels(self) -> PropertyLabels:
-        """Empty, because the model chooses the names of its properties."""
-        return PropertyLabels()
+        """The labels of the model, which chooses the names of its properties."""
+        return self.model_labels

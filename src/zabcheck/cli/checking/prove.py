@@ -14,6 +14,7 @@ from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_statu
 from zabcheck.cli.output import open_empty_folder, open_stdout, print_lines
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
+from zabcheck.model.properties import GUARANTEE_LABELS
 
 if TYPE_CHECKING:
     import argparse
@@ -85,7 +86,9 @@ def _list_mutants(mutants: Sequence[Mutant], writer: ReportWriter) -> None:
     entries = [
         (
             mutant.name,
-            f"violates {mutant.refutes}" if mutant.refutes else "harmless (the proof still holds)",
+            f"violates {GUARANTEE_LABELS[mutant.refutes]}"
+            if mutant.refutes
+            else "harmless (the proof still holds)",
             (mutant.sentence, mutant.source),
         )
         for mutant in mutants
