@@ -35,7 +35,14 @@ SECTIONS = {
     "replay": ("`replay`", "Traces", "Timelines"),
 }
 # Objects whose keys are names of properties, bounds or model switches.
-NAME_MAPS = (".properties", ".property_details", ".property_aliases", ".unmet", ".switches")
+NAME_MAPS = (
+    ".properties",
+    ".property_details",
+    ".property_aliases",
+    ".property_labels",
+    ".unmet",
+    ".switches",
+)
 # The state fields of the graph that surface.txt pins.
 GRAPH_FIELDS = {"oracle", "proposals"}
 
