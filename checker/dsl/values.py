@@ -365,7 +365,9 @@ def _contains_summary(value: object) -> bool:
         and is_shipped_module(kind.__module__)
     ):
         return True
-    get_parts = tuple if isinstance(value, frozenset) else _make_parts_getter(kind)
+    if isinstance(value, frozenset):
+        return any(map(_contains_summary, value))
+    get_parts = _make_parts_getter(kind)
     return get_parts is not None and any(map(_contains_summary, get_parts(value)))
 
 
