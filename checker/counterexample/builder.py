@@ -10,6 +10,7 @@ import dataclasses
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.counterexample.ensemble_views import EnsembleViewBuilder
 from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
@@ -106,6 +107,7 @@ def _replay_with_ignored_fields(
 def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]) -> Trace:
     """Return the trace of a path, without reference to any property."""
     evaluator, states = _replay_with_ignored_fields(evaluator, states, path)
+    spec = evaluator.model.ensemble_spec
     return Trace(
         property="",
         arguments={},
@@ -118,6 +120,7 @@ def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[Pa
         ),
         lanes=tuple(map(evaluator.render_value, list_actors(evaluator))),
         messages=infer_messages(evaluator, states, path),
+        views=EnsembleViewBuilder(evaluator, spec).build(states, path) if spec else (),
     )
 
 

@@ -15,13 +15,13 @@ from zabcheck.checker.dsl.report_data import ProblemStatus
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from zabcheck.checker.dsl.declarations import LifecycleSpec
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.result import Trace
 
-__all__ = ["Lifecycle", "LifecycleEvent", "Standing", "build_lifecycle"]
+__all__ = ["Lifecycle", "LifecycleEvent", "Standing", "build_lifecycle", "build_lifecycles"]
 
 
 def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Lifecycle | None:
@@ -32,10 +32,27 @@ def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace)
     spec = evaluator.model.lifecycle_spec
     if spec is None:
         return None
-    name, subject = _choose_subject(spec.list_subjects, evaluator, states, trace)
-    events = _collect_events(evaluator, spec, states, trace, () if name is None else (subject,))
-    if name is None or len({(tuple(s.place for s in m.standings), m.status) for m in events}) == 1:
-        return Lifecycle("", trace.lanes, _collect_events(evaluator, spec, states, trace, ()))
+    subjects = _list_subjects(spec, evaluator, states)
+    name = _choose_subject(subjects, trace)
+    lifecycle = None if name is None else _follow(evaluator, spec, states, trace, name, subjects[name])
+    return lifecycle or Lifecycle("", trace.lanes, _collect_events(evaluator, spec, states, trace, ()))
+
+
+def build_lifecycles(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> tuple[Lifecycle, ...]:
+    """Return the lifecycle of every subject whose location or status changes in ``trace``."""
+    if (spec := evaluator.model.lifecycle_spec) is None:
+        return ()
+    subjects = _list_subjects(spec, evaluator, states).items()
+    return tuple(filter(None, (_follow(evaluator, spec, states, trace, *subject) for subject in subjects)))
+
+
+def _follow(
+    evaluator: Evaluator, spec: LifecycleSpec, states: Sequence[State], trace: Trace, name: str, subject: Any
+) -> Lifecycle | None:
+    """Return the lifecycle of one subject, or ``None`` if its location and status never change."""
+    events = _collect_events(evaluator, spec, states, trace, (subject,))
+    if len({(tuple(s.place for s in m.standings), m.status) for m in events}) == 1:
+        return None
     meaning = spec.explain_subject(subject) if spec.explain_subject else ""
     return Lifecycle(f"{spec.subject_kind} {name}".strip(), trace.lanes, events, meaning, subject_name=name)
 
@@ -69,18 +86,20 @@ def _collect_events(
     return tuple(events)
 
 
-def _choose_subject(
-    list_subjects: Any, evaluator: Evaluator, states: Sequence[State], trace: Trace
-) -> tuple[str | None, Any]:
-    """Return the name and value of the newest subject, preferring those that the violation mentions; else ``None``s."""
+def _list_subjects(spec: LifecycleSpec, evaluator: Evaluator, states: Sequence[State]) -> dict[str, Any]:
+    """Return the subjects of all states by name, oldest first."""
     subjects: dict[str, Any] = {}
-    for state in states if list_subjects else ():
-        for name, subject in list_subjects(evaluator.load_proxy(state)).items():
-            subjects.setdefault(name, subject)
+    if spec.list_subjects:
+        for state in states:
+            for name, subject in spec.list_subjects(evaluator.load_proxy(state)).items():
+                subjects.setdefault(name, subject)
+    return subjects
+
+
+def _choose_subject(names: Collection[str], trace: Trace) -> str | None:
+    """Return the name of the newest subject, preferring those that the violation mentions."""
     violation_text = " ".join((trace.clause, *trace.arguments.values()))
     mentioned = [
-        name for name in subjects if re.search(rf"(?<![\w.]){re.escape(name)}(?![\w.])", violation_text)
+        name for name in names if re.search(rf"(?<![\w.]){re.escape(name)}(?![\w.])", violation_text)
     ]
-    for chosen in reversed(mentioned or list(subjects)):
-        return chosen, subjects[chosen]
-    return None, None
+    return next(reversed(mentioned or list(names)), None)

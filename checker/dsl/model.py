@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
     from typing import Unpack
 
+    from zabcheck.checker.dsl.ensemble_view import EnsembleSpec
     from zabcheck.checker.dsl.report_data import KnownBug, Remark, Suggestion
     from zabcheck.checker.dsl.values import Id
 
@@ -103,6 +104,7 @@ class Model(Generic[C]):
         )
         self._remove_bugs: Callable[[C], C] | None = None
         self.lifecycle_spec: LifecycleSpec | None = None
+        self.ensemble_spec: EnsembleSpec | None = None
         self.base: Model[Any] = self
         """The model of which this one is a preset; otherwise the model itself."""
         self.guarantees: dict[str, str] = {}

@@ -14,11 +14,15 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_trace, diff_states, render_state
+from zabcheck.checker.counterexample.ensemble_views import EnsembleViewBuilder
 from zabcheck.checker.dsl.declarations import Instance, PropertyKind
+from zabcheck.checker.dsl.primitives import capture_narration
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import evaluate_property
 from zabcheck.checker.exploration.problem import Limits, Options, Problem, StopSearch
 from zabcheck.checker.run import run_search
+from zabcheck.checker.stepping.ensemble_driver import EnsembleDriver
+from zabcheck.checker.stepping.scenario import prepare_initial_state
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, StepNotEnabled, Stepper, Successor
 
 if TYPE_CHECKING:
@@ -27,10 +31,12 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Property
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.result import FieldChange, Trace
+    from zabcheck.checker.result import Control, EnsembleView, FieldChange, Trace
 
 # Steps are cached because consecutive requests share most of their path.
 _STEP_CACHE_SIZE = 4096
+# The picture marks the entries that were removed in at most this many steps, which bounds the time of a request.
+_PICTURE_STEPS = 200
 
 
 @dataclass(frozen=True)
@@ -40,6 +46,7 @@ class EnabledStep:
     name: str
     transition: str
     changes: tuple[FieldChange, ...]
+    story: str = ""  # the model's narration, if any
 
 
 @dataclass(frozen=True)
@@ -52,6 +59,9 @@ class PathState:
     changed: tuple[FieldChange, ...]  # by the last step
     enabled: tuple[EnabledStep, ...]
     statuses: tuple[PropertyStatus, ...]
+    story: str = ""  # of the last step
+    view: EnsembleView | None = None
+    controls: tuple[Control, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -66,18 +76,37 @@ class Explorer:
     """Describes, extends and searches from paths through one model in one scope."""
 
     def __init__(
-        self, model: Model[Any], scope: Any, properties: Iterable[str] = (), variants: Iterable[str] = ()
+        self,
+        model: Model[Any],
+        scope: Any,
+        properties: Iterable[str] = (),
+        variants: Iterable[str] = (),
+        prepare: Callable[[Any], None] | None = None,
     ) -> None:
+        """``prepare`` replaces the initial states with that of a scenario; see `Script.prepare`."""
         variants = tuple(variants)
         self.stepper = Stepper(model, scope, properties, variants)
         self._take_step = lru_cache(_STEP_CACHE_SIZE)(self.stepper.take_step)
+        if prepare:
+            evaluator = self.stepper.evaluator
+            self.stepper.initial = evaluator.initial = [prepare_initial_state(evaluator, prepare)]
+        spec = model.ensemble_spec
+        self._driver = EnsembleDriver(self.stepper, spec) if spec else None
+        self._views = EnsembleViewBuilder(self.stepper.evaluator, spec) if spec else None
         self.model = model
         self._scope = model.varied(scope, variants)
 
     def describe_state(self, root: int, path: Sequence[str]) -> PathState:
         """Describe the state that ``path`` reaches from the initial state with index ``root``."""
-        states, _, stopped = self._follow_path(root, path)
+        states, successors, stopped = self._follow_path(root, path)
         evaluator, state = self.stepper.evaluator, states[-1]
+        view, controls = None, []
+        if self._driver and self._views:
+            steps = [successor.step for successor in successors[-_PICTURE_STEPS:]]
+            view = self._views.build(states[-len(steps) - 1 :], steps)[-1]
+            controls = self._driver.list_controls(
+                state, view, lambda step: self._narrate(state, step) or step.name
+            )
         return PathState(
             taken=tuple(path[: len(states) - 1]),
             stopped=stopped,
@@ -87,6 +116,9 @@ class Explorer:
                 self._describe_step(state, successor) for successor in self.stepper.list_successors(state)
             ),
             statuses=self.stepper.evaluate_properties(state),
+            story=self._narrate(states[-2], successors[-1]) if successors else "",
+            view=view,
+            controls=tuple(controls),
         )
 
     def _describe_step(self, state: State, successor: Successor) -> EnabledStep:
@@ -94,7 +126,29 @@ class Explorer:
             successor.name,
             successor.step.instance.name,
             diff_states(self.stepper.evaluator, state, successor.state),
+            self._narrate(state, successor),
         )
+
+    def _narrate(self, state: State, successor: Successor) -> str:
+        evaluator = self.stepper.evaluator
+        # A narration may read the ignored fields, whose values only a trace has.
+        return (
+            ""
+            if evaluator.schema.ignored
+            else capture_narration(lambda: evaluator.take_step(state, successor.step))
+        )
+
+    def can_follow(self, root: int, path: Sequence[str]) -> bool:
+        """Return whether every step of a path is enabled."""
+        return not self._follow_path(root, path)[2]
+
+    def run_until_idle(self, root: int, path: Sequence[str]) -> tuple[str, ...]:
+        """Return the names of the steps that the servers take by themselves after a path."""
+        if self._driver is None:
+            raise UsageError(
+                f"model '{self.model.name}' does not say which steps its servers take by themselves"
+            )
+        return tuple(step.name for step in self._driver.run_until_idle(self._follow_path(root, path)[0][-1]))
 
     def build_trace(self, root: int, path: Sequence[str]) -> Trace:
         """Return the trace of a path, with its messages, for a diagram."""

@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_trace
-from zabcheck.checker.counterexample.lifecycle import build_lifecycle
+from zabcheck.checker.counterexample.lifecycle import build_lifecycle, build_lifecycles
 from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
@@ -87,6 +87,13 @@ class Script:
     claims: tuple[Claim, ...]
 
 
+def prepare_initial_state(evaluator: Evaluator, prepare: Callable[[Any], None]) -> State:
+    """Return the scope's first initial state, as modified by a script's ``prepare``."""
+    root = next(evaluator.model.initial_states(evaluator.scope))
+    prepare(root)
+    return evaluator.schema.flatten(root)
+
+
 class _ScenarioStopped(Exception):  # noqa: N818 - an outcome, not an error
     """Ends a scenario early: a step is unknown or disabled, a `Let` does not terminate, or a property is violated."""
 
@@ -96,9 +103,7 @@ class _ScenarioRunner:
 
     def __init__(self, model: Model[Any], scope: Any, prepare: Callable[[Any], None]) -> None:
         self.evaluator = Evaluator(model, scope, build_selection(model, scope))
-        root = next(model.initial_states(scope))
-        prepare(root)
-        self.states: list[State] = [self.evaluator.schema.flatten(root)]
+        self.states: list[State] = [prepare_initial_state(self.evaluator, prepare)]
         self.path: list[PathStep] = []
 
     def run_move(self, move: Do | Let) -> None:
@@ -182,4 +187,6 @@ def play(model: Model[Any], script: Script, scope: Any = None) -> ScenarioResult
         lanes=trace.lanes,
         messages=trace.messages,
         followed=build_lifecycle(runner.evaluator, runner.states, trace),
+        lifecycles=build_lifecycles(runner.evaluator, runner.states, trace),
+        views=trace.views,
     )

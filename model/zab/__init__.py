@@ -20,7 +20,7 @@ The differences from the specification add or remove no state and no step:
 `transitions`              one module per phase, and faults
 `assertions`               checks inside transitions
 `properties`               invariants, reachability goals, allowed terminal states
-`lifecycle`                per-transaction summary of a counterexample
+`lifecycle`, `picture`     per-transaction summary of a counterexample; the ensemble picture
 =========================  ==========================================================
 
 May import the shared modules of `zabcheck.model` and the modeling primitives of `zabcheck.checker`.
@@ -33,7 +33,7 @@ from zabcheck.model.zab.transitions import synchronization, broadcast, faults  #
 from zabcheck.model.zab.properties import durability, ordering  # noqa: F401
 from zabcheck.model.zab.properties import log_consistency, tla_spec  # noqa: F401
 from zabcheck.model.zab.properties import reachability, deadlock  # noqa: F401
-from zabcheck.model.zab import variants, lifecycle  # noqa: F401
+from zabcheck.model.zab import variants, lifecycle, picture  # noqa: F401
 # isort: on
 
 from zabcheck.model.zab.decisions import Rules

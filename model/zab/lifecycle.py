@@ -22,11 +22,15 @@ def list_transactions(state: State) -> dict[str, Txn]:
     return {str(txn.zxid): txn for txn in sorted(logged)}
 
 
+def list_committed(state: State) -> set[Txn]:
+    """Return the transactions that a leader has committed or a server has delivered."""
+    recorded = {commitment.txn for commitment in state.ghosts.committed.value}
+    return recorded.union(*map(get_delivered, state.servers.values()))
+
+
 def describe_commit_status(state: State, txn: Txn) -> str:
     """Return ``committed`` if the transaction was committed or delivered, else an empty string."""
-    is_recorded = any(commitment.txn == txn for commitment in state.ghosts.committed.value)
-    is_delivered = any(txn in get_delivered(server) for server in state.servers.values())
-    return "committed" if is_recorded or is_delivered else ""
+    return "committed" if txn in list_committed(state) else ""
 
 
 def explain_zxid(txn: Txn) -> str:

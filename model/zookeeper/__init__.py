@@ -17,7 +17,7 @@ A server's *tree* is the sequence of transactions applied to its in-memory data 
 `transitions`                    guards that schedule the handlers; faults
 `assertions`, `properties`       checks inside handlers; properties of states and runs
 `variants`, `bug_attribution`    bugs as variants; the known bugs that a result shows or misses
-`lifecycle`                      per-transaction summary of a counterexample
+`lifecycle`, `picture`           per-transaction summary of a counterexample; the ensemble picture
 `presets`                        the models ``failover``, ``fle`` and ``fle-voter``; ``--compose``
 `scenarios`, `scenario_setup`    scripted demonstrations and their initial states
 ===============================  ==========================================================
@@ -33,7 +33,7 @@ from zabcheck.model.zookeeper.properties import durability, ordering  # noqa: F4
 from zabcheck.model.zookeeper.properties import per_server, reachability, liveness  # noqa: F401
 from zabcheck.model.zookeeper.properties import reconfiguration as reconfiguration_properties  # noqa: F401
 from zabcheck.model.zookeeper import starts, variants  # noqa: F401
-from zabcheck.model.zookeeper import bug_attribution, lifecycle  # noqa: F401
+from zabcheck.model.zookeeper import bug_attribution, lifecycle, picture  # noqa: F401
 # isort: on
 
 from zabcheck.model.zookeeper.ensemble import State, initial

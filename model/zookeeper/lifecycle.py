@@ -84,9 +84,7 @@ def _describe_location(me: Server, txn: Txn) -> str:
         return "on disk"
     if txn in me.tree.log:
         return "applied but not on disk"
-    proposed = me.outstanding.find(txn.zxid)
-    waiting = (*me.to_log.value, *me.to_apply.value, *me.not_logged.value, *me.pending.value, *me.orphans)
-    return "in memory" if txn in waiting or (proposed and proposed.txn == txn) else ""
+    return "in memory" if txn in me.waiting_txns else ""
 
 
 @model.flawless

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal
 from zabcheck.checker.result import FieldChange
 
 if TYPE_CHECKING:
-    from zabcheck.checker.result import Lifecycle
+    from zabcheck.checker.result import EnsembleView, Lifecycle
 
 # environment: a step that affects several actors.
 # event: a recorded event that is evidence for a finding.
@@ -94,6 +94,23 @@ class Diagram:
     lifecycle: Lifecycle | None = None  # of the transaction or lock concerned; None if it has no events
     baseline: BaselineDiff | None = None
     notes: tuple[str, ...] = ()  # shown below the headline, such as the name of a known bug
+    views: tuple[EnsembleView, ...] = ()  # the ensemble picture after each row, from row 0
+    captions: tuple[str, ...] = ()  # of a walkthrough: the explanation after each row, from row 0
+    lifecycles: tuple[Lifecycle, ...] = ()  # of a walkthrough: one per transaction, which a page shows
+
+    def list_key_rows(self) -> list[int]:
+        """Return the last row of each caption; without captions, row 0, the faults, the root cause and the last row."""
+        last = len(self.rows)
+        if self.captions:
+            return [n for n in range(last) if self.captions[n] not in ("", self.captions[n + 1])] + [last]
+        marked = (number for number, row in enumerate(self.rows, 1) if row.fault or row.remark)
+        return sorted({0, *marked, last})
+
+    def get_caption(self, number: int) -> str:
+        """Return a walkthrough's caption after row ``number``, or else that row's remark."""
+        if self.captions:
+            return self.captions[number]
+        return self.rows[number - 1].remark if number else ""
 
     @property
     def is_model_trace(self) -> bool:

@@ -8,6 +8,7 @@ import textwrap
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import EXPORT
+from zabcheck.reports.diagram.ensemble_svg import render_ensemble_panels
 from zabcheck.reports.diagram.lifecycle_svg import render_lifecycle_svg
 from zabcheck.reports.diagram.svg import render_sequence_svg
 from zabcheck.reports.text.lifecycle import EXPECTED_LABEL, describe_lifecycle_events
@@ -161,8 +162,22 @@ def _get_host(hosts: list[str], lane: int | None) -> str | None:
     return None if lane is None else hosts[lane]
 
 
+def render_ensemble_svg(diagram: Diagram) -> str:
+    """Render the ensemble picture after each key row, with the row's caption. Other models get their overview."""
+    if not diagram.views:
+        return render_overview_svg(diagram)
+    panels = []
+    for number in diagram.list_key_rows():
+        step = f"Step {number}: {diagram.rows[number - 1].label}." if number else "Initial state."
+        caption = diagram.get_caption(number)
+        panels.append((caption if diagram.captions else f"{step} {caption}".strip(), diagram.views[number]))
+    return render_ensemble_panels(panels, diagram.headline)
+
+
 def render_overview_svg(diagram: Diagram) -> str:
-    """Render the lifecycle of the transaction or lock concerned or, without one, the full sequence diagram."""
+    """Render a walkthrough's pictures, else the lifecycle of the transaction or lock, else the sequence diagram."""
+    if diagram.captions and diagram.views:
+        return render_ensemble_svg(diagram)
     if diagram.lifecycle is None:
         return render_sequence_svg(diagram)
     return render_lifecycle_svg(diagram.lifecycle, (diagram.headline, *diagram.subtitles))
@@ -171,6 +186,7 @@ def render_overview_svg(diagram: Diagram) -> str:
 # Keyed by file name suffix. A suffix must precede the shorter suffixes that it ends with.
 EXPORTERS = {
     ".steps.svg": render_sequence_svg,
+    ".ensemble.svg": render_ensemble_svg,
     ".svg": render_overview_svg,
     ".mmd": render_mermaid,
     ".shiviz": render_shiviz,

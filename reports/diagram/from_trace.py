@@ -40,6 +40,7 @@ def build_trace_diagram(trace: Trace, sentence: str = "", conclusion: str = "is 
         cycle_from=trace.cycle_from,
         lifecycle=lifecycle if lifecycle and lifecycle.moments else None,
         baseline=_build_baseline_diff(trace.compared, trace.steps) if trace.compared else None,
+        views=trace.views,
     )
 
 
@@ -76,6 +77,9 @@ def build_scenario_diagram(scenario: ScenarioResult) -> Diagram:
         rows=tuple(rows),
         arrows=builder.build_arrows(scenario.messages),
         lifecycle=scenario.followed,
+        views=scenario.views,
+        captions=tuple(map(sanitize_line, scenario.captions)),
+        lifecycles=scenario.lifecycles,
     )
 
 

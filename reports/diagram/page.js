@@ -31,7 +31,9 @@
     watchColumns = createWatchColumns(diagram, queryOne(".column-heads"), queryOne(".columns"));
   const isNarrow = matchMedia("(max-width: 860px)").matches;
   let current = 0,
-    onlyChanged = isNarrow;
+    onlyChanged = isNarrow,
+    areFieldsOpen = false;
+  const player = diagram.frames && createPlayer((number) => goToRow(number));
 
   // Returns the messages that are sent, received or lost in a row.
   function getArrowsAt(number) {
@@ -113,11 +115,38 @@
         parts.push(createElement("h3", "Messages"), list);
       }
     }
-    if (diagram.initial.length) parts.push(...renderState(number, row));
+    if (player) {
+      showFrame(number, row);
+      const fields = createElement("details");
+      fields.open = areFieldsOpen;
+      fields.append(createElement("summary", "Raw fields"), ...renderState(number, row));
+      fields.addEventListener("toggle", () => (areFieldsOpen = fields.open));
+      parts.push(fields);
+    } else if (diagram.initial.length) parts.push(...renderState(number, row));
     if (number === diagram.rows.length)
       parts.push(createElement("h3", diagram.headline), createElement("p", diagram.clause));
     detail.replaceChildren(...parts);
     detail.scrollTop = 0;
+  }
+
+  // Shows the ensemble picture after a row, and highlights its caption.
+  function showFrame(number, row) {
+    const root = new XMLSerializer().serializeToString(queryOne(".picture svg").cloneNode()),
+      parts = diagram.frames.rows[number].map((index) => diagram.frames.parts[index]),
+      length = diagram.rows.length;
+    player.update({
+      position: number,
+      length,
+      svg: `${root.slice(0, -2)}>${parts.join("")}</svg>`,
+      words: row && (row.story || row.name),
+      caption: diagram.captions[number],
+    });
+    queryOne(".position").textContent = `step ${number} of ${length}`;
+    queryOne(".back").disabled = number === 0;
+    queryOne(".forward").disabled = number === length;
+    const chapters = queryAll(".chapters button"),
+      shown = chapters.find((chapter) => Number(chapter.dataset.row) >= number);
+    for (const chapter of chapters) chapter.ariaCurrent = chapter === shown ? "step" : null;
   }
 
   // Returns the elements that show the state after a row, with changed fields and evidence first.
@@ -252,6 +281,8 @@
     } else if (event.key === "/") {
       event.preventDefault();
       textFilter.focus();
+    } else if (event.target.closest(".player") && /^Arrow(Left|Right)$/.test(event.key)) {
+      queryOne(event.key === "ArrowLeft" ? ".back" : ".forward").click();
     } else if (keys[event.key] && (!event.key.startsWith("Arrow") || event.target.closest(".time"))) {
       // Outside the diagram, the arrow keys keep scrolling the page or the detail pane.
       event.preventDefault();
@@ -260,6 +291,12 @@
   });
   steps.forEach((step, i) => step.addEventListener("click", () => goToRow(i + 1)));
   rows.forEach((row, i) => row.addEventListener("click", () => goToRow(i + 1)));
+  for (const button of queryAll(".back, .forward, .chapters button"))
+    button.addEventListener("click", () => {
+      player.pause();
+      goToRow(Number(button.dataset.row ?? current + (button.matches(".back") ? -1 : 1)));
+      queryOne(".player").scrollIntoView({ block: "nearest" });
+    });
   laneButtons.forEach((lane) =>
     lane.addEventListener("click", () => {
       lane.ariaPressed = String(lane.ariaPressed !== "true");

@@ -22,7 +22,7 @@ from markupsafe import Markup
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports import json_keys
-from zabcheck.reports.diagram import incident_timeline, lifecycle_svg
+from zabcheck.reports.diagram import ensemble_svg, incident_timeline, lifecycle_svg
 from zabcheck.reports.diagram.data import SAME_AS_BASELINE
 from zabcheck.reports.diagram.notation import explain_trace_notation
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
@@ -85,13 +85,15 @@ class ReportPage:
 
 
 # Concatenated into one script in this order.
-SCRIPTS = ("line_breaks.js", "folding.js", "expression.js", "watch_columns.js", "page.js")
+SCRIPTS = ("line_breaks.js", "folding.js", "expression.js", "watch_columns.js", "player.js", "page.js")
 
 
 def render_page(page: ReportPage) -> bytes:
     """Render ``page`` as a self-contained HTML file."""
     diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
     style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE + incident_timeline.STYLE * bool(page.timeline_svg)
+    frames = _render_frames(diagram) if diagram and diagram.views else None
+    style += ensemble_svg.STYLE * bool(frames)
     sequence_svg = render_sequence_svg(diagram, standalone=False, style=False) if diagram else ""
     return (
         TEMPLATES.get_template("page.html")
@@ -108,6 +110,8 @@ def render_page(page: ReportPage) -> bytes:
             notation=explain_trace_notation(diagram) if diagram else (),
             baseline=_describe_baseline(diagram),
             baseline_differences=_find_baseline_differences(diagram),
+            picture=Markup(frames.first) if frames else "",  # noqa: S704 - escaped by the SVG renderer
+            chapters=_list_chapters(diagram) if diagram else (),
             lifecycles=_render_lifecycles(diagram),
             diagram=diagram,
             step_names=sorted({row.name for row in diagram.rows}) if diagram else (),
@@ -122,7 +126,7 @@ def render_page(page: ReportPage) -> bytes:
             script=Markup(script),  # noqa: S704 - a package resource
             style_hash=compute_csp_hash(style),
             csp_directive=Markup(f"script-src {compute_csp_hash(script)}"),  # noqa: S704 - a hash
-            diagram_json=_embed_diagram_json(diagram) if diagram else "",
+            diagram_json=_embed_diagram_json(diagram, frames) if diagram else "",
         )
         .encode("utf-8", "replace")
     )
@@ -152,14 +156,40 @@ def _describe_baseline(diagram: Diagram | None) -> str:
     return f"{title[:1].upper()}{title[1:]}, the trace first differs at step {first}: {differences[first]}"
 
 
-def _render_lifecycles(diagram: Diagram | None) -> tuple[Markup, ...]:
-    """Render the lifecycle diagram in its wide and its narrow layout. CSS shows one of them."""
-    if diagram is None or diagram.lifecycle is None:
-        return ()
-    return tuple(
-        Markup(lifecycle_svg.render_lifecycle_svg(diagram.lifecycle, narrow=narrow, style=False))  # noqa: S704
-        for narrow in (False, True)
+class _Frames(NamedTuple):
+    """The ensemble picture after each row. ``first`` is complete, and ``rows`` has each row's indices in ``parts``."""
+
+    first: str
+    parts: list[str]
+    rows: list[list[int]]
+
+
+def _render_frames(diagram: Diagram) -> _Frames:
+    picture = ensemble_svg.EnsemblePicture(diagram.views)
+    parts: dict[str, int] = {}
+    rows = [
+        [parts.setdefault(part, len(parts)) for part in picture.render_parts(view)] for view in diagram.views
+    ]
+    return _Frames(picture.render(diagram.views[_choose_initial_row(diagram)]), list(parts), rows)
+
+
+def _list_chapters(diagram: Diagram) -> list[tuple[int, str]]:
+    """Return each caption of a walkthrough, with the last row that it explains."""
+    return (
+        [(number, diagram.captions[number]) for number in diagram.list_key_rows()] if diagram.captions else []
     )
+
+
+def _render_lifecycles(diagram: Diagram | None) -> list[tuple[Markup, ...]]:
+    """Render each lifecycle diagram in its wide and its narrow layout. CSS shows one of them."""
+    lifecycles = (diagram.lifecycles or filter(None, [diagram.lifecycle])) if diagram else ()
+    return [
+        tuple(
+            Markup(lifecycle_svg.render_lifecycle_svg(lifecycle, narrow=narrow, style=False))  # noqa: S704
+            for narrow in (False, True)
+        )
+        for lifecycle in lifecycles
+    ]
 
 
 def _read_resource(name: str) -> str:
@@ -167,6 +197,7 @@ def _read_resource(name: str) -> str:
 
 
 FRAME_STYLE = _read_resource("frame.css")  # colors and the frame around a diagram; shared with the explorer
+PLAYER_SCRIPT = _read_resource("player.js")  # shared with the explorer
 LINE_BREAKS_SCRIPT = _read_resource("line_breaks.js")  # shared with the explorer
 PAGE_STYLE = FRAME_STYLE + _read_resource("page.css")  # excludes the styles of the SVG diagrams
 
@@ -211,7 +242,7 @@ def _format_change(change: RowChange) -> str:
     return f"{change.field} {format_diff(change.before, change.after)}"
 
 
-def _embed_diagram_json(diagram: Diagram) -> Markup:
+def _embed_diagram_json(diagram: Diagram, frames: _Frames | None) -> Markup:
     """Serialize the diagram for page.js, escaped so that the JSON cannot close its ``<script>`` element."""
     document = serialize(diagram, json_keys.DIAGRAM) | {
         "followed": None,  # page.js needs only the step numbers, in "story"
@@ -219,6 +250,8 @@ def _embed_diagram_json(diagram: Diagram) -> Markup:
         "unit": "step" if diagram.is_model_trace else "event",
         "begin": _choose_initial_row(diagram),
         "story": _list_lifecycle_steps(diagram),
+        "frames": frames and {"parts": frames.parts, "rows": frames.rows},
+        "captions": list(map(diagram.get_caption, range(len(diagram.views)))),
     }
     text = json.dumps(document, ensure_ascii=False, separators=(",", ":"), default=sorted)
     return Markup(text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e"))  # noqa: S704
@@ -232,7 +265,9 @@ def _list_lifecycle_steps(diagram: Diagram) -> list[int]:
 
 
 def _choose_initial_row(diagram: Diagram) -> int:
-    """Return the row to select on load: a trace's root cause, a recording's first violation, or else the last."""
+    """Return the row to select on load: a walkthrough's start, the root cause, the first violation or the last."""
+    if diagram.captions:
+        return 0
     if diagram.is_model_trace:
         return (diagram.lifecycle and diagram.lifecycle.turning_point) or len(diagram.rows)
     return next((number for number, row in enumerate(diagram.rows, 1) if row.fault), len(diagram.rows))

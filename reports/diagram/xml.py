@@ -12,6 +12,11 @@ def escape_text(content: str) -> str:
     return escape(content)
 
 
+def quote_attribute(value: str) -> str:
+    """Escape ``value`` and put it in quotes."""
+    return quoteattr(value)
+
+
 def render_element(tag: str, css_class: str, content: str = "", **attributes: str | float) -> str:
     """Render an element. ``content`` and the attribute values are inserted without escaping."""
     rendered = "".join(f' {name}="{value}"' for name, value in attributes.items())
@@ -30,12 +35,19 @@ def render_text(x: float, y: float, content: str, css_class: str = "", *, anchor
 
 
 def render_svg_root(
-    width: float, height: float, content: str, *, label: str = "", margin: int = 0, css_class: str = "diagram"
+    width: float,
+    height: float,
+    content: str,
+    *,
+    label: str = "",
+    margin: int = 0,
+    css_class: str = "diagram",
+    role: str = "img",
 ) -> str:
     """Wrap ``content`` in an ``<svg>`` element. Without a ``label``, it is hidden from screen readers."""
-    role = f'role="img" aria-label={quoteattr(label)}' if label else 'aria-hidden="true"'
+    access = f'role="{role}" aria-label={quoteattr(label)}' if label else 'aria-hidden="true"'
     width, height = (round(side + 2 * margin, 1) for side in (width, height))
     return (
-        f'<svg xmlns="http://www.w3.org/2000/svg" class="{css_class}" {role} width="{width}" height="{height}" '
+        f'<svg xmlns="http://www.w3.org/2000/svg" class="{css_class}" {access} width="{width}" height="{height}" '
         f'viewBox="{-margin} {-margin} {width} {height}" data-generator="{EXPORT.comment}">{content}</svg>\n'
     )

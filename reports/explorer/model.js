@@ -25,7 +25,11 @@ function parseHash(hash) {
   }
 }
 
-const navigate = (target) => navigateToHash(formatHash(target), renderLocation);
+function navigate(target) {
+  player.pause();
+  navigateToHash(formatHash(target), renderLocation);
+}
+
 const goToPosition = (position) =>
   navigate({ ...cursor, position: Math.max(0, Math.min(position, cursor.path.length)) });
 const getPathPrefix = () => cursor.path.slice(0, cursor.position);
@@ -56,6 +60,7 @@ function render() {
   byId("position").textContent = `step ${cursor.position} of ${cursor.path.length}`;
   highlightSummaryEvent(cursor.position);
   enableNavigation(cursor.position > 0, cursor.position < cursor.path.length);
+  renderEnsemble();
   renderTrace();
   renderEnabledSteps();
   renderState();
@@ -77,13 +82,13 @@ const truncate = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text)
 
 function renderEnabledSteps() {
   const filterText = byId("filter").value.toLowerCase();
-  const matching = state.enabled.filter((step) => step.name.toLowerCase().includes(filterText));
+  const matching = state.enabled.filter((step) => `${step.name} ${step.story}`.toLowerCase().includes(filterText));
   const items = matching.map((step) => {
     const button = createElement("button", "", step.name === cursor.path[cursor.position] ? "next" : "");
     button.title = about.transitions[step.transition] || "";
     button.append(
-      createElement("span", step.name, "name"),
-      createElement("span", summarizeChanges(step.changes), "effect"),
+      step.story ? createElement("span", step.story, "story") : createElement("span", step.name, "name"),
+      createElement("span", step.story && state.ensemble ? step.name : summarizeChanges(step.changes), "effect"),
     );
     button.addEventListener("click", () => takeStep(step.name));
     return createListItem(button);
@@ -172,15 +177,10 @@ function renderProperties() {
   );
   byId("properties").replaceChildren(
     ...state.properties.map((property) => {
-      const { kind, sentence } = about.properties[property.name];
+      const { kind, sentence, demand } = about.properties[property.name];
       const classes = property.violated ? "violated" : property.holds ? "true" : "open";
-      return createPropertyItem(
-        property.name,
-        property.holds ? "true" : "false",
-        classes,
-        kind,
-        property.said || sentence,
-      );
+      const verdict = demand ? (property.holds ? "ok" : "violated") : String(property.holds);
+      return createPropertyItem(property.name, verdict, classes, kind, property.said || sentence);
     }),
   );
 }
@@ -232,21 +232,25 @@ function renderBookmarks() {
 
 // -- Random walks and searches --
 
+const NO_STEPS = {
+  seek: "The current state matches the target.",
+  wander: "No step is enabled.",
+  idle: "The servers are idle.",
+};
+
 // Requests steps from `endpoint` that continue from the current state, and moves to their end.
 async function extendPath(endpoint, body, busyMessage) {
+  const root = cursor.root,
+    path = getPathPrefix();
+  player.pause();
   document.body.setAttribute("aria-busy", "true");
   setStatus(busyMessage);
   try {
-    const result = await callApi(endpoint, { root: cursor.root, path: getPathPrefix(), ...body });
+    const result = await callApi(endpoint, { root, path, ...body });
     if (!result.steps) setStatus(result.reason, true);
-    else if (!result.steps.length)
-      setStatus(endpoint === "seek" ? "The current state matches the target." : "No step is enabled.");
-    else
-      navigate({
-        root: cursor.root,
-        position: cursor.position + result.steps.length,
-        path: [...getPathPrefix(), ...result.steps],
-      });
+    else if (!result.steps.length) setStatus(NO_STEPS[endpoint]);
+    else if (endpoint === "idle") playQuickly({ root, position: path.length, path: [...path, ...result.steps] });
+    else navigate({ root, position: path.length + result.steps.length, path: [...path, ...result.steps] });
   } catch (error) {
     setStatus(error.message, true);
   } finally {
@@ -260,6 +264,7 @@ const walkRandomly = () =>
     { steps: Math.max(1, Number(byId("count").value) || 1), seed: Math.floor(Math.random() * 2 ** 31) },
     "Taking random steps…",
   );
+const runUntilIdle = () => state?.ensemble && extendPath("idle", {}, "");
 const searchForProperty = () => extendPath("seek", { property: byId("goal").value }, "Searching…");
 
 const keyActions = {
@@ -268,6 +273,7 @@ const keyActions = {
   Home: () => goToPosition(0),
   End: () => goToPosition(cursor.path.length),
   r: walkRandomly,
+  i: runUntilIdle,
   b: addBookmark,
 };
 
@@ -297,7 +303,13 @@ initializePage((description) => {
     createPropertyOptions(false, "Reach a goal"),
     createPropertyOptions(true, "Violate a property"),
   );
-  bindActions(keyActions, { wander: walkRandomly, seek: searchForProperty, mark: addBookmark, root: keyActions.Home });
+  bindActions(keyActions, {
+    wander: walkRandomly,
+    idle: runUntilIdle,
+    seek: searchForProperty,
+    mark: addBookmark,
+    root: keyActions.Home,
+  });
   byId("filter").addEventListener("input", () => state && renderEnabledSteps());
   for (const id of ["fields", "changed"]) byId(id).addEventListener("input", () => state && renderState());
 }, renderLocation);

@@ -2,18 +2,27 @@
 "use strict";
 
 let renderedTraceKey = "";
+let stories = []; // the narration of each step of the path that `renderedTraceKey` names
+
+const getTraceKey = () => JSON.stringify([cursor.root, cursor.path]);
 
 function renderTrace() {
   const root = byId("root");
   root.lastElementChild.textContent = about.roots > 1 ? `initial state ${cursor.root}` : "initial state";
   if (cursor.position === 0) root.setAttribute("aria-current", "step");
   else root.removeAttribute("aria-current");
+  renderTakenSteps();
+  renderDiagram();
+}
+
+function renderTakenSteps() {
   byId("taken").replaceChildren(
     ...cursor.path.map((name, i) => {
       const button = createElement("button", "", i >= cursor.position ? "step later" : "step");
-      button.title = name;
-      const label = createElement("code", "", "name");
-      label.append(...allowLineBreaks(name));
+      const story = getTraceKey() === renderedTraceKey && stories[i];
+      button.title = story ? `${story} (${name})` : name;
+      const label = createElement(story ? "span" : "code", "", "name");
+      label.append(...allowLineBreaks(story || name));
       button.append(createElement("span", String(i + 1), "number"), " ", label);
       if (i + 1 === cursor.position) button.setAttribute("aria-current", "step");
       button.addEventListener("click", () => goToPosition(i + 1));
@@ -21,7 +30,6 @@ function renderTrace() {
     }),
   );
   scrollToCurrentStep();
-  renderDiagram();
 }
 
 function scrollToCurrentStep() {
@@ -31,11 +39,12 @@ function scrollToCurrentStep() {
 
 // The diagram covers the whole path, so it is fetched only when the path changes. Steps after the cursor are dimmed.
 async function renderDiagram() {
-  const traceKey = JSON.stringify([cursor.root, cursor.path]);
+  const traceKey = getTraceKey();
   if (traceKey !== renderedTraceKey) {
     const request = () => callApi("diagram", { root: cursor.root, path: cursor.path });
-    await renderLatest("diagram", request, ({ picture, heads }) => {
+    await renderLatest("diagram", request, ({ picture, heads, stories: narrations }) => {
       renderedTraceKey = traceKey;
+      stories = narrations;
       byId("heads").replaceChildren(parseSvg(heads));
       byId("run").querySelector(":scope > svg")?.remove();
       byId("run").append(parseSvg(picture));
@@ -44,7 +53,8 @@ async function renderDiagram() {
         .forEach((row) => {
           row.addEventListener("click", () => goToPosition(Number(row.dataset.row)));
         });
-      scrollToCurrentStep();
+      if (stories.some(Boolean)) renderTakenSteps();
+      else scrollToCurrentStep();
     });
   }
   byId("run")

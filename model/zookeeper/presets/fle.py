@@ -60,6 +60,10 @@ model.guarantees = {
     "LeaderUpToDate": "the elected leader is up to date",
     "ElectionTerminates": "the election can always terminate",
 }
+if _spec := model.ensemble_spec:
+    model.ensemble_spec = replace(
+        _spec, guarantees={"LeaderUpToDate": "The elected leader is up to date", **_spec.guarantees}
+    )
 for _property in model.base.properties.values():
     if _property.name not in ELECTION_PROPERTIES:
         model.properties[_property.name] = replace(_property, needs={**_property.needs, **NEEDS_ALL_PHASES})

@@ -203,6 +203,12 @@ class Server:
         return Vote(self.sid, self.tree.zxid, epoch)
 
     @property
+    def waiting_txns(self) -> tuple[Txn, ...]:
+        """The transactions in the server's queues, and a leader's outstanding proposals."""
+        queued = (*self.to_log.value, *self.to_apply.value, *self.not_logged.value, *self.pending.value)
+        return (*queued, *self.orphans, *(proposal.txn for proposal in self.outstanding.value))
+
+    @property
     def promised_epoch(self) -> int:
         """The in-memory accepted epoch, which can be ahead of the file (``QuorumPeer.acceptedEpoch``)."""
         return self.accepted_epoch if self.unwritten_epoch is None else self.unwritten_epoch

@@ -35,9 +35,10 @@ if TYPE_CHECKING:
     from zabcheck.reports.tty.summary import Summary
     from zabcheck.traces.event import Base
 
-# Formats of ``--export`` by file suffix. The first match wins, so ``.steps.svg`` must precede ``.svg``.
+# Formats of ``--export`` by file suffix. The first match wins, so the longer suffixes precede ``.svg``.
 EXPORT_FORMATS = {
     ".steps.svg": "diagram of every step and message",
+    ".ensemble.svg": "the servers and their logs at the key steps",
     ".svg": "summary diagram",
     ".mmd": "Mermaid",
     ".shiviz": "ShiViz",

@@ -12,6 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS
 from zabcheck.explorer.endpoints import Endpoints, require_int
 from zabcheck.reports import json_keys
+from zabcheck.reports.diagram.ensemble_svg import EnsemblePicture
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
 from zabcheck.reports.diagram.notation import explain_notation
 from zabcheck.reports.diagram.svg import render_lane_header_svg, render_sequence_svg
@@ -19,7 +20,7 @@ from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from zabcheck.checker.result import FieldChange
     from zabcheck.checker.stepping.explorer import Explorer
@@ -44,13 +45,28 @@ class ModelEndpoints(Endpoints):
         root: int = 0,
         seconds: float = 10.0,
         story: dict[str, Any] | None = None,
+        *,
+        captions: Sequence[str] = (),
+        bounded: Explorer | None = None,
     ) -> None:
-        """``start`` and ``root`` give the trace to open, ``story`` its summary, and ``seconds`` the search timeout."""
+        """Create the endpoints.
+
+        Args:
+            explorer: the model and its scope.
+            title: the query.
+            start: the steps of the trace to open.
+            root: the index of that trace's initial state.
+            seconds: the timeout of a search.
+            story: the summary of that trace.
+            captions: the explanation of each state of that trace, if it is a walkthrough.
+            bounded: the model with smaller bounds, in which a search runs first.
+        """
         super().__init__(
             about=self._describe_model,
             place=self._describe_state,
             diagram=self._render_diagram,
             wander=self._walk_randomly,
+            idle=self._run_until_idle,
             seek=self._search_for_property,
         )
         self._explorer = explorer
@@ -58,6 +74,8 @@ class ModelEndpoints(Endpoints):
         self._start = {"root": root, "position": 0, "path": list(start)}
         self._search_seconds = seconds
         self._summary = story
+        self._captions = captions
+        self._bounded = bounded
 
     def _describe_model(self, _: dict[str, Any]) -> dict[str, Any]:
         """Return the model's transitions and properties, and the trace to open first."""
@@ -69,6 +87,7 @@ class ModelEndpoints(Endpoints):
             "roots": len(stepper.initial),
             "start": self._start,
             "story": self._summary,
+            "captions": list(map(sanitize_line, self._captions)),
             "transitions": {
                 transition.name: transition.sentence for transition in model.transitions.values()
             },
@@ -88,6 +107,8 @@ class ModelEndpoints(Endpoints):
         return {
             "taken": list(state.taken),
             "stopped": state.stopped,
+            "story": sanitize_line(state.story),
+            "ensemble": state.view and EnsemblePicture([state.view], state.controls).render(state.view),
             "fields": [[sanitize_line(field), sanitize_line(value)] for field, value in state.fields],
             "notation": explain_notation(state.fields),
             "changed": _serialize_changes(state.changed),
@@ -95,6 +116,7 @@ class ModelEndpoints(Endpoints):
                 {
                     "name": step.name,
                     "transition": step.transition,
+                    "story": sanitize_line(step.story),
                     "changes": _serialize_changes(step.changes),
                 }
                 for step in state.enabled
@@ -111,6 +133,7 @@ class ModelEndpoints(Endpoints):
         return {
             "picture": render_sequence_svg(diagram, standalone=False, style=False),
             "heads": render_lane_header_svg(diagram),
+            "stories": [row.description for row in diagram.rows],
         }
 
     def _walk_randomly(self, request: dict[str, Any]) -> dict[str, Any]:
@@ -118,15 +141,29 @@ class ModelEndpoints(Endpoints):
         steps, seed = require_int(request, "steps", _MAX_RANDOM_STEPS), require_int(request, "seed", 2**63)
         return {"steps": list(self._explorer.walk_randomly(*_parse_path(request), steps, seed))}
 
+    def _run_until_idle(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Return the names of the steps that the servers take by themselves after the requested path."""
+        return {"steps": list(self._explorer.run_until_idle(*_parse_path(request)))}
+
     def _search_for_property(self, request: dict[str, Any]) -> dict[str, Any]:
         """Return a shortest extension of the path that violates or reaches a property, or why none was found."""
         name = request.get("property")
         if not isinstance(name, str):
             raise UsageError("'property' must be a property name")
-        result = self._explorer.find_shortest_path(
-            *_parse_path(request), name, self._search_seconds, self.closing.is_set
-        )
-        return {"steps": None if result.steps is None else list(result.steps), "reason": result.reason}
+        root, path = _parse_path(request)
+        query, bounded = (root, path, name, self._search_seconds, self.closing.is_set), self._bounded
+        context = ""
+        # Every further fault that the bounds allow multiplies the states of a search.
+        if bounded and bounded.can_follow(root, path):
+            result = bounded.find_shortest_path(*query)
+            if result.steps is None:
+                context = f"{result.reason}; with more writes and faults: "
+            elif self._explorer.can_follow(root, [*path, *result.steps]):
+                return {"steps": list(result.steps), "reason": ""}
+        result = self._explorer.find_shortest_path(*query)
+        if result.steps is None:
+            return {"steps": None, "reason": context + result.reason}
+        return {"steps": list(result.steps), "reason": ""}
 
 
 def _parse_path(request: dict[str, Any]) -> tuple[int, list[str]]:
