@@ -65,8 +65,9 @@ lint: .venv-dev/installed
 	$(DEV) -m ruff format --check
 	$(DEV) -m mypy
 
-docs: .venv-docs/installed  ## build the site in site/ and check its links
+docs: .venv-docs/installed .venv-dev/installed  ## build the site in site/ and check its links
 	.venv-docs/bin/python docs/site/pages.py .site
+	$(DEV) docs/site/walkthroughs.py .site/docs/walkthroughs
 	.venv-docs/bin/zensical build --strict
 	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir "$(CURDIR)/site" 'site/**/*.html'
 

@@ -14,6 +14,9 @@ ROOT = Path(__file__).parents[2]
 ROOT_PATTERNS = ("*.md", "docs/**/*.md", "docs/site/*.css")
 # A link or image whose target is a file in the repository.
 LOCAL_LINK = re.compile(r"(\]\(|src=\")(?!\w+:|#)([^)#\s\"]+)")
+# A table cell with the command that opens a walkthrough. `walkthroughs.py` writes the reports, so only the site has them.
+WALKTHROUGH_COMMAND = re.compile(r"`zabcheck explore ([\w-]+)` \|")
+WALKTHROUGH_PAGE = ROOT / "docs/how-zab-works.md"
 # Files with these suffixes get a listing page. Other files are copied unchanged.
 LANGUAGES = {
     ".py": "python",
@@ -60,7 +63,12 @@ def write_pages(site: Path) -> None:
             linked = {(path.parent / target).resolve() for _, target in LOCAL_LINK.findall(text)}
             pending += linked - seen
             seen |= linked
-            destination.write_text(LOCAL_LINK.sub(_link_to_listing, text), encoding="utf-8")
+            text = LOCAL_LINK.sub(_link_to_listing, text)
+            if path == WALKTHROUGH_PAGE:
+                text = WALKTHROUGH_COMMAND.sub(
+                    r"`zabcheck explore \1`, or [play it here](walkthroughs/\1.html) |", text
+                )
+            destination.write_text(text, encoding="utf-8")
             continue
         shutil.copy(path, destination)
         if path.suffix in LANGUAGES:

@@ -52,12 +52,18 @@ _VERDICT_SIGNS = {"holds": "✓", "violated": "✗", "not checked": "?"}
 class EnsemblePicture:
     """Draws the views of one run, all at the same size. With ``controls``, the picture has buttons."""
 
-    def __init__(self, views: Sequence[EnsembleView], controls: Sequence[Control] | None = None) -> None:
+    def __init__(
+        self,
+        views: Sequence[EnsembleView],
+        controls: Sequence[Control] | None = None,
+        *,
+        is_narrow: bool = False,
+    ) -> None:
         self._names = [server.name for server in views[0].servers]
         self._controls = controls or ()
         self._is_interactive = controls is not None
         count = len(self._names)
-        self._card_width = WIDE_CARD if count <= 4 else NARROW_CARD
+        self._card_width = NARROW_CARD if is_narrow or count > 4 else WIDE_CARD
         self._columns = (self._card_width - 2 * PADDING + CELL_PITCH - CELL_WIDTH) // CELL_PITCH
         self.width = max(count * (self._card_width + CARD_GAP) - CARD_GAP, MIN_WIDTH)
         lines = max(len(self._list_guarantee_lines(view)) for view in views)
@@ -241,9 +247,12 @@ class EnsemblePicture:
 
 
 def render_ensemble_panels(panels: Sequence[tuple[str, EnsembleView]], title: str = "") -> str:
-    """Render a standalone ``<svg>`` element with one picture per panel, each below its caption."""
+    """Render a standalone ``<svg>`` element with one picture per panel, each below its caption.
+
+    The cards are narrow, because a document scales a wide picture down.
+    """
     parts, y = [f"<style>{STYLE}</style>"], 0
-    width = EnsemblePicture([panels[0][1]]).width
+    width = EnsemblePicture([panels[0][1]], is_narrow=True).width
     for line in textwrap.wrap(title, int(width / TEXT_CHAR_WIDTH / 1.5)):
         y += 26
         parts.append(render_text(0, y - 6, line, "title"))
@@ -254,7 +263,7 @@ def render_ensemble_panels(panels: Sequence[tuple[str, EnsembleView]], title: st
         for line in textwrap.wrap(caption, int(width / TEXT_CHAR_WIDTH / 1.15)):
             y += LINE_HEIGHT
             parts.append(render_text(0, y - 4, line, "caption"))
-        picture = EnsemblePicture([view])
+        picture = EnsemblePicture([view], is_narrow=True)
         parts.append(_translate(0, y + 6, "".join(picture.render_parts(view))))
         y += picture.height + 6
     label = " ".join(filter(None, (title, *(caption for caption, _ in panels))))

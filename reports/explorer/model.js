@@ -172,15 +172,18 @@ function renderProperties() {
     ...state.properties
       .filter((property) => property.violated)
       .map((property) =>
-        createListItem(createElement("strong", property.name), property.said.slice(property.name.length)),
+        createListItem(
+          createElement("strong", about.properties[property.name].label),
+          property.said.slice(property.name.length),
+        ),
       ),
   );
   byId("properties").replaceChildren(
     ...state.properties.map((property) => {
-      const { kind, sentence, demand } = about.properties[property.name];
+      const { label, kind, sentence, demand } = about.properties[property.name];
       const classes = property.violated ? "violated" : property.holds ? "true" : "open";
       const verdict = demand ? (property.holds ? "ok" : "violated") : String(property.holds);
-      return createPropertyItem(property.name, verdict, classes, kind, property.said || sentence);
+      return createPropertyItem(label, verdict, classes, kind, property.said || sentence);
     }),
   );
 }
@@ -285,7 +288,8 @@ function createPropertyOptions(isSafety, label) {
     ...Object.keys(about.properties)
       .filter((name) => about.properties[name].demand === isSafety)
       .map((name) => {
-        const option = createElement("option", isSafety ? `${name} is violated` : name);
+        const { label } = about.properties[name];
+        const option = createElement("option", isSafety ? `${label} is violated` : label);
         option.value = name;
         return option;
       }),

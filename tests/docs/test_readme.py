@@ -1,8 +1,9 @@
-"""The list of dependencies, the links and the README's diagram are up to date."""
+"""The list of dependencies, the links and the manual's pictures are up to date."""
 
 from __future__ import annotations
 
 import re
+import runpy
 import tomllib
 from itertools import chain
 from pathlib import Path
@@ -49,3 +50,20 @@ def test_the_picture_matches_the_export(
     if pytestconfig.getoption("rewrite"):
         committed.write_bytes(exported.read_bytes())
     assert exported.read_bytes() == committed.read_bytes(), "--rewrite regenerates the diagram"
+
+
+WALKTHROUGHS = runpy.run_path(str(ROOT / "docs/site/walkthroughs.py"))
+
+
+@pytest.mark.parametrize("name", WALKTHROUGHS["PICTURES"])
+def test_a_picture_is_the_state_of_its_walkthrough(name: str, pytestconfig: pytest.Config) -> None:
+    drawn, committed = WALKTHROUGHS["draw_picture"](name), ROOT / "docs/images" / name
+    if pytestconfig.getoption("rewrite"):
+        committed.write_text(drawn, encoding="utf-8")
+    assert drawn == committed.read_text(encoding="utf-8"), "--rewrite regenerates the picture"
+
+
+def test_the_site_links_every_walkthrough_to_its_report(tmp_path: Path) -> None:
+    runpy.run_path(str(ROOT / "docs/site/pages.py"))["write_pages"](tmp_path)
+    page = (tmp_path / "docs/how-zab-works.md").read_text(encoding="utf-8")
+    assert set(re.findall(r"\(walkthroughs/([\w-]+)\.html\)", page)) == set(WALKTHROUGHS["SCENARIOS"])

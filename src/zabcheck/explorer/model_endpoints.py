@@ -93,6 +93,7 @@ class ModelEndpoints(Endpoints):
             },
             "properties": {
                 prop.name: {
+                    "label": model.glossary.labels[prop.name],
                     "kind": prop.kind.value,
                     "sentence": prop.sentence,
                     "demand": prop.kind in SAFETY_KINDS,
