@@ -70,7 +70,10 @@ class EnsembleViewBuilder:
 
 
 def _mark_removed(old: ServerView, new: ServerView, *, keeps_earlier: bool) -> ServerView:
-    """Return ``new`` with the entries of ``old`` that it lacks, and optionally those that ``old`` had lost."""
+    """Return ``new`` with the entries of ``old`` that it lacks, and the committed ones that ``old`` had lost.
+
+    With ``keeps_earlier``, the uncommitted entries that ``old`` had lost stay too.
+    """
     present = {(entry.zxid, entry.value) for entry in new.log}
-    earlier = (*old.log, *(old.removed if keeps_earlier else ()))
+    earlier = (*old.log, *(entry for entry in old.removed if keeps_earlier or entry.is_committed))
     return replace(new, removed=tuple(entry for entry in earlier if (entry.zxid, entry.value) not in present))

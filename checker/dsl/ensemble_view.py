@@ -38,7 +38,7 @@ class ServerView:
     vote: str
     log: tuple[EntryView, ...]
     removed: tuple[EntryView, ...] = ()
-    """The entries that left ``log`` since the last user action. The checker sets this."""
+    """The entries that left ``log`` since the last user action or, if committed, ever. The checker sets this."""
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ ROOT = Path(__file__).parents[2]
 ROOT_PATTERNS = ("*.md", "docs/**/*.md", "docs/site/*.css")
 # A link or image whose target is a file in the repository.
 LOCAL_LINK = re.compile(r"(\]\(|src=\")(?!\w+:|#)([^)#\s\"]+)")
-# A table cell with the command that opens a walkthrough. `walkthroughs.py` writes the reports, so only the site has them.
+# A table cell with the command that opens a walkthrough. `walkthroughs.py` writes its report for the site.
 WALKTHROUGH_COMMAND = re.compile(r"`zabcheck explore ([\w-]+)` \|")
 WALKTHROUGH_PAGE = ROOT / "docs/how-zab-works.md"
 # Files with these suffixes get a listing page. Other files are copied unchanged.

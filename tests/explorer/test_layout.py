@@ -47,6 +47,7 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
         assert measure_header(tab) <= MAX_HEADER_HEIGHT
         assert tab.locator(".message .label").count() > 10
         steps = tab.locator("#taken li").count()
+        tab.click("#state-title")
         for key, position in (("Home", 0), ("End", steps)):
             tab.keyboard.press(key)
             wait_for_position(tab, f"step {position} of {steps}")

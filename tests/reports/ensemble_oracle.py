@@ -31,13 +31,14 @@ def read_entry(cell):
 def read_picture(svg):
     """Return the facts that the picture's text and marks state. Entries are (zxid, place, committed, applied)."""
     root = ET.fromstring(svg)  # noqa: S314 - the product's own output
-    servers, removed, messages, lost, hidden = {}, {}, [], [], 0
+    servers, removed, removed_commits, messages, lost, hidden = {}, {}, {}, [], [], 0
     for card in find_all(root, "server"):
         name, entries = get_text(card, "name").removeprefix("server "), find_all(card, "entry")
         elided = sum(int(get_text(cell, "zxid").split()[0]) for cell in find_all(card, "elided"))
         epochs = [int(number) for number in re.findall(r"\d+", get_text(card, "epoch"))]
         gone = find_all(card, "removed")
         removed[name] = {read_entry(cell)[:2] for cell in gone}
+        removed_commits[name] = {zxid for zxid, _, is_committed, _ in map(read_entry, gone) if is_committed}
         servers[name] = {
             "role": get_text(card, "role"),
             "epochs": (epochs[0], epochs[-1]),
@@ -59,6 +60,7 @@ def read_picture(svg):
     return {
         "servers": servers,
         "removed": removed,
+        "removed commits": removed_commits,
         "messages": messages,
         "lost": lost,
         "hidden": hidden,

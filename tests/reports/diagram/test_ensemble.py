@@ -79,9 +79,11 @@ def assert_removals_are_marked(before, after, *, is_action):
         elided = max(old.count(None), new.count(None))
         present = {entry[0] for entry in new if entry}
         gone = {(entry[0], marks[entry[1]]) for entry in old[elided:] if entry[0] not in present}
-        earlier = (
-            set() if is_action else {entry for entry in before["removed"][name] if entry[0] not in present}
-        )
+        earlier = {
+            entry
+            for entry in before["removed"][name]
+            if entry[0] not in present and (not is_action or entry[0] in before["removed commits"][name])
+        }
         assert after["removed"][name] == gone | earlier
 
 
@@ -129,7 +131,7 @@ def test_a_walkthrough_exports_one_picture_per_caption(suffix, tmp_path):
     assert main(["demo", "leader-dies-after-c2", "--quiet", "--export", str(file)]) == 0
     root, acts = ET.parse(file).getroot(), SCENARIOS["leader-dies-after-c2"].acts  # noqa: S314
     assert " ".join(line.text for line in find_all(root, "caption")) == " ".join(act.remark for act in acts)
-    assert len(find_all(root, "server")) == 3 * sum(bool(act.moves) or act is acts[0] for act in acts)
+    assert len(find_all(root, "server")) == 3 * len(acts)
 
 
 def test_a_counterexample_exports_its_faults_and_its_end(tmp_path):

@@ -32,13 +32,15 @@ needs_native_engine = pytest.mark.skipif(not native_available(), reason="slow wi
 
 
 def open_report(page: Page, directory: Path, command: str) -> Tab:
-    """Run ``command``, and open its HTML report with no steps folded."""
+    """Run ``command``, and open its HTML report with no steps or fields folded."""
     file = directory / "report.html"
     assert main([*command.split(), "--html", str(file)]) != 2
     tab = page.open(file.as_uri())
-    if tab.locator(".fold").count():
+    if tab.locator(".fold[aria-pressed=true]").count():
         assert find_layout_problems(tab) == {}
         tab.click(".fold")
+    if tab.locator(".detail summary").count():
+        tab.click(".detail summary")
     return tab
 
 

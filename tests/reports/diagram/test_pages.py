@@ -47,9 +47,10 @@ def open_report(page: Page, file: Path, data: bytes) -> Any:
 
 
 def open_unfolded(page: Page, file: Path, data: bytes) -> Any:
-    """Open a report with no steps folded."""
+    """Open a report with no steps or fields folded."""
     tab = open_report(page, file, data)
     tab.locator(".fold").click()
+    tab.locator(".detail summary").click()
     return tab
 
 
