@@ -50,7 +50,8 @@ def open_unfolded(page: Page, file: Path, data: bytes) -> Any:
     """Open a report with no steps or fields folded."""
     tab = open_report(page, file, data)
     tab.locator(".fold").click()
-    tab.locator(".detail summary").click()
+    if tab.locator(".player").count():
+        tab.locator(".detail summary").click()
     return tab
 
 
