@@ -243,7 +243,8 @@ class _ChangeDescriber:
             active = gained = others = []
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
-        clauses = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
+        untold = [(actor, action) for actor, action in lost if not self._tells_loss(after.happening, actor)]
+        clauses = _group_by_action([*untold, *active, *gained] or ([] if lost else others))
         effect = _join_clauses(clauses, status) if clauses else self._split_subject(status)
         stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         crashes = any(new.down and not old.down for _, old, new in changed)
@@ -259,6 +260,13 @@ class _ChangeDescriber:
         )
         return sanitize_line(
             self._join_cause_and_effect(after.happening, effect) if needs_cause else str(effect)
+        )
+
+    def _tells_loss(self, cause: str, actor: _Actor) -> bool:
+        """Return whether a step's description already says that ``actor`` no longer has the subject."""
+        verb, subject = "(?:loses|removes|drops|discards)", re.escape(self._subject)
+        return bool(
+            re.match(rf"{re.escape(actor.name)} [^;]*\b{verb} (?:[\d.,]+ (?:and )?)*{subject}\b", cause)
         )
 
     def _split_subject(self, sentence: str) -> _Clause:

@@ -119,3 +119,21 @@ def test_only_transactions_are_named_without_their_kind(subject: str, name: str,
     document = {"property": "", "arguments": {}, "clause": "", "evidence": {}, "initial": {}, "steps": ()}
     stored = msgspec.convert(document | {"followed": serialize(lifecycle, LIFECYCLE)}, StoredTrace)
     assert format_subject(stored.to_trace().followed) == expected
+
+
+@pytest.mark.parametrize(
+    ("step", "suffix"),
+    [
+        ("server 1 crashes and loses 1.1", ""),
+        ("server 1 receives TRUNC 0.0 and removes 0.9, 1.0 and 1.1 from disk", ""),
+        ("server 1 crashes and loses 1.10", ", and loses 1.1"),
+        ("server 1 loses its connection", " and loses 1.1"),
+    ],
+)
+def test_a_loss_is_stated_once(step: str, suffix: str) -> None:
+    events = (
+        LifecycleEvent(0, "", (Standing("follows", place="in memory"),), "committed"),
+        LifecycleEvent(1, step, (Standing("follows"),), "committed"),
+    )
+    lifecycle = Lifecycle("transaction 1.1", ("s1",), events, subject_name="1.1")
+    assert format_lifecycle(lifecycle, 200)[-1].endswith(f"1  {step}{suffix}")
