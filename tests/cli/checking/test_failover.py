@@ -129,7 +129,9 @@ def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, varian
 
 @pytest.mark.slow
 def test_the_printed_command_shows_the_latest_release_losing_a_write(zabcheck, golden):
-    command = find_command(zabcheck("check", *SMALL).out, "3.9.5")
+    command = shlex.split(
+        re.search(r"`zabcheck (check .*3.9.5.*)`", zabcheck("check", *SMALL, "--verbose").out)[1]
+    )
     outcome = zabcheck(*command, "--json", "run.json")
     result = read_json("run.json")
     assert (outcome.status, result["counterexample"]["property"]) == (1, "P1s")
