@@ -22,7 +22,9 @@ class Scope:
     epochs: int = option(2, "highest epoch, at which leaders stop processing CEPOCH")
     restarts: int = option(0, "maximum number of crashes, each followed by a restart")
     ghosts: int = option(
-        1, "0 disables history variables and the properties that need them, including P1s and P2", maximum=1
+        1,
+        "0 disables history variables and the properties that need them, including both guarantees",
+        maximum=1,
     )
     rules: Rules = field(default=PUBLISHED_RULES, kw_only=True)
 

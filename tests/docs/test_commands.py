@@ -29,7 +29,7 @@ NOT_RUN = {  # with the reason
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",
     ". .venv/bin/activate": "a shell builtin",
-    "zabcheck gate zabcheck.toml": "needs the repository's gate file; .ci/checks runs it",
+    "zabcheck gate docs/example-gate.toml": "needs the repository's file; see tests/gate/test_example.py",
     "python docs/found/*": "needs real servers; see test_zookeeper_findings.py and tests/real",
     "python lock_service.py *": "see test_validating_your_service.py",
     "zabcheck validate * --model lock_model.py *": "see test_validating_your_service.py",
@@ -156,3 +156,9 @@ def test_output_comparison_detects_differences() -> None:
     assert matches_output("violated: a\n  in 9 s\n…\n", printed)
     assert not matches_output("violated: a\n", printed)
     assert not matches_output("holds: a\n…\n", printed)
+
+
+def test_the_readme_shows_the_output_of_the_standard_suite() -> None:
+    """The guide's copy is compared with a real run."""
+    guide = dict(list_commands(PAGES["docs/guides/model-checking.md"]))["zabcheck check"]
+    assert TIMES.sub("?", dict(list_commands(PAGES["README.md"]))["make check"]) == TIMES.sub("?", guide)

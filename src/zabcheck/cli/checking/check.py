@@ -56,7 +56,7 @@ A numeric bound also accepts a range or list, such as --servers 2..4 or
 Exit codes: 0 all properties hold, 1 violation, 2 usage or input error,
             3 inconclusive (limit reached or interrupted)"""
 
-# The bounds that docs/guides/reconfiguration.md measures.
+# Bounds within which a search with a reconfiguration completes.
 SMALL_RECONFIG_OPTIONS = "--reconfigurations 1 --transactions 0 --grain coarse --discovery coarse"
 
 
