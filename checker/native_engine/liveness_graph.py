@@ -104,6 +104,8 @@ class NativeGraph:
             self._storage.release_pages()
             if reason not in (_core.STOP_TIME, _core.STOP_MISSES):
                 break
+            if advance != self._graph.decide:  # which visits the states an unknown number of times
+                self._search.phase = f"{phase} ({100 * self._graph.position() // self._level_starts[-1]}%)"
             problem.poll()
             self._session.resolve_misses(self._graph.next_miss)
         if reason == _core.STOP_MEMORY:

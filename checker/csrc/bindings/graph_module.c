@@ -95,6 +95,10 @@ static PyObject *Graph_decide(GraphObject *self, PyObject *args) {
     return check_order(self->graph.marks, "set_closure() or set_query()") ? run_phase(self, args, PHASE_DECIDE) : NULL;
 }
 
+static PyObject *Graph_position(GraphObject *self, PyObject *Py_UNUSED(unused)) {
+    return PyLong_FromUnsignedLongLong(atomic_load(&self->graph.loop_next));
+}
+
 static PyObject *Graph_next_miss(GraphObject *self, PyObject *Py_UNUSED(unused)) {
     const Core *core = self->graph.core;
     const Miss *miss = graph_next_miss(&self->graph);
@@ -204,6 +208,7 @@ static PyMethodDef methods[] = {
     {"build", (PyCFunction)Graph_build, METH_VARARGS, "build(seconds, memory_limit) -> stop reason"},
     {"set_labels", (PyCFunction)Graph_set_labels, METH_O, "set_labels(predicates)"},
     {"label", (PyCFunction)Graph_label, METH_VARARGS, "label(seconds, memory_limit) -> stop reason"},
+    {"position", (PyCFunction)Graph_position, METH_NOARGS, "position() -> number of states"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_bounds)"},
     {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, exempt_bounds)"},

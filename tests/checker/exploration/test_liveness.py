@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from dataclasses import dataclass, replace
@@ -354,6 +355,18 @@ def test_interrupt_while_building_the_graph_leaves_liveness_undecided(engine: st
     assert (result.verdict, get_stop_reason(result)) == ("incomplete", INTERRUPTED)
     assert {p.verdict for p in result.properties.values() if p.note == str(INTERRUPTED)} == {"incomplete"}
     assert "few_digits" not in result.properties or result.properties["few_digits"].verdict == "holds"
+
+
+@needs_core
+def test_progress_gives_the_built_share_of_the_graph(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zabcheck.checker.native_engine.liveness_graph.POLL_INTERVAL", 0.0)
+    monkeypatch.setattr(Problem, "poll", Problem.poll_now)
+    phases = []
+    options = Options(on_progress=lambda progress: phases.append(progress.phase), cache=False, workers=1)
+    check(make_odometer(), protocols.Scope(5), options, engine="native")
+    shares = [int(share) for share in re.findall(r"building the liveness graph \((\d+)%\)", " ".join(phases))]
+    assert shares == sorted(shares)
+    assert 0 <= shares[0] < 50 < shares[-1] <= 100
 
 
 @pytest.mark.parametrize("engine", ENGINES)
