@@ -50,6 +50,7 @@ _MAX_VACUITY_REASONS = 3
 
 def summarize_check(result: CheckResult, walks: str = "") -> Summary:
     """Return the summary of a result. ``walks`` describes the simulation, and is empty for an exhaustive search."""
+    is_composed_pass = result.verdict == "holds" and bool(result.composition)  # its assumptions need the room
     in_words = [Field("Bounds", r.text) for r in result.typed_remarks if r.kind is RemarkKind.BOUNDS]
     caveats = (
         *(in_words or describe_bounds(result)),
@@ -64,12 +65,12 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         describe_verdict(result),
         (
             *describe_known_bugs(result.known_bugs),
-            *describe_composition(result),
+            *describe_composition(result, with_claims=not is_composed_pass),
             *describe_failed_scope(result),
         ),
         lambda console: _print_body(console, result),
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
-        Field("Search", _describe_search_size(result, walks)),
+        None if is_composed_pass else Field("Search", _describe_search_size(result, walks)),
     )
 
 

@@ -33,10 +33,10 @@ def describe_guarantees(result: CheckResult) -> Iterator[Field]:
             yield Field("Evidence", goal.sentence)
 
 
-def describe_composition(result: CheckResult) -> Iterator[Field]:
+def describe_composition(result: CheckResult, *, with_claims: bool = True) -> Iterator[Field]:
     """Describe each part of a compositional check, with its verdict and size."""
     for part in result.composition:
-        claim = f" (checks that {part.claim})" if part.verdict != "not checked" else ""
+        claim = f" (checks that {part.claim})" if with_claims and part.verdict != "not checked" else ""
         yield Field(part.name.capitalize(), _describe_size(part) + claim)
 
 

@@ -51,7 +51,7 @@ def build_outcome_diagram(outcome: Outcome) -> Diagram:
         rows.append(replace(row, time=format_time_of_day(time)))
     facts = list_finding_facts(first, with_observation=False, with_expectation=not lifecycle, with_bug=False)
     return Diagram(
-        headline=f"{sanitize_name(first.property)} is {'inconclusive' if first.doubt else 'violated'}",
+        headline=f"{sanitize_name(outcome.labels[first.property])} is {'inconclusive' if first.doubt else 'violated'}",
         clause=sanitize_line(first.observed),
         facts=tuple((name, sanitize_line(text)) for name, text in facts),
         lanes=tuple(format_lane_title(lane) for lane in lanes),

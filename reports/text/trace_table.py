@@ -119,9 +119,22 @@ def _narrate_changes(steps: Sequence[Step], lifecycle: Lifecycle) -> dict[int, s
             or after.is_always_shown
             or after.number == lifecycle.turning_point
         ):
-            is_new = status and f"{format_subject(lifecycle)} is {status}" not in step.words
-            sentences[after.number] = sanitize_line(f"{step.words} → {status}" if is_new else step.words)
+            sentences[after.number] = sanitize_line(
+                _add_status(step.words, format_subject(lifecycle), status or "")
+            )
     return sentences
+
+
+def _add_status(words: str, subject: str, status: str) -> str:
+    """Append a subject's new status to a step's narration, except for the part with which the narration ends."""
+    if not status or f"{subject} is {status}" in words:
+        return words
+    _, is_stated, stated = words.rpartition(f"{subject} is ")
+    return (
+        words + status.removeprefix(stated)
+        if is_stated and status.startswith(stated)
+        else f"{words} → {status}"
+    )
 
 
 def _fold_steps(steps: Sequence[Step], lifecycle: Lifecycle, sentences: Mapping[int, str]) -> Iterator[_Row]:

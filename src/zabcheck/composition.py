@@ -110,6 +110,7 @@ def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckR
     return replace(
         result,
         composition=parts,
+        suggestions=(),
         seconds=sum(part.seconds for part in parts),
         remarks=(*result.remarks, *map(str, remarks)),
         typed_remarks=(*result.typed_remarks, *remarks),

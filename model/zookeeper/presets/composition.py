@@ -36,7 +36,7 @@ SKIPPED_PROPERTIES = frozenset({*UNPRESERVED_PROPERTIES, *voter.model.properties
 ASSUMPTIONS = (
     "an election affects Zab only through each server's choice of a leader (checked for epochs, disk and tree)",
     "Zab changes neither that choice nor a LOOKING server's history",
-    "the election only compares epochs and zxids, so two values of each represent all orderings",
+    "two epochs and two zxids represent every order of votes",
     "a recorded vote counts only toward its own candidate",
 )
 

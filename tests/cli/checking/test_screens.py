@@ -94,8 +94,8 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
     screen, report = show(arguments)
     lines, text = screen.splitlines(), " ".join(screen.split())
     assert report["verdict"] == "holds"
-    # The prompt needs a row. A composition also lists its parts and all its assumptions.
-    assert len(lines) < ROWS or report["composition"], screen
+    # The prompt needs a row.
+    assert len(lines) < ROWS, screen
     assert max(map(len, lines)) <= COLUMNS, screen
     assert not re.search(r"\b(P1s|P2)\b", screen)
     assert ("Bounds:" in screen) == bool(report["bounds"])
