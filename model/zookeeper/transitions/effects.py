@@ -28,13 +28,13 @@ def act(
 ) -> None:
     """Run `State.act`, and narrate it with ``describe``."""
     narrate_change(
-        lambda: ServerView(state, sid),
+        lambda: ServerCopy(state, sid),
         lambda: state.act(sid, action),
         lambda before, after: describe(Effect(state, before, after)),
     )
 
 
-class ServerView:
+class ServerCopy:
     """A copy of the fields of a server that descriptions compare."""
 
     def __init__(self, state: State, sid: int) -> None:
@@ -61,15 +61,13 @@ def subtract(txns: Iterable[Txn], others: Iterable[Txn]) -> tuple[Zxid, ...]:
 
 def list_unwritten(me: Server) -> tuple[Zxid, ...]:
     """Return the zxids of the transactions that a server has only in memory."""
-    queues = (me.to_apply.value, me.pending.value, me.to_log.value, me.not_logged.value)
-    proposed = (proposal.txn for proposal in me.outstanding.value)
-    return subtract(sorted({*me.tree.log, *me.orphans, *proposed}.union(*queues)), me.disk.log)
+    return subtract(sorted({*me.tree.log, *me.waiting_txns}), me.disk.log)
 
 
 class Effect:
     """The effect of one step on the server ``me``, and phrases that describe it."""
 
-    def __init__(self, state: State, before: ServerView, after: ServerView) -> None:
+    def __init__(self, state: State, before: ServerCopy, after: ServerCopy) -> None:
         self.state, self.before, self.after = state, before, after
         self.me = state.servers[after.sid]
         self._last_named: tuple[Zxid, ...] = ()
