@@ -39,11 +39,12 @@ def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace)
 
 
 def build_lifecycles(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> tuple[Lifecycle, ...]:
-    """Return the lifecycle of every subject whose location or status changes in ``trace``."""
+    """Return the lifecycle of every subject that ``trace`` creates."""
     if (spec := evaluator.model.lifecycle_spec) is None:
         return ()
-    subjects = _list_subjects(spec, evaluator, states).items()
-    return tuple(filter(None, (_follow(evaluator, spec, states, trace, *subject) for subject in subjects)))
+    initial = _list_subjects(spec, evaluator, states[:1])
+    created = (item for item in _list_subjects(spec, evaluator, states).items() if item[0] not in initial)
+    return tuple(filter(None, (_follow(evaluator, spec, states, trace, *item) for item in created)))
 
 
 def _follow(

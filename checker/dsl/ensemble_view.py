@@ -19,7 +19,8 @@ class EntryView:
     zxid: str
     value: str
     is_on_disk: bool
-    is_applied: bool
+    is_delivered: bool
+    """True if the server has applied the transaction and serves clients."""
     is_committed: bool
     """True once any leader has committed the transaction, whether or not this server knows."""
 
@@ -105,7 +106,7 @@ class EnsembleSpec:
     """The invariants that the picture always shows, each with its claim."""
     actions: Mapping[str, str]
     """The transitions that a user starts, each with its button's label. They take one server or a pair."""
-    timeouts: tuple[str, ...]
-    """The transitions that an idle ensemble takes by itself, shortest timeout first."""
+    timeouts: Mapping[str, str]
+    """The transitions that an idle ensemble takes by itself, shortest timeout first, each with its label."""
     get_explorer_options: Callable[[Any], Mapping[str, int]]
     """Maps a scope to the values that the explorer changes in it, to leave room for many writes and faults."""

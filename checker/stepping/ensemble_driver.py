@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 # A faulty variant may never become idle. A correct failover of nine servers takes fewer steps.
 MAX_IDLE_STEPS = 600
+NEXT_STEP = "next step"  # the label of a server's ordinary step
 
 
 class EnsembleDriver:
@@ -49,13 +50,13 @@ class EnsembleDriver:
             elif (name, servers) in deliveries:
                 label = ""
             else:
-                label, servers = "step" if name in self._ordinary else "timeout", servers[:1]
+                label, servers = self._spec.timeouts.get(name, NEXT_STEP), servers[:1]
             if (label or name, servers) not in controls:
                 controls[label or name, servers] = Control(
                     label, servers, name, successor.name, describe(successor)
                 )
         # The actions come first, so that their buttons stay in place.
-        order = [*self._spec.actions.values(), "step", "timeout", ""]
+        order = [*self._spec.actions.values(), NEXT_STEP, *self._spec.timeouts.values(), ""]
         return sorted(controls.values(), key=lambda control: order.index(control.label))
 
     def run_until_idle(self, state: State) -> list[Successor]:
@@ -106,7 +107,12 @@ class EnsembleDriver:
         return (step for step in successors if step.step.instance.name in self._spec.actions)
 
     def _list_timeouts(self, state: State) -> Iterator[Successor]:
-        successors = self._stepper.list_successors(state)
+        """Yield the enabled timeouts. Of one transition, those in which more servers take part come first."""
+        successors = sorted(self._stepper.list_successors(state), key=_count_servers, reverse=True)
         return (
             step for name in self._spec.timeouts for step in successors if step.step.instance.name == name
         )
+
+
+def _count_servers(step: Successor) -> int:
+    return sum(len(each) if isinstance(each, tuple) else 1 for each in step.step.instance.arguments)

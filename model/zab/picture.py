@@ -105,7 +105,7 @@ model.ensemble_spec = EnsembleSpec(
         "restart": "restart",
         "timeout": "disconnect",
     },
-    timeouts=("update_leader",),
+    timeouts={"update_leader": "elect"},
     # The state has fields for each epoch, so that bound stays small.
     get_explorer_options=lambda _: {"transactions": 99, "timeouts": 99, "restarts": 99, "epochs": 9},
 )

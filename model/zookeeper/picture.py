@@ -24,13 +24,14 @@ from zabcheck.model.zookeeper.state.messages import (
     Trunc,
     UpToDate,
 )
+from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.scope import Scope
-    from zabcheck.model.zookeeper.state.messages import Notification, Packet, Vote
+    from zabcheck.model.zookeeper.state.messages import Notification, Packet
     from zabcheck.model.zookeeper.state.server import Server
 
 
@@ -53,32 +54,38 @@ def describe_ensemble(state: State) -> EnsembleView:
 def _describe_server(state: State, me: Server) -> ServerView:
     on_disk, applied, committed = me.disk.log.txns, set(me.tree.log), state.ghosts.committed.value
     in_memory = applied.union(me.waiting_txns).difference(on_disk)
-    activity = "" if me.role is Role.DOWN else me.phase.value
+    # A server that does not serve also applies uncommitted proposals, but no client can read them.
+    delivered = applied if me.phase is Phase.BROADCAST else set()
     return ServerView(
         name=str(me.sid),
         role=me.role.name,
-        activity=activity if me.leader is None else f"{activity} with leader {me.leader}",
+        activity=_describe_activity(me),
         epoch=me.current_epoch,
         accepted_epoch=me.accepted_epoch,
         vote=_describe_vote(me),
         log=tuple(
-            EntryView(str(txn.zxid), str(txn.value), txn not in in_memory, txn in applied, txn in committed)
+            EntryView(str(txn.zxid), str(txn.value), txn not in in_memory, txn in delivered, txn in committed)
             for txn in (*on_disk, *sorted(in_memory))
         ),
     )
+
+
+def _describe_activity(me: Server) -> str:
+    if me.role is Role.DOWN:
+        return ""
+    if me.leader is not None:
+        return f"{me.phase.value} with leader {me.leader}"
+    return f"election, round {me.round}" if me.role is Role.LOOKING and me.proposal else me.phase.value
 
 
 def _describe_vote(me: Server) -> str:
     """Describe the vote of a LOOKING server, or the one with which its election ended."""
     if me.role is Role.LOOKING:
         vote = me.proposal or make_initial_vote(me)
-        return f"votes for {_format_vote(vote)}" if vote.leader in me.scope.sids else "does not vote"
+        text = f"vote (epoch {vote.epoch}, zxid {vote.zxid}, server {vote.leader})"
+        return text if vote.leader in me.scope.sids else "does not vote"
     leader = me.sid if me.is_leading else me.leader
     return "" if leader is None else f"final vote for {leader}"
-
-
-def _format_vote(vote: Vote) -> str:
-    return f"{vote.leader} (epoch {vote.epoch}, zxid {vote.zxid})"
 
 
 def _list_messages(state: State) -> Iterator[MessageView]:
@@ -94,10 +101,12 @@ def _list_messages(state: State) -> Iterator[MessageView]:
 
 
 def _describe_notification(state: State, notification: Notification) -> str:
+    vote = notification.vote
     if notification.role is not Role.LOOKING:
-        return f"{notification.role.name}, leader is {notification.vote.leader}"
-    is_vote = notification.vote.leader in state.scope.sids
-    return f"vote for {_format_vote(notification.vote)}" if is_vote else "query for the leader"
+        return f"{notification.role.name}, leader is {vote.leader}"
+    if vote.leader not in state.scope.sids:
+        return "query for the leader"
+    return f"vote ({vote.epoch}, {vote.zxid}, {vote.leader}), round {notification.round}"
 
 
 def _describe_packet(packet: Packet) -> tuple[str, str]:
@@ -146,6 +155,12 @@ model.ensemble_spec = EnsembleSpec(
         "partition": "partition",
         "heal": "heal",
     },
-    timeouts=("finalize_election", "learner_find_no_leader", "resend_notifications", "leader_lose_quorum"),
+    timeouts={
+        "elect": "elect",  # includes the finalize wait
+        "finalize_election": "decide",
+        "learner_find_no_leader": "give up",
+        "resend_notifications": "resend",
+        "leader_lose_quorum": "resign",
+    },
     get_explorer_options=_get_explorer_options,
 )

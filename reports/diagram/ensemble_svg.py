@@ -32,7 +32,7 @@ STYLE = resources.files("zabcheck.reports.diagram").joinpath("ensemble.css").rea
 WIDE_CARD, NARROW_CARD, CARD_GAP, PADDING = 296, 239, 10, 7
 MIN_WIDTH = 3 * NARROW_CARD
 LINE_HEIGHT = 18
-LOG_TOP = 88  # within a card
+TEXT_HEIGHT = 88  # of a card, above its buttons and its log
 CELL_WIDTH, CELL_HEIGHT, CELL_PITCH, ROW_PITCH = 54, 36, 57, 44
 BUTTON_HEIGHT, MESSAGE_PITCH = 22, 24
 LEVEL_PITCH, RISER_PITCH = (
@@ -45,7 +45,9 @@ MARGIN = 3
 
 MAX_MESSAGES = 9  # per server
 MAX_COMMITTED = 12
-LEGEND = "✓ committed   ·   underlined: applied by this server   ·   below each server: the messages in flight to it"
+LEGEND = (
+    "✓ committed   ·   underlined: visible to clients   ·   below each server: the messages in flight to it"
+)
 _VERDICT_SIGNS = {"holds": "✓", "violated": "✗", "not checked": "?"}
 
 
@@ -75,8 +77,8 @@ class EnsemblePicture:
         messages = max(len(_list_incoming(view, name)) for view in views for name in self._names)
         self._levels = _assign_levels(count)
         self._cards_top = lines * LINE_HEIGHT + LEVEL_PITCH * max(self._levels.values(), default=0) + 18
-        self._log_bottom = LOG_TOP + ROW_PITCH * max(-(-cells // self._columns), 1)
-        self._card_height = self._log_bottom + 2 + (BUTTON_HEIGHT + PADDING) * self._is_interactive
+        self._log_top = TEXT_HEIGHT + (BUTTON_HEIGHT + PADDING) * self._is_interactive
+        self._card_height = self._log_top + ROW_PITCH * max(-(-cells // self._columns), 1) + 2
         self._messages_top = self._cards_top + self._card_height + 6
         reserved = 3 * self._is_interactive  # so that the page below seldom moves
         self.height = (
@@ -204,13 +206,13 @@ class EnsemblePicture:
         cells += (_render_entry(entry, is_removed=True) for entry in server.removed)
         for index, cell in enumerate(cells):
             row, column = divmod(index, self._columns)
-            parts.append(_translate(PADDING + CELL_PITCH * column, LOG_TOP + ROW_PITCH * row, cell))
+            parts.append(_translate(PADDING + CELL_PITCH * column, self._log_top + ROW_PITCH * row, cell))
         if not cells:
-            parts.append(render_text(PADDING, LOG_TOP + 22, "empty log", "small soft"))
+            parts.append(render_text(PADDING, self._log_top + 22, "empty log", "small soft"))
         x = PADDING
         for control in self._controls:
             if control.servers == (server.name,):
-                parts.append(_render_button(control, x, self._log_bottom + 2, control.label))
+                parts.append(_render_button(control, x, TEXT_HEIGHT, control.label))
                 x += _measure(control.label) + 4
         parts.append(render_element("rect", "outline", width=width, height=self._card_height, rx=6))
         card = _render_group(f"server {role}{' actor' * is_actor}", parts, server=server.name)
@@ -299,7 +301,7 @@ def _render_entry(entry: EntryView, *, is_removed: bool = False) -> str:
     parts = [
         f"<title>{escape_text(tooltip)}</title>",
         *_render_cell(
-            entry.zxid + " ✓" * entry.is_committed, place, is_applied=entry.is_applied and not is_removed
+            entry.zxid + " ✓" * entry.is_committed, place, is_delivered=entry.is_delivered and not is_removed
         ),
     ]
     return _render_group(f"entry {css_class}{' committed' * entry.is_committed}", parts)
@@ -307,17 +309,17 @@ def _render_entry(entry: EntryView, *, is_removed: bool = False) -> str:
 
 def _render_elided(entries: Sequence[EntryView]) -> str:
     parts = _render_cell(
-        f"{len(entries)} ✓", "earlier", is_applied=all(entry.is_applied for entry in entries)
+        f"{len(entries)} ✓", "earlier", is_delivered=all(entry.is_delivered for entry in entries)
     )
     return _render_group("elided disk committed", parts)
 
 
-def _render_cell(text: str, note: str, *, is_applied: bool) -> Iterator[str]:
+def _render_cell(text: str, note: str, *, is_delivered: bool) -> Iterator[str]:
     yield render_element("rect", "", width=CELL_WIDTH, height=CELL_HEIGHT, rx=3)
     yield render_text(CELL_WIDTH / 2, 16, text, "zxid" if len(text) < 7 else "zxid tiny", anchor="middle")
     yield render_text(CELL_WIDTH / 2, 30, note, "place tiny", anchor="middle")
-    if is_applied:
-        yield render_element("path", "applied", d=f"M0,{CELL_HEIGHT + 4} H{CELL_WIDTH}")
+    if is_delivered:
+        yield render_element("path", "delivered", d=f"M0,{CELL_HEIGHT + 4} H{CELL_WIDTH}")
 
 
 def _measure(label: str) -> int:

@@ -31,7 +31,9 @@ function createPlayer(goTo) {
     const link = document.createElement("a");
     const rules = [...document.styleSheets].flatMap((sheet) => [...sheet.cssRules].map((rule) => rule.cssText));
     const style = `<style>${rules.filter((rule) => rule.includes(".ensemble")).join("\n")}</style>`;
-    const svg = new XMLSerializer().serializeToString(find("picture").firstElementChild);
+    const picture = find("picture").firstElementChild.cloneNode(true);
+    for (const button of picture.querySelectorAll(".button:not(:has(.partitioned))")) button.remove();
+    const svg = new XMLSerializer().serializeToString(picture);
     link.href = URL.createObjectURL(new Blob([svg.replace(/<\/svg>$/, `${style}</svg>`)], { type: "image/svg+xml" }));
     link.download = `step-${slider.value}.svg`;
     link.click();

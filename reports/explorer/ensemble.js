@@ -15,18 +15,33 @@ function playQuickly(target) {
   player.play(target.position + 1, QUICK_STEP_MILLISECONDS);
 }
 
-// Returns the caption of the current state, as long as the path is that of the walkthrough.
+// Returns the number of steps at the start of the path that are those of the walkthrough.
+function countScriptedSteps() {
+  const count = about.start.path.findIndex((name, i) => name !== cursor.path[i]);
+  return count < 0 ? about.start.path.length : count;
+}
+
 function getCaption() {
   if (!about.captions.length) return "";
-  const isOnWalkthrough = getPathPrefix().every((name, i) => name === about.start.path[i]);
-  return isOnWalkthrough ? about.captions[cursor.position] : "You have left the walkthrough.";
+  return cursor.position <= countScriptedSteps() ? about.captions[cursor.position] : "You have left the walkthrough.";
+}
+
+// Moves the focus to the control that has replaced `old`: the same one, or the first of the same server or link.
+function restoreFocus(old) {
+  const getPlace = (control) => JSON.stringify(control.closest("[data-server], [data-between]")?.dataset);
+  const controls = [...byId("ensemble").querySelectorAll("[data-step]")];
+  const successor =
+    controls.find((control) => control.dataset.step === old.dataset.step) ??
+    controls.find((control) => getPlace(control) === getPlace(old));
+  (successor ?? byId("ensemble").querySelector(".picture")).focus({ preventScroll: true });
 }
 
 function renderEnsemble() {
   const section = byId("ensemble");
   if (!state.ensemble) return;
   if (section.hidden) byId("state-part").open = section.hidden = false;
-  const hadFocus = section.querySelector(".picture").contains(document.activeElement);
+  const focused = document.activeElement.closest("[data-step]");
+  byId("resume").hidden = !about.captions.length || countScriptedSteps() === Math.max(cursor.path.length, about.start.path.length);
   section.querySelector(".caption").classList.toggle("reserved", about.captions.length > 0);
   player.update({
     position: cursor.position,
@@ -37,7 +52,7 @@ function renderEnsemble() {
   });
   if (!cursor.path.length)
     section.querySelector(".words").textContent = "Click a button on a server, or a message to deliver it.";
-  if (hadFocus) section.querySelector(".picture").focus({ preventScroll: true });
+  if (focused) restoreFocus(focused);
   repeatGuarantees();
 }
 
@@ -52,9 +67,14 @@ function takeClickedStep(event) {
   const control = event.target.closest("[data-step]");
   if (!control || (event.type === "keydown" && !["Enter", " "].includes(event.key))) return;
   event.preventDefault();
+  // The second half of a double click must not hit the button that has taken the first one's place.
+  if (event.detail > 1 && control.dataset.step !== cursor.path[cursor.position - 1] && control.matches(".button")) return;
   takeStep(control.dataset.step);
 }
 
 for (const type of ["click", "keydown"]) byId("ensemble").addEventListener(type, takeClickedStep);
+byId("resume").addEventListener("click", () =>
+  navigate({ ...about.start, position: Math.min(cursor.position, countScriptedSteps()) }),
+);
 addEventListener("scroll", repeatGuarantees);
 addEventListener("popstate", player.pause);

@@ -27,6 +27,7 @@ function parseHash(hash) {
 
 function navigate(target) {
   player.pause();
+  cursor = target; // so that a quick second click continues from here
   navigateToHash(formatHash(target), renderLocation);
 }
 

@@ -57,10 +57,10 @@ def test_clicks_on_the_picture_get_a_proposal_of_a_crashed_leader_truncated(page
         assert shown["servers"]["1"]["log"][-1] == ("2.1", "on disk", False, False)
         shown = click_button(tab, 1, "crash")
         assert [message[-1] for message in shown["lost"]] == ["PROPOSAL 2.1"] * 2
-        click_button(tab, 2, "step")
-        click_button(tab, 3, "step")
+        click_button(tab, 2, "next step")
+        click_button(tab, 3, "next step")
         shown = click_and_wait(tab, tab.locator(".inbox[data-server='2'] [role=button]"))
-        assert shown["servers"]["2"]["vote"] == ("3", "2", "1.1")
+        assert shown["servers"]["2"]["vote"] == ("2", "1.1", "3")
         shown = click_and_wait(tab, idle)
         assert [each["role"] for each in shown["servers"].values()] == ["DOWN", "FOLLOWING", "LEADING"]
         assert click_button(tab, 1, "restart")["servers"]["1"]["log"][-1][:2] == ("2.1", "on disk")
@@ -81,7 +81,7 @@ def test_five_servers_fit_1280_pixels(page):
         tab = open_picture(page, server)
         shown = click_and_wait(tab, tab.locator(".link[data-between='1 2'] [role=button]"))
         assert shown["partitions"] == {("1", "2")}
-        for sid, label in ((1, "write"), (1, "crash"), (2, "step"), (3, "step"), (4, "step")):
+        for sid, label in ((1, "write"), (1, "crash"), (2, "next step"), (3, "next step"), (4, "next step")):
             click_button(tab, sid, label)
             assert tab.evaluate(FIND_OVERFLOW) == []
         picture = tab.locator(".picture svg")
@@ -104,6 +104,24 @@ def test_a_walkthrough_opens_by_name_and_can_be_left(page):
         assert tab.inner_text(".player .words") == f"Step 3: {result.steps[2].words}"
         click_button(tab, 2, "crash")
         assert "left the walkthrough" in tab.inner_text(".player .caption")
+        tab.get_by_role("button", name="Return to the walkthrough").click()
+        wait_for_position(tab, f"step 3 of {len(result.steps)}")
+        assert tab.inner_text(".player .caption") == result.captions[3]
+        assert not tab.is_visible("#resume")
+
+
+def test_quick_repetitions_of_a_button_are_all_taken(page):
+    with serve(load_endpoints(["failover"])[0]) as server:
+        tab = open_picture(page, server)
+        write = '[data-step="leader_process_request(1)"]'
+        tab.eval_on_selector(
+            write, "b => [1, 2, 3].map(() => b.dispatchEvent(new Event('click', {bubbles: true})))"
+        )
+        wait_for_position(tab, "step 3 of 3")
+        tab.focus(write)
+        for count in (4, 5):
+            tab.keyboard.press("Enter")
+            wait_for_position(tab, f"step {count} of {count}")
 
 
 @pytest.mark.parametrize("name", SCENARIOS)

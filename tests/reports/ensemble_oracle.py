@@ -4,6 +4,7 @@ import re
 from xml.etree import ElementTree as ET
 
 from zabcheck.checker.dsl.values import render
+from zabcheck.model.zookeeper.properties.ordering import get_delivered
 
 # The first word of a label, where it is not the name of the message's class.
 MESSAGE_KINDS = dict.fromkeys(("vote", "query", "LEADING,", "FOLLOWING,", "OBSERVING,"), "NOTIFICATION")
@@ -24,12 +25,12 @@ def read_entry(cell):
         zxid.removesuffix(" ✓"),
         get_text(cell, "place"),
         zxid.endswith("✓"),
-        bool(find_all(cell, "applied")),
+        bool(find_all(cell, "delivered")),
     )
 
 
 def read_picture(svg):
-    """Return the facts that the picture's text and marks state. Entries are (zxid, place, committed, applied)."""
+    """Return the facts that the picture's text and marks state. Entries are (zxid, place, committed, delivered)."""
     root = ET.fromstring(svg)  # noqa: S314 - the product's own output
     servers, removed, removed_commits, messages, lost, hidden = {}, {}, {}, [], [], 0
     for card in find_all(root, "server"):
@@ -43,6 +44,7 @@ def read_picture(svg):
             "role": get_text(card, "role"),
             "epochs": (epochs[0], epochs[-1]),
             "vote": tuple(re.findall(r"[\d.]*\d", get_text(card, "vote"))),
+            "round": next(map(int, re.findall(r"round (\d+)", get_text(card, "activity"))), None),
             "leader": next(iter(re.findall(r"leader (\d+)", get_text(card, "activity"))), None),
             "log": [None] * elided + [read_entry(cell) for cell in entries if cell not in gone],
         }
@@ -91,7 +93,7 @@ def describe_state(evaluator, values):
                 if field.path[:2] == ("servers", int(name)) and field.path[2] not in ("disk", "committed_log")
             )
             on_disk = {entry[0] for entry in server["log"]}
-            applied = {str(txn.zxid) for txn in state.servers[int(name)].tree.log}
+            applied = {str(txn.zxid) for txn in get_delivered(state.servers[int(name)])}
             in_memory = set(re.findall(r"(\d+\.\d+)=", texts)) - on_disk
             server["log"] += [
                 (zxid, "memory", zxid in facts["committed"], zxid in applied)
@@ -107,15 +109,18 @@ def describe_zookeeper(state):
         if me.role.name == "LOOKING":
             cast = me.proposal or me.vote
             is_cast = cast.leader > 0 and (me.proposal or sid in me.configuration.voters)
-            vote = (cast.leader, cast.epoch, cast.zxid) if is_cast else ()
+            vote = (cast.epoch, cast.zxid, cast.leader) if is_cast else ()
         elif me.role.name != "DOWN":
             vote = (me.leader or sid,)
         servers[str(sid)] = {
             "role": me.role.name,
             "epochs": (me.current_epoch, me.accepted_epoch),
             "vote": tuple(map(str, vote)),
+            "round": me.round if me.proposal and me.role.name == "LOOKING" else None,
             "leader": me.leader and str(me.leader),
-            "log": [(str(txn.zxid), "on disk", txn in committed, txn in me.tree.log) for txn in me.disk.log],
+            "log": [
+                (str(txn.zxid), "on disk", txn in committed, txn in get_delivered(me)) for txn in me.disk.log
+            ],
         }
     return {
         "servers": servers,
@@ -134,6 +139,7 @@ def describe_zab(state):
             "role": me.role.name,
             "epochs": (me.current_epoch, me.accepted_epoch),
             "vote": (),
+            "round": None,
             "leader": me.leader and str(me.leader)[1:],
             "log": [
                 (str(txn.zxid), "on disk", txn in committed, index < me.last_committed.index)
@@ -177,6 +183,10 @@ def assert_picture_shows(svg, evaluator, values):
         unmatched.remove(match)
         assert set(list_zxids_of(match[2])) <= set(re.findall(r"\d+\.\d+", label))
         if kind == "NOTIFICATION" and label.split()[0] != "query":
-            assert re.findall(r"\d+", label)[0] == str(match[2].vote.leader)
+            vote = match[2].vote
+            parts = (
+                (vote.epoch, vote.zxid, vote.leader, match[2].round) if label[0] == "v" else (vote.leader,)
+            )
+            assert re.findall(r"[\d.]*\d", label) == list(map(str, parts))
     assert len(unmatched) <= shown["hidden"] <= len(unmatched) + 99 * bool(shown["lost"])
     return shown

@@ -76,8 +76,8 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
 NO_SUCH_RELEASE = Remark(
     RemarkKind.WARNING,
-    f"no release has all these fixes. With 2 crashes, {NUMBERED_RELEASES[-1]} can lose a committed write: "
-    "`zabcheck demo trunc-of-committed`",
+    f"no release has all these fixes. {NUMBERED_RELEASES[-1]} can lose a committed write, as 3.9.4 does in "
+    "`zabcheck demo lost-write`",
 )
 WALKTHROUGH = Suggestion("See why", "zabcheck demo leader-dies-after-c2")
 

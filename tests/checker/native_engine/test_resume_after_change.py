@@ -35,7 +35,7 @@ def load_source(folder, source):
         ("decision", "outcome", False),
         ("s.scope.hasty", "True", False),
         ("@model.goal()", "@model.invariant()", False),
-        ('manager", Scope)', 'manager", Scope, version=2)', False),
+        ('commit", Scope)', 'commit", Scope, version=2)', False),
     ],
 )
 def test_an_edited_and_moved_model_gives_the_result_of_a_new_search(tmp_path, old, new, resumes):

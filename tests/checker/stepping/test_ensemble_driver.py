@@ -55,15 +55,32 @@ def test_every_click_is_a_step_and_a_repaired_ensemble_recovers(scope, seed):
     for label in ("heal", "restart") if scope != "zab" else ():
         while any(control.label == label for control in explorer.describe_state(0, path).controls):
             path = click(explorer, path, label)
+    if scope == "zab":
+        # The oracle may have named several leaders, and in this model only a fault ends a leadership.
+        for server in explorer.describe_state(0, path).view.servers:
+            path = click(explorer, path, "restart", server.name)
     path = run(explorer, click(explorer, run(explorer, path), "write"))
     view = explorer.describe_state(0, path).view
     assert sorted(server.role for server in view.servers) == ["FOLLOWING"] * (len(view.servers) - 1) + [
         "LEADING"
     ]
-    assert {tuple(entry.zxid for entry in server.log if entry.is_applied) for server in view.servers} == {
+    assert {tuple(entry.zxid for entry in server.log if entry.is_delivered) for server in view.servers} == {
         view.committed
     }
     assert (view.messages, explorer.run_until_idle(0, path)) == ((), ())
+
+
+@pytest.mark.parametrize("name", ["zookeeper", "fle"])
+def test_of_equal_servers_the_highest_id_is_elected(name):
+    explorer = make_explorer(name, {})
+    servers = explorer.describe_state(0, run(explorer, [])).view.servers
+    assert [server.role for server in servers] == ["FOLLOWING", "FOLLOWING", "LEADING"]
+
+
+def test_a_mistyped_walkthrough_gets_a_suggestion():
+    with pytest.raises(UsageError) as raised:
+        load_endpoints(["orphan-discard"])
+    assert raised.value.hint == "did you mean 'orphan-discarded'?"
 
 
 def test_a_minority_becomes_idle_without_a_leader():

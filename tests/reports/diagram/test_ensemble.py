@@ -143,3 +143,11 @@ def test_a_counterexample_exports_its_faults_and_its_end(tmp_path):
     assert captions[0] == "Initial state."
     assert any("crashes" in caption for caption in captions)
     assert "UncommittedDiscarded is violated" in find_all(root, "violated")[0].text
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_no_walkthrough_shows_an_uncommitted_proposal_to_clients(name):
+    servers = (server for shown in read_walkthrough(name) for server in shown["servers"].values())
+    marks = {entry[2:] for server in servers for entry in server["log"] if entry}
+    assert (False, True) not in marks
+    assert (True, True) in marks or name == "startup-election"
