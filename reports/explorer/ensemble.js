@@ -26,13 +26,13 @@ function getCaption() {
   return cursor.position <= countScriptedSteps() ? about.captions[cursor.position] : "You have left the walkthrough.";
 }
 
-// Moves the focus to the control that has replaced `old`: the same one, or the first of the same server or link.
+// Moves the focus to the control that has replaced `old`: a button with its label, or the next message to its server.
 function restoreFocus(old) {
-  const getPlace = (control) => JSON.stringify(control.closest("[data-server], [data-between]")?.dataset);
+  const describe = (control) =>
+    JSON.stringify(control.closest("[data-server], [data-between]").dataset) +
+    control.querySelector(".box")?.textContent;
   const controls = [...byId("ensemble").querySelectorAll("[data-step]")];
-  const successor =
-    controls.find((control) => control.dataset.step === old.dataset.step) ??
-    controls.find((control) => getPlace(control) === getPlace(old));
+  const successor = controls.find((control) => describe(control) === describe(old));
   (successor ?? byId("ensemble").querySelector(".picture")).focus({ preventScroll: true });
 }
 
@@ -41,7 +41,8 @@ function renderEnsemble() {
   if (!state.ensemble) return;
   if (section.hidden) byId("state-part").open = section.hidden = false;
   const focused = document.activeElement.closest("[data-step]");
-  byId("resume").hidden = !about.captions.length || countScriptedSteps() === Math.max(cursor.path.length, about.start.path.length);
+  const isScripted = countScriptedSteps() === Math.max(cursor.path.length, about.start.path.length);
+  byId("resume").hidden = !about.captions.length || isScripted;
   section.querySelector(".caption").classList.toggle("reserved", about.captions.length > 0);
   player.update({
     position: cursor.position,
@@ -68,8 +69,8 @@ function takeClickedStep(event) {
   if (!control || (event.type === "keydown" && !["Enter", " "].includes(event.key))) return;
   event.preventDefault();
   // The second half of a double click must not hit the button that has taken the first one's place.
-  if (event.detail > 1 && control.dataset.step !== cursor.path[cursor.position - 1] && control.matches(".button")) return;
-  takeStep(control.dataset.step);
+  const isReplacement = control.matches(".button") && control.dataset.step !== cursor.path[cursor.position - 1];
+  if (!(event.detail > 1 && isReplacement)) takeStep(control.dataset.step);
 }
 
 for (const type of ["click", "keydown"]) byId("ensemble").addEventListener(type, takeClickedStep);
