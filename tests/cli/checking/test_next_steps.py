@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.conftest import ROOT, TWO_PHASE_COMMIT
+from zabcheck.cli.checking.explore import load_endpoints
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -24,7 +25,7 @@ RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
     ("typed", "suggestion_count"),
     [
         (("check", "my model.py"), 1),
-        (("check", "my model.py", "--variant", "hasty", "--json", "my run.json"), 3),
+        (("check", "my model.py", "--variant", "hasty", "--json", "my run.json"), 2),
         (("check", "--variant=hasty", "--", "my model.py"), 2),
         (("simulate", "my model.py", "--variant", "hasty", "--walks", "300"), 2),
         (("replay", "my run.json", "--model", "my model.py"), 1),
@@ -52,8 +53,11 @@ def test_suggested_commands_run(
     assert len(commands) == suggestion_count
     for command in commands:
         program, *arguments = shlex.split(command)
-        outcome = zabcheck(*arguments)
         assert program == "zabcheck"
+        if arguments[0] == "explore":  # which would serve until it is interrupted
+            assert load_endpoints(arguments[1:])[0].dispatch("about", {})["start"]["path"]
+            continue
+        outcome = zabcheck(*arguments)
         assert (outcome.err, outcome.status in (first.status, 0)) == ("", True)
         assert outcome.out
 

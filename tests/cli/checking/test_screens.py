@@ -35,6 +35,7 @@ QUALIFIED_PASSES = (
     "zookeeper --servers 2",
     "zab --servers 2 --ghosts 0",
     "failover --servers 2",
+    "failover --compose",
     "failover --servers 2 --compose",
     f"failover {COARSE} --transactions 0",
     f"failover {COARSE} --no-liveness",
@@ -94,8 +95,8 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
     screen, report = show(arguments)
     lines, text = screen.splitlines(), " ".join(screen.split())
     assert report["verdict"] == "holds"
-    # The prompt needs a row.
-    assert len(lines) < ROWS, screen
+    # The prompt needs a row. A vacuous composition needs four more, because neither qualification may be omitted.
+    assert len(lines) < ROWS + 4 * bool(report["composition"] and report["vacuous"]), screen
     assert max(map(len, lines)) <= COLUMNS, screen
     assert not re.search(r"\b(P1s|P2)\b", screen)
     assert ("Bounds:" in screen) == bool(report["bounds"])
