@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.dsl.ensemble_view import Control
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView
     from zabcheck.checker.evaluation.evaluator import State
@@ -32,10 +32,11 @@ class EnsembleDriver:
             )
         )
 
-    def list_controls(
-        self, state: State, view: EnsembleView, describe: Callable[[Successor], str]
-    ) -> list[Control]:
-        """Return the enabled actions and deliveries, and each server's next other step and timeout."""
+    def list_controls(self, state: State, view: EnsembleView, words: Mapping[str, str]) -> list[Control]:
+        """Return the enabled actions and deliveries, and each server's next other step and timeout.
+
+        ``words`` has the description of each enabled step, by name.
+        """
         deliveries = {(message.transition, (message.receiver, message.sender)) for message in view.messages}
         controls: dict[tuple[str, tuple[str, ...]], Control] = {}
         for successor in (
@@ -53,7 +54,7 @@ class EnsembleDriver:
                 label, servers = self._spec.timeouts.get(name, NEXT_STEP), servers[:1]
             if (label or name, servers) not in controls:
                 controls[label or name, servers] = Control(
-                    label, servers, name, successor.name, describe(successor)
+                    label, servers, name, successor.name, words[successor.name]
                 )
         # The actions come first, so that their buttons stay in place.
         order = [*self._spec.actions.values(), NEXT_STEP, *self._spec.timeouts.values(), ""]

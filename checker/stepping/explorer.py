@@ -100,21 +100,19 @@ class Explorer:
         """Describe the state that ``path`` reaches from the initial state with index ``root``."""
         states, successors, stopped = self._follow_path(root, path)
         evaluator, state = self.stepper.evaluator, states[-1]
+        enabled = tuple(self._describe_step(state, each) for each in self.stepper.list_successors(state))
         view, controls = None, []
         if self._driver and self._views:
             steps = [successor.step for successor in successors[-_PICTURE_STEPS:]]
             view = self._views.build(states[-len(steps) - 1 :], steps)[-1]
-            controls = self._driver.list_controls(
-                state, view, lambda step: self._narrate(state, step) or step.name
-            )
+            words = {step.name: step.story or step.name for step in enabled}
+            controls = self._driver.list_controls(state, view, words)
         return PathState(
             taken=tuple(path[: len(states) - 1]),
             stopped=stopped,
             fields=render_state(evaluator, state),
             changed=diff_states(evaluator, states[-2], state) if len(states) > 1 else (),
-            enabled=tuple(
-                self._describe_step(state, successor) for successor in self.stepper.list_successors(state)
-            ),
+            enabled=enabled,
             statuses=self.stepper.evaluate_properties(state),
             story=self._narrate(states[-2], successors[-1]) if successors else "",
             view=view,

@@ -1,4 +1,4 @@
-"""What a step changed on one server, found by comparing the server before and after the step.
+"""The effect of a step on one server, found by comparing the server before and after the step.
 
 Descriptions are built from this comparison, so they stay true for every release, mutant and grain.
 """
