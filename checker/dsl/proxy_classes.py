@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import MutableMapping
 from functools import cache, cached_property
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from zabcheck.checker.dsl.values import get_field_names, is_generated_method, is_same_value
 from zabcheck.checker.errors import ContractError, locate_caller
@@ -24,8 +24,8 @@ class StateProxy:
     __slots__ = ()
     _accessor_: Any
     _detached_: bool
-    # For a dataclass: the index of each field that holds an immutable value.
-    _field_indexes_: Mapping[str, Any] = MappingProxyType({})
+    # For a dataclass or a dict with fixed keys: the index of each member that holds an immutable value.
+    _field_indexes_: Mapping[Any, Any] = MappingProxyType({})
 
     def _list_children_(self) -> Iterable[Any]:
         """Return the members that are mutable objects, without reading any field."""
@@ -50,8 +50,15 @@ def make_field_property(index: Any) -> property:
 def view_field(record: Any, name: str, function: Callable[..., T], /, *args: Any) -> T:
     """Return ``function(record.name, *args)``. As with `Cell.view`, the step depends only on that result."""
     if isinstance(record, StateProxy) and (index := record._field_indexes_.get(name)) is not None:
-        return cast("T", record._accessor_.project(index, function, args))
+        return record._accessor_.project(index, function, args)  # type: ignore[no-any-return]
     return function(getattr(record, name), *args)
+
+
+def view_item(mapping: Mapping[Any, Any], key: Any, function: Callable[..., T], /, *args: Any) -> T:
+    """Return ``function(mapping[key], *args)``, like `view_field`."""
+    if isinstance(mapping, StateProxy) and (index := mapping._field_indexes_.get(key)) is not None:
+        return mapping._accessor_.project(index, function, args)  # type: ignore[no-any-return]
+    return function(mapping[key], *args)
 
 
 def make_proxy_class(

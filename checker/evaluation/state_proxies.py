@@ -286,7 +286,7 @@ class FixedMapNode(SchemaNode):
             dict.update(proxy, children)
         else:
             proxy = object.__new__(FixedKeyDict)
-            proxy._fields = self.fields
+            proxy._field_indexes_ = self.fields
         proxy._node = self
         self.bind(proxy, accessor)
         return proxy
@@ -385,8 +385,8 @@ class _ReorderedNestedDict(DictViews, NestedFixedKeyDict):
 class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
     """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
 
-    __slots__ = ("_accessor_", "_detached_", "_fields", "_node")
-    _fields: dict[Any, int]
+    __slots__ = ("_accessor_", "_detached_", "_field_indexes_", "_node")
+    _field_indexes_: dict[Any, int]
     _node: FixedMapNode
     __class__ = property(lambda _proxy: dict)
 
@@ -394,27 +394,31 @@ class FixedKeyDict(DictViews, MutableMapping[Any, Any], StateProxy):
         return dict(*args)
 
     def __iter__(self) -> Iterator[Any]:
-        return iter(self._node.order.arrange(list(self._fields)) if self._node.is_reordered else self._fields)
+        return iter(
+            self._node.order.arrange(list(self._field_indexes_))
+            if self._node.is_reordered
+            else self._field_indexes_
+        )
 
     def __reversed__(self) -> Iterator[Any]:
         return iter(list(self)[::-1])
 
     def __len__(self) -> int:
-        return len(self._fields)
+        return len(self._field_indexes_)
 
     def __contains__(self, key: object) -> bool:
-        return key in self._fields
+        return key in self._field_indexes_
 
     def __repr__(self) -> str:
         return repr(dict(self))
 
     def __getitem__(self, key: Any) -> Any:
-        return self._accessor_.read(self._fields[key])
+        return self._accessor_.read(self._field_indexes_[key])
 
     def __setitem__(self, key: Any, value: Any) -> None:
-        if key not in self._fields:
+        if key not in self._field_indexes_:
             _reject_key_change()
-        self._accessor_.write(self._fields[key], value)
+        self._accessor_.write(self._field_indexes_[key], value)
 
     def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
         return dict(self) | dict(other)

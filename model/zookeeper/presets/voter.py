@@ -22,6 +22,7 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Cell, Model, UsageError, because, choose, narrate, override_default, require
+from zabcheck.checker.dsl.proxy_classes import view_item
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
@@ -43,6 +44,7 @@ if TYPE_CHECKING:
 
 # (current epoch, last zxid) pairs. Between two of them, each component can be lower, equal or higher.
 HISTORIES = tuple(product((1, 2), (Zxid(1, 1), Zxid(1, 2))))
+_BLANK = Notification(election.NULL_VOTE, 0, Role.LOOKING)
 
 
 @dataclass(frozen=True)
@@ -289,31 +291,43 @@ def _deliver(state: State, receiver: int, notifications: dict[int, Notification]
     me = state.servers[receiver]
     require(me.role is Role.LOOKING)
     require(all(is_allowed(state, sender, notification) for sender, notification in notifications.items()))
+    # The finalize wait discards a vote that is no better, which leaves nothing to forget.
+    is_discarded = me.finalizing and not any(
+        election.beats_proposal(me, n.vote) for n in notifications.values()
+    )
     for sender, notification in notifications.items():
         election.on_notification(me, sender, notification, CheckingOutbox(state, receiver))
     if me.role is not Role.LOOKING:
         _check_decision(state, me)
-    elif state.scope.reduced:
-        # Only a vote of the current round can change the server's own, and so outdate the others.
-        is_counted = any(n.role is Role.LOOKING and n.round == me.round for n in notifications.values())
-        _forget_votes(me, me.voters if is_counted else tuple(notifications))
+    elif state.scope.reduced and not is_discarded:
+        _forget_votes(me, notifications)
     received = (f"'{text}' from server {sender}" for sender, text in notifications.items())
     narrate(lambda: f"server {receiver} receives {' and '.join(received)}, {describe_election_state(me)}")
 
 
-def _forget_votes(me: Server, senders: tuple[int, ...]) -> None:
-    """Drop the notifications of ``senders``, except LOOKING servers' votes that equal the server's own.
+def _forget_votes(me: Server, received: dict[int, Notification]) -> None:
+    """Drop the recorded notifications, except LOOKING servers' votes that equal the server's own.
 
     A server's vote only improves within a round, so the others can only help it to follow a leader that a notification
     has announced. That leader is eligible. Each later election is covered by `start_election`.
     """
+    votes = me.recvset
+    # Only a vote of the current round can change the server's own, and so outdate the others.
+    if any(n.role is Role.LOOKING and n.round == me.round for n in received.values()):
+        proposal = me.proposal
+        outdated = [sid for sid in votes if not view_item(votes, sid, election.is_vote_for, proposal)]
+    else:
+        outdated = [sid for sid in received if view_item(votes, sid, _is_reply)]
     # With ZOOKEEPER-975, it matters that a server has voted at all.
-    blank = None if me.scope.switches.decides_by_quorum else Notification(election.NULL_VOTE, 0, Role.LOOKING)
-    for sid in senders:
-        notification = me.recvset[sid]
-        if notification and (notification.role is not Role.LOOKING or notification.vote != me.proposal):
-            me.recvset[sid] = blank
+    keeps_senders = not me.scope.switches.decides_by_quorum
+    for sid in outdated:
+        votes[sid] = _BLANK if keeps_senders and votes[sid] else None
+    for sid in received:
         me.outofelection[sid] = None
+
+
+def _is_reply(notification: Notification | None) -> bool:
+    return notification is not None and notification.role is not Role.LOOKING
 
 
 def _check_decision(state: State, me: Server) -> None:

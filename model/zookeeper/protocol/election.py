@@ -2,14 +2,19 @@
 
 The model counts a server's own vote immediately, whereas in Java it arrives shortly afterwards through the loopback
 queue. Everything else follows the Java code, including that replies do not wait for the election thread.
+
+Stored votes are compared through `view_field` and `view_item`, so that the checker evaluates a handler once for each
+outcome of the comparisons, and not for each combination of votes.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
+from operator import eq
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require, require_bound
+from zabcheck.checker.dsl.proxy_classes import view_field, view_item
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.assertions import decision_support, own_round
 from zabcheck.model.zookeeper.catalog.switches import VoteEquality, VoteOrder
@@ -49,6 +54,15 @@ def is_better_vote(scope: Scope, new: Vote, current: Vote, quorums: QuorumVerifi
 def prefers_vote(me: Server, new: Vote, current: Vote) -> bool:
     """Return whether ``new`` beats ``current``, using the weights of this server's configuration."""
     return is_better_vote(me.scope, new, current, me.configuration.quorums)
+
+
+def beats_proposal(me: Server, vote: Vote) -> bool:
+    """Return whether ``vote`` beats the current vote of a server that is in an election round."""
+    return view_field(me, "proposal", _is_beaten, vote, me.scope, me.configuration.quorums)
+
+
+def _is_beaten(current: Vote, new: Vote, scope: Scope, quorums: QuorumVerifier) -> bool:
+    return is_better_vote(scope, new, current, quorums)
 
 
 def start_round(me: Server, out: Outbox) -> None:
@@ -145,7 +159,7 @@ def count_vote(me: Server, sender: int, notification: Notification, out: Outbox)
     only a LOOKING server's vote of the current round or a later one starts the wait again.
     """
     if me.finalizing:
-        if not prefers_vote(me, notification.vote, get_proposed_vote(me)):
+        if not beats_proposal(me, notification.vote):
             return
         me.finalizing = False
     if notification.vote.leader not in me.voters:
@@ -164,7 +178,6 @@ def on_truncated_notification(me: Server) -> None:
 
 def on_looking_notification(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
     """Count a vote from a LOOKING server, and switch to its round and candidate if they are better."""
-    own = get_proposed_vote(me)
     if notification.round < me.round:
         return
     if notification.round > me.round:
@@ -174,7 +187,7 @@ def on_looking_notification(me: Server, sender: int, notification: Notification,
         own = make_initial_vote(me)
         me.proposal = notification.vote if prefers_vote(me, notification.vote, own) else own
         send_notifications(me, out)
-    elif prefers_vote(me, notification.vote, own):
+    elif beats_proposal(me, notification.vote):
         me.proposal = notification.vote
         send_notifications(me, out)
     me.recvset[sender] = notification
@@ -189,18 +202,19 @@ def prune_losing_votes(me: Server) -> None:
     stay, because they also count when joining an elected leader.
     """
     if me.scope.reduced and me.scope.switches.decides_by_quorum:
-        for sid, notification in me.recvset.items():
-            if (
-                notification is not None
-                and is_self_vote(notification, sid)
-                and notification.vote != me.proposal
+        votes = me.recvset
+        for sid in votes:
+            if view_item(votes, sid, is_self_vote, sid) and not view_item(
+                votes, sid, is_vote_for, me.proposal
             ):
-                me.recvset[sid] = None
+                votes[sid] = None
 
 
-def is_self_vote(notification: Notification, sender: int) -> bool:
+def is_self_vote(notification: Notification | None, sender: int) -> bool:
     """Return whether the notification is a LOOKING sender's vote for itself."""
-    return notification.role is Role.LOOKING and notification.vote.leader == sender
+    return (
+        notification is not None and notification.role is Role.LOOKING and notification.vote.leader == sender
+    )
 
 
 def without_futile(
@@ -232,13 +246,15 @@ def has_quorum(me: Server, votes: Mapping[int, Notification | None]) -> bool:
 
     Servers that already follow the candidate in this round also count (``Vote.equals``).
     """
-    same = frozenset(
-        sid
-        for sid, notification in votes.items()
-        if notification is not None and notification.vote == me.proposal
-    )
+    proposal = me.proposal
+    same = frozenset(sid for sid in votes if view_item(votes, sid, is_vote_for, proposal))
     own = frozenset({me.sid}) if me.sid in me.voters else frozenset()
     return me.is_quorum(same | own)
+
+
+def is_vote_for(notification: Notification | None, vote: Vote | None) -> bool:
+    """Return whether there is a notification and it holds ``vote``."""
+    return notification is not None and notification.vote == vote
 
 
 def on_decided_notification(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
@@ -276,21 +292,20 @@ def quorum_agrees(
     votes are from this round, and the server's own vote counts too.
     """
     strict = me.scope.switches.vote_equality is VoteEquality.STRICT
-
-    def same(other: Notification) -> bool:
-        if strict or other.role is Role.LOOKING:
-            return other.vote == notification.vote and other.round == notification.round
-        if by_epoch:
-            return (
-                other.vote.leader == notification.vote.leader and other.vote.epoch == notification.vote.epoch
-            )
-        return other.vote.leader == notification.vote.leader
-
-    others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
+    vote, round_ = notification.vote, notification.round
+    others = frozenset(sid for sid in votes if view_item(votes, sid, _agrees, vote, round_, strict, by_epoch))
     if by_epoch or me.sid not in me.voters:
         return may_join(me, others)
-    own = Notification(get_proposed_vote(me), me.round, Role.LOOKING)
-    return may_join(me, others | {me.sid} if same(own) else others)
+    is_own = view_field(me, "proposal", eq, vote) and me.round == round_
+    return may_join(me, others | {me.sid} if is_own else others)
+
+
+def _agrees(other: Notification | None, vote: Vote, round_: int, strict: bool, by_epoch: bool) -> bool:  # noqa: FBT001 - a view's arguments are positional
+    if other is None:
+        return False
+    if strict or other.role is Role.LOOKING:
+        return other.vote == vote and other.round == round_
+    return other.vote.leader == vote.leader and (not by_epoch or other.vote.epoch == vote.epoch)
 
 
 def may_join(me: Server, sids: frozenset[int]) -> bool:
@@ -306,8 +321,12 @@ def is_leader_confirmed(
     """Return whether the notification's candidate itself reports that it is LEADING (``checkLeader``)."""
     if notification.vote.leader == me.sid:
         return me.round == notification.round or not me.scope.switches.checks_round
-    from_leader = votes.get(notification.vote.leader)
-    return from_leader is not None and from_leader.role is Role.LEADING
+    leader = notification.vote.leader
+    return leader in votes and view_item(votes, leader, _is_leading)
+
+
+def _is_leading(notification: Notification | None) -> bool:
+    return notification is not None and notification.role is Role.LEADING
 
 
 def finalize(me: Server, out: Outbox) -> None:

@@ -65,7 +65,7 @@ class SyncMode(Enum):
     SNAP = "snap"
 
 
-def _is_among(value: object, values: tuple[object, ...]) -> bool:
+def _is_among(value: object, *values: object) -> bool:
     return value in values
 
 
@@ -79,7 +79,7 @@ class Handler:
 
     def is_in(self, *stages: Stage) -> bool:
         """Return whether the stage is one of these. A loop over all handlers would read every mix of stages."""
-        return view_field(self, "stage", _is_among, stages)
+        return view_field(self, "stage", _is_among, *stages)
 
     def clear_report(self) -> None:
         """Forget the zxids from ACKEPOCH."""
@@ -224,7 +224,7 @@ class Server:
 
     def has_chosen(self, leader: int) -> bool:
         """Return whether the server is a learner of ``leader``, without reading which other one it has chosen."""
-        return view_field(self, "leader", _is_among, (leader,))
+        return view_field(self, "leader", _is_among, leader)
 
     def set_accepted_epoch(self, epoch: int) -> None:
         """Set the accepted epoch on disk and in memory (``QuorumPeer.setAcceptedEpoch``)."""

@@ -419,18 +419,19 @@ def _is_stuck(state: State, leader: int) -> bool:
     me = state.servers[leader]
     if me.phase is Phase.BROADCAST:
         return False
-    for sid in state.scope.sids:
+    learners = [
+        learner
+        for sid, learner in state.servers.items()
+        if sid != leader
+        and _may_follow(state, leader, sid)
         # The leader refuses a server with a later configuration each time it connects.
-        is_refused = me.membership and state.servers[sid].configuration.version > me.configuration.version
-        if sid != leader and _may_follow(state, leader, sid) and not is_refused:
-            idle = state.links[leader][sid].is_empty and state.links[sid][leader].is_empty
-            if (
-                not idle
-                or not state.servers[sid].connected
-                or state.servers[sid].steps
-                or not state.servers[sid].to_log.is_empty
-            ):
-                return False
-            if me.handlers[sid].is_in(Stage.SYNCED):
-                return False
-    return True
+        and not (me.membership and learner.configuration.version > me.configuration.version)
+    ]
+    # Each test runs on all learners before the next, which keeps the table of a symmetric search small.
+    return (
+        not any(state.links[learner.sid][leader].view(bool) for learner in learners)
+        and not any(state.links[leader][learner.sid].view(bool) for learner in learners)
+        and all(learner.connected for learner in learners)
+        and not any(me.handlers[learner.sid].is_in(Stage.SYNCED) for learner in learners)
+        and all(not learner.steps and learner.to_log.is_empty for learner in learners)
+    )
