@@ -1,4 +1,4 @@
-"""Measures the engines' speed and memory on the model `zab`, and optionally TLC's.
+"""Measures the engines' speed and memory on the model `zab`, or compares the CPU time with TLC's.
 
     make bench                                             # all benchmarks
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
@@ -10,7 +10,6 @@ Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolu
 from __future__ import annotations
 
 import argparse
-import json
 import os
 import re
 import subprocess
@@ -18,8 +17,13 @@ import sys
 import tempfile
 from pathlib import Path
 
+from _timing import TimedCheck, time_check
+
 OPTIONS = ("servers", "timeouts", "transactions", "epochs", "restarts")
-COMPARED = (3, 1, 1, 2, 0)  # small enough for every engine, including TLC
+INTERPRETED = (3, 1, 1, 2, 0)
+# For the comparison with TLC: a scope whose time is all start-up, and one in which the search takes most of it.
+START_UP, COMPARED = (2, 1, 1, 1, 0), (3, 1, 2, 2, 0)
+TURNS = 3
 
 LARGE = ((3, 1, 2, 2, 1), (3, 2, 2, 2, 0), (3, 2, 2, 2, 1))
 HUGE = (3, 3, 2, 2, 1)
@@ -44,16 +48,15 @@ PROPERTIES = (
 )
 
 
+def time_scope(scope: tuple[int, ...], *more: str, cache: str) -> TimedCheck:
+    """Run one check in a subprocess."""
+    bounds = " ".join(f"--{name} {n}" for name, n in zip(OPTIONS, scope, strict=True))
+    return time_check(f"zab {bounds} --ghosts 0 {' '.join(more)}", cache=cache)
+
+
 def run(scope: tuple[int, ...], *more: str, cache: str) -> dict[str, object]:
     """Run one check in a subprocess, and return its JSON result."""
-    numbers = [item for name, n in zip(OPTIONS, scope, strict=True) for item in (f"--{name}", str(n))]
-    query = ["check", "zab", *numbers, "--ghosts", "0", *more, "--quiet", "--json", "-"]
-    command = [sys.executable, "-m", "zabcheck", *query]
-    done = subprocess.run(
-        command, capture_output=True, text=True, check=True, env={**os.environ, "XDG_CACHE_HOME": cache}
-    )
-    result: dict[str, object] = json.loads(done.stdout)
-    return result
+    return time_scope(scope, *more, cache=cache).result
 
 
 def print_row(name: str, scope: tuple[int, ...], result: dict[str, object]) -> float:
@@ -69,8 +72,8 @@ def print_row(name: str, scope: tuple[int, ...], result: dict[str, object]) -> f
     return rate
 
 
-def run_tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
-    """Run TLC on the published specification, without the last action's label in the view; return states per second."""
+def run_tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> tuple[int, float]:
+    """Run TLC with a view that omits the last action's label; return the distinct states and the CPU time."""
     servers, timeouts, transactions, epochs, restarts = scope
     with tempfile.TemporaryDirectory() as folder:
         directory = Path(folder)
@@ -110,11 +113,23 @@ def run_tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
     )
     if not found:
         sys.exit(f"TLC did not finish:\n{output}")
-    states, seconds = int(found[-1][1]), after.elapsed - before.elapsed
-    print(
-        f"{'TLC, 1 worker':34} {scope!s:18} {states:12,} states {seconds:9.2f} s {states / seconds:12,.0f} /s"
-    )
-    return states / seconds
+    seconds = after.children_user + after.children_system - before.children_user - before.children_system
+    return int(found[-1][1]), seconds
+
+
+def compare_with_tlc(jar: Path, spec: Path) -> None:
+    """Print the CPU times of alternating runs with one worker each. zabcheck starts with a cold cache."""
+    for scope in (START_UP, COMPARED) * TURNS:
+        with tempfile.TemporaryDirectory() as cache:
+            result, seconds, _ = time_scope(scope, "--no-liveness", "--workers", "1", cache=cache)
+        states, tlc_seconds = run_tlc(jar, spec, scope)
+        if states != result["distinct_states"]:
+            sys.exit(f"{scope}: TLC finds {states:,} states, and zabcheck {result['distinct_states']:,}")
+        print(
+            f"{scope!s:18} {states:12,} states: TLC {tlc_seconds:.1f} s, zabcheck {seconds:.1f} s, "
+            f"ratio {tlc_seconds / seconds:.1f}",
+            flush=True,
+        )
 
 
 def main() -> None:
@@ -127,9 +142,12 @@ def main() -> None:
     arguments = parser.parse_args()
     if bool(arguments.tlc) != bool(arguments.spec):
         parser.error("--tlc and --spec go together")
+    if arguments.tlc:
+        compare_with_tlc(arguments.tlc, arguments.spec)
+        return
     with tempfile.TemporaryDirectory() as cache:
         interpreted = print_row(
-            "interpreted", COMPARED, run(COMPARED, "--engine", "interpreted", cache=cache)
+            "interpreted", INTERPRETED, run(INTERPRETED, "--engine", "interpreted", cache=cache)
         )
         for scope in LARGE:
             print_row(
@@ -148,8 +166,6 @@ def main() -> None:
             print(
                 f"{'':34} 2 workers : 1 worker = {two / one:.2f}; 1 worker : interpreted = {one / interpreted:.0f}"
             )
-        if arguments.tlc:
-            print(f"{'':34} 1 worker : TLC = {one / run_tlc(arguments.tlc, arguments.spec, COMPARED):.0f}")
         if arguments.huge:
             print_row("native, 2 workers", HUGE, run(HUGE, "--workers", "2", cache=cache))
             print_row(
