@@ -17,8 +17,6 @@ from zabcheck.model.zookeeper.presets.failover import FailoverScope
 from zabcheck.model.zookeeper.starts import Start, list_starts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker import Model
     from zabcheck.model.zookeeper.ensemble import State
 
@@ -78,15 +76,22 @@ def make_model(zab: Model[FailoverScope]) -> Model[SymmetricScope]:
     return model
 
 
-def build_initial_states(scope: SymmetricScope) -> Iterator[State]:
-    """Yield the initial states of ``failover`` under each rotation of the ids.
-
-    If a state distinguishes at most one server, these are all of its permutations. If not, the engine rejects them.
-    """
+def build_initial_states(scope: SymmetricScope) -> list[State]:
+    """Return the initial states of ``failover``, closed under a swap and a rotation, and so under all permutations."""
     ids = scope.voters
-    for start in list_starts(scope):
-        for shift in range(len(ids)):
-            mapping: Any = dict(zip(ids, ids[shift:] + ids[:shift], strict=True))
-            disks = {mapping[sid]: disk for sid, disk in start.disks.items()}
-            steps = (replace(step, arguments=permute(step.arguments, mapping)) for step in start.steps)
-            yield Start(disks, tuple(steps)).build_state(scope)
+    generators = [
+        dict(zip(ids, order, strict=True)) for order in ((*ids[1::-1], *ids[2:]), (*ids[1:], ids[0]))
+    ]
+    starts, states = list_starts(scope), []
+    for start in starts:
+        if (state := start.build_state(scope)) not in states:
+            states.append(state)
+            starts += [_permute_start(start, mapping) for mapping in generators]
+    return states
+
+
+def _permute_start(start: Start, mapping: dict[Any, Any]) -> Start:
+    disks = {mapping[sid]: disk for sid, disk in start.disks.items()}
+    return Start(
+        disks, tuple(replace(step, arguments=permute(step.arguments, mapping)) for step in start.steps)
+    )

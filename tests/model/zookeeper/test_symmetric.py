@@ -40,6 +40,8 @@ def get_claim(result):
                 {"crashes": 2, "epochs": 4},
                 {"partitions": 1},
                 {"grain": "fine"},
+                {"history": 0},
+                {"storage": "fine"},
                 {"servers": 4},
             )
         ),
@@ -68,6 +70,13 @@ def test_the_initial_states_include_those_with_numbered_servers(servers, start):
     assert describe(failover.model, numbered) <= describe(*make_symmetric(servers=servers, start=start))
 
 
+@pytest.mark.parametrize("bounds", [{"history": 0}, {"storage": "fine"}, {"release": "3.4.6"}], ids=str)
+def test_a_start_that_distinguishes_several_servers_is_closed_under_permutations(bounds):
+    model, scope = make_symmetric(**bounds)
+    result = check(model, scope, Options(symmetry=True, limits=Limits(depth=1)))
+    assert result.distinct_states < result.symmetric_states == len(list(model.initial_states(scope)))
+
+
 @pytest.mark.slow
 def test_any_leader_reaches_all_histories_of_eligible_leaders():
     eligible = collect(failover.model, FailoverScope(election="abstract", epochs=3), project_histories)
@@ -88,7 +97,6 @@ def test_a_pass_is_that_of_the_symmetric_search_and_covers_safety_only():
         ({}, {"witness": "TwoEpochsEstablished"}),
         ({}, {"properties": ("TwoEpochsEstablished",)}),
         ({"servers": 3, "absent": 1}, {}),
-        ({"servers": 3, "history": 0}, {}),  # the initial states are not symmetric
     ],
     ids=str,
 )
