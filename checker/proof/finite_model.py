@@ -77,22 +77,25 @@ class TheoryStep:
 
     def apply_to(self, structure: Structure) -> Structure:
         """Return the state after the step's updates, without checking its guards."""
-        domain = structure.domain
-        ranges = domain.ranges()
-        values = dict(zip(self.transition.parameters, self.arguments, strict=True))
-        changed = {}
-        for relation, update in self.transition.updates.items():
-            inserted = compile_update(update, self.transition.parameters)(
-                structure.relations, domain.functions, ranges, *self.arguments
-            )
-            fixed = [
-                (i, values[term])  # type: ignore[index]
-                for i, term in enumerate(update.pattern)
-                if term not in update.free
-            ]
-            kept = {x for x in structure.relations[relation.name] if any(x[i] != v for i, v in fixed)}
-            changed[relation.name] = frozenset(kept | inserted)
+        changed = {
+            r.name: self.apply_update(update, structure) for r, update in self.transition.updates.items()
+        }
         return replace(structure, relations={**structure.relations, **changed})
+
+    def apply_update(self, update: Update, structure: Structure) -> Tuples:
+        """Return the tuples of a relation after one of the step's updates."""
+        domain, parameters = structure.domain, self.transition.parameters
+        inserted = compile_update(update, parameters)(
+            structure.relations, domain.functions, domain.ranges(), *self.arguments
+        )
+        values = dict(zip(parameters, self.arguments, strict=True))
+        fixed = [
+            (i, values[term])  # type: ignore[index]
+            for i, term in enumerate(update.pattern)
+            if term not in update.free
+        ]
+        kept = {x for x in structure.relations[update.relation.name] if any(x[i] != v for i, v in fixed)}
+        return frozenset(kept | inserted)
 
 
 def build_initial_structure(theory: Theory, domain: Domain, rigid: Mapping[str, Tuples]) -> Structure:

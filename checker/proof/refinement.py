@@ -5,13 +5,21 @@ must agree. The theory has history that the model lacks, such as past promises a
 search explores pairs of a model state and a theory state. Every theory state is also checked against the invariant
 and the safety properties.
 
+Many pairs share a model state or a theory state, so each side is computed once and the search only combines the
+results. The mapping's functions are memoized by the fields that they read, and must be deterministic.
+
 A complete search shows refinement only within the model's scope, and only relative to the given mapping.
 """
 
 from __future__ import annotations
 
-from collections import deque
-from dataclasses import dataclass, replace
+import gc
+from array import array
+from collections import Counter
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import starmap
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
@@ -19,24 +27,40 @@ from zabcheck.checker.counterexample.builder import build_trace, replay_path
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluation.evaluator import DirectAccessor, PathStep, ReadOnlyAccessor
-from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
-from zabcheck.checker.proof.finite_model import resolve_step
+from zabcheck.checker.proof.finite_model import Structure
+from zabcheck.checker.proof.model_states import ModelStates
+from zabcheck.checker.proof.read_memo import ReadMemo
 from zabcheck.checker.proof.result import RefinementResult, RefinementViolation
+from zabcheck.checker.proof.theory_states import RefinementMismatch, TheoryStates
 from zabcheck.checker.result import Progress, StopCause, StopReason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from zabcheck.checker.dsl.declarations import Instance
-    from zabcheck.checker.evaluation.evaluator import State
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem
-    from zabcheck.checker.proof.finite_model import Structure, TheoryStep
-    from zabcheck.checker.proof.theory import NamedFormula, Theory
+    from zabcheck.checker.proof.model_states import StepMapper
+    from zabcheck.checker.proof.theory import Theory
+    from zabcheck.checker.proof.theory_states import Mismatches, NamedStep
+
+    Observer = Callable[[Any], Iterable["Expectation"]]
 
 REFINEMENT_PROPERTY = "Refinement"
+# Steps between polls of the time limit and the progress listener.
+STEPS_PER_POLL = 256
+
+
+class Expectation(Protocol):
+    """A hashable condition that a model state places on one relation of the theory."""
+
+    @property
+    def relation(self) -> str:
+        """The name of the relation."""
+
+    def describe_differences(self, structure: Structure) -> Iterable[str]:
+        """Describe each way in which ``structure``, which has only that relation, fails the condition."""
 
 
 class Refinement(Protocol):
@@ -45,14 +69,14 @@ class Refinement(Protocol):
     def start(self, theory: Theory, scope: Any) -> Structure:
         """Return the theory state from which `initial_steps` start."""
 
-    def initial_steps(self, state: Any, /) -> Iterable[tuple[str, ...]]:
+    def initial_steps(self, state: Any, /) -> Iterable[NamedStep]:
         """Return the theory steps that lead from `start` to the counterpart of an initial model state."""
 
-    def steps(self, before: Any, after: Any, instance: Instance) -> Iterable[tuple[str, ...]]:
-        """Return the theory steps that correspond to a model step, each as a transition name and argument names."""
+    def list_step_mappers(self, scope: Any, /) -> Iterable[StepMapper]:
+        """Return functions whose results, concatenated, are the theory steps that correspond to a model step."""
 
-    def differences(self, state: Any, structure: Structure) -> list[str]:
-        """Describe each way in which a model state and a theory state disagree."""
+    def list_observers(self, scope: Any, /) -> Iterable[Observer]:
+        """Return functions that take a model state and say what a theory state must contain to agree with it."""
 
 
 def check_refinement(
@@ -82,15 +106,36 @@ def check_refinement_of_run(
     return checker.run(lambda: checker.check_run(root, path))
 
 
-# The value ids of a model state, and the id of a theory state.
-StatePair = tuple["StateIds", int]
+# The number of a model state, shifted by _THEORY_BITS, plus the number of a theory state.
+StatePair = int
+_THEORY_BITS = 32
 
 
-class RefinementMismatch(NamedTuple):
-    """A reason why the theory rejects a step, in the theory's terms and in plain words."""
+@dataclass(eq=False, slots=True)
+class _Label:
+    """A sequence of theory steps to which model steps are mapped."""
 
-    formal: str
-    description: str
+    steps: tuple[NamedStep, ...]
+    count: int = 0
+    # By theory state: the state after the steps, if they are allowed.
+    targets: dict[int, int] = field(default_factory=dict)
+
+
+@dataclass(eq=False, slots=True)
+class _Comparison:
+    """An expectation, the index of its relation, and the ids of that relation's values that are known to meet it."""
+
+    expectation: Expectation
+    index: int
+    agreeing: set[int] = field(default_factory=set)
+
+
+class _Edge(NamedTuple):
+    """A model step."""
+
+    label: _Label
+    target: int
+    comparisons: tuple[_Comparison, ...]  # of the target
 
 
 @dataclass(frozen=True)
@@ -100,6 +145,18 @@ class _FailingPath:
     root: State
     path: tuple[PathStep, ...]
     mismatches: tuple[RefinementMismatch, ...]
+
+
+@contextmanager
+def _pause_garbage_collector() -> Iterator[None]:
+    """Avoid repeated traversals of the search's tables, which stay alive until it ends."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 class _RefinementChecker:
@@ -117,41 +174,46 @@ class _RefinementChecker:
     ) -> None:
         self._problem, self._theory, self._refinement = problem, theory, refinement
         self._max_edges = max_edges
-        self._memoized = MemoizedEvaluator(problem.evaluator)
-        self._before, self._after = DirectAccessor(problem.schema), DirectAccessor(problem.schema)
-        self._before_view = problem.schema.build_proxy(ReadOnlyAccessor(self._before))
-        self._after_view = problem.schema.build_proxy(ReadOnlyAccessor(self._after))
-        self._structures: list[Structure] = []
-        self._structure_ids: dict[tuple[Any, ...], int] = {}
-        self._step_cache: dict[
-            tuple[int, tuple[tuple[str, ...], ...]], tuple[tuple[RefinementMismatch, ...], int]
-        ] = {}
-        self._claim_cache: dict[tuple[Any, ...], bool] = {}
-        self._parents: dict[StatePair, tuple[StatePair, PathStep] | None] = {}
+        self._theory_states = TheoryStates(theory, refinement.start(theory, problem.scope))
+        self._model_states = ModelStates(problem.evaluator, refinement.list_step_mappers(problem.scope))
+        self._observations = ReadMemo(
+            partial(self._observe, f) for f in refinement.list_observers(problem.scope)
+        )
+        self._labels: dict[tuple[NamedStep, ...], _Label] = {}
+        self._comparisons: dict[Expectation, _Comparison] = {}
+        self._comparison_tuples: dict[tuple[_Comparison, ...], tuple[_Comparison, ...]] = {}
+        # By model state.
+        self._comparisons_of: dict[int, tuple[_Comparison, ...]] = {}
+        self._edges_of: dict[int, tuple[_Edge, ...]] = {}
+        # The pairs in breadth-first order.
+        self._pairs = array("Q")
         self._level_sizes: list[int] = []
-        self._edges = self._frontier_size = 0
-        self._transition_counts: dict[str, int] = {}
-        self._start_id = self._intern_structure(refinement.start(theory, problem.scope))
+        self._edge_count = self._expanded = 0
+        self._next_poll = 1
 
-    def _map_root(self, root: State) -> int:
-        """Return the id of the theory state that corresponds to an initial model state."""
+    def _map_root(self, root: State) -> tuple[int, int]:
+        """Return the numbers of an initial model state and of the theory state that corresponds to it."""
         steps = tuple(self._refinement.initial_steps(self._problem.evaluator.load_proxy(root)))
-        mismatches, structure_id = self._apply_theory_steps(self._start_id, steps)
-        if mismatches:
+        outcome = self._theory_states.execute(0, steps)
+        if isinstance(outcome, tuple):
             raise UsageError(
-                f"an initial state is unreachable in the abstract protocol: {mismatches[0].description}"
+                f"an initial state is unreachable in the abstract protocol: {outcome[0].description}"
             )
-        return structure_id
+        return self._model_states.add(root), outcome
 
     def run(self, explore: Callable[[], _FailingPath | StopReason | None]) -> RefinementResult:
         """Run one of the search methods under the problem's limits and build the result."""
         try:
-            with self._problem.enable_polling(self._measure_progress):
+            with self._problem.enable_polling(self._measure_progress), _pause_garbage_collector():
                 outcome = explore()
         except StopSearch as stop:
             outcome = stop.stop_reason
         failure = outcome if isinstance(outcome, _FailingPath) else None
         stop_reason = outcome if isinstance(outcome, StopReason) else None
+        taken: Counter[str] = Counter()
+        for label in self._labels.values():
+            for name, *_ in label.steps if label.count else ():
+                taken[name] += label.count
         return RefinementResult(
             model=self._problem.model.name,
             scope={
@@ -162,10 +224,10 @@ class _RefinementChecker:
             verdict="violated" if failure else "incomplete" if stop_reason else "holds",
             reason=str(stop_reason or ""),
             stop_reason=stop_reason,
-            edges=self._edges,
-            pairs=len(self._parents),
-            structures=len(self._structures),
-            taken=self._transition_counts,
+            edges=self._edge_count,
+            pairs=len(self._pairs),
+            structures=len(self._theory_states.states),
+            taken=dict(taken),
             misstep=self._build_violation(failure) if failure else None,
             seconds=self._problem.seconds,
         )
@@ -190,23 +252,25 @@ class _RefinementChecker:
 
     def search_breadth_first(self) -> _FailingPath | None:
         """Explore all reachable pairs of a model state and a theory state."""
-        roots = self._problem.evaluator.initial
-        frontier: deque[StatePair] = deque(
-            (self._memoized.intern_state(root), self._map_root(root)) for root in roots
-        )
-        self._parents = dict.fromkeys(frontier)
-        while frontier:
-            self._level_sizes.append(len(frontier))
-            for _ in range(len(frontier)):
-                pair = frontier.popleft()
-                for step, after, mismatches, structure_id in self._expand(*pair):
-                    if mismatches:
-                        root, path = self._rebuild_path(pair)
-                        return _FailingPath(root, (*path, step), mismatches)
-                    if (after, structure_id) not in self._parents:
-                        self._parents[after, structure_id] = pair, step
-                        frontier.append((after, structure_id))
-                    self._frontier_size = len(frontier)
+        pairs, roots = self._pairs, map(self._map_root, self._problem.evaluator.initial)
+        pairs.extend(dict.fromkeys(model << _THEORY_BITS | theory for model, theory in roots))
+        visited, level_end = set(pairs), 0
+        parents = array("I", range(len(pairs)))  # by position in `pairs`; an initial pair is its own parent
+        for position, pair in enumerate(pairs):
+            if position == level_end:
+                level_end = len(pairs)
+                self._level_sizes.append(level_end - position)
+            self._expanded = position
+            model, theory = divmod(pair, 1 << _THEORY_BITS)
+            for edge in self._edges_of.get(model) or self._expand(model):
+                outcome = self._check_step(edge, theory)
+                if type(outcome) is tuple:
+                    return self._rebuild_path(parents, position, edge, outcome)
+                if (successor := edge.target << _THEORY_BITS | outcome) not in visited:
+                    visited.add(successor)
+                    pairs.append(successor)
+                    parents.append(position)
+                if self._edge_count >= self._next_poll:
                     self._poll()
         return None
 
@@ -214,155 +278,114 @@ class _RefinementChecker:
         """Take random walks from an initial to a terminal state, until a violation or a limit."""
         while True:
             root = random.choice(self._problem.evaluator.initial)
-            state, structure_id, path = (
-                self._memoized.intern_state(root),
-                self._map_root(root),
-                list[PathStep](),
-            )
-            while options := list(self._memoized.successors(state)):
-                step, after = random.choice(options)
+            (model, theory), path = self._map_root(root), []
+            while options := list(
+                zip(self._model_states.list_steps(model), self._expand(model), strict=True)
+            ):
+                step, edge = random.choice(options)
                 path.append(step)
-                before, state = state, after
-                mismatches, structure_id = self._check_step(
-                    self._memoized.decode_state(before),
-                    self._memoized.decode_state(after),
-                    step.instance,
-                    structure_id,
-                )
-                if mismatches:
-                    return _FailingPath(root, tuple(path), mismatches)
+                outcome = self._check_step(edge, theory)
+                if isinstance(outcome, tuple):
+                    return _FailingPath(root, tuple(path), outcome)
+                model, theory = edge.target, outcome
                 self._poll()
 
     def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | StopReason:
         """Check each step of one model run."""
-        structure_id = self._map_root(root)
+        model, theory = self._map_root(root)
         states = replay_path(self._problem.evaluator, root, path)
         for i, step in enumerate(path):
-            mismatches, structure_id = self._check_step(states[i], states[i + 1], step.instance, structure_id)
-            if mismatches:
-                return _FailingPath(root, tuple(path[: i + 1]), mismatches)
+            target = self._model_states.add(states[i + 1])
+            edge = self._build_edge(self._model_states.map_step(model, target, step.instance), target)
+            outcome = self._check_step(edge, theory)
+            if isinstance(outcome, tuple):
+                return _FailingPath(root, tuple(path[: i + 1]), outcome)
+            model, theory = target, outcome
         return StopReason(StopCause.OTHER, detail="only one trace was checked")
 
     def _poll(self) -> None:
         """Report progress, and raise `StopSearch` if a limit has been reached."""
-        if self._max_edges is not None and self._edges >= self._max_edges:
-            raise StopSearch(f"the limit of {self._max_edges:,} steps was reached")
+        self._next_poll = self._edge_count + STEPS_PER_POLL
+        if self._max_edges is not None:
+            if self._edge_count >= self._max_edges:
+                raise StopSearch(f"the limit of {self._max_edges:,} steps was reached")
+            self._next_poll = min(self._next_poll, self._max_edges)
         self._problem.poll()
 
     def _measure_progress(self) -> Progress:
         return Progress(
             seconds=self._problem.seconds,
-            distinct_states=len(self._parents),
-            generated_states=self._edges,
+            distinct_states=len(self._pairs),
+            generated_states=self._edge_count,
             depth=len(self._level_sizes),
-            frontier=self._frontier_size,
+            frontier=len(self._pairs) - self._expanded,
             memory_bytes=read_current_memory(),
             states_by_depth=self._level_sizes,
         )
 
-    def _expand(
-        self, ids: StateIds, structure_id: int
-    ) -> Iterator[tuple[PathStep, StateIds, tuple[RefinementMismatch, ...], int]]:
-        """Yield each model step from a pair, with the successor, the mismatches and the resulting theory state's id."""
-        state = self._memoized.decode_state(ids)
-        for step, after in self._memoized.successors(ids):
-            yield (
-                step,
-                after,
-                *self._check_step(state, self._memoized.decode_state(after), step.instance, structure_id),
+    def _expand(self, model: int) -> tuple[_Edge, ...]:
+        """Return the steps of a model state, in the order of `ModelStates.list_steps`."""
+        if (edges := self._edges_of.get(model)) is None:
+            edges = self._edges_of[model] = tuple(starmap(self._build_edge, self._model_states.expand(model)))
+        return edges
+
+    def _build_edge(self, steps: tuple[NamedStep, ...], target: int) -> _Edge:
+        if (comparisons := self._comparisons_of.get(target)) is None:
+            comparisons = self._observations.evaluate(self._model_states.get_ids(target))
+            comparisons = self._comparisons_of[target] = self._comparison_tuples.setdefault(
+                comparisons, comparisons
             )
+        label = self._labels.get(steps) or self._labels.setdefault(steps, _Label(steps))
+        return _Edge(label, target, comparisons)
 
-    def _check_step(
-        self, before: State, after: State, instance: Instance, structure_id: int
-    ) -> tuple[tuple[RefinementMismatch, ...], int]:
-        """Map a model step to the theory; return its mismatches and the id of the resulting theory state."""
-        self._edges += 1
-        self._before.values, self._after.values = list(before), list(after)
-        steps = tuple(self._refinement.steps(self._before_view, self._after_view, instance))
-        for name, *_ in steps:
-            self._transition_counts[name] = self._transition_counts.get(name, 0) + 1
-        if (structure_id, steps) not in self._step_cache:
-            self._step_cache[structure_id, steps] = self._apply_theory_steps(structure_id, steps)
-        mismatches, target_id = self._step_cache[structure_id, steps]
-        if not mismatches:
-            differences = self._refinement.differences(self._after_view, self._structures[target_id])
-            mismatches = tuple(RefinementMismatch(item, item) for item in differences)
-        return mismatches, target_id
+    def _observe(self, observer: Observer, ids: StateIds) -> Iterator[_Comparison]:
+        for expectation in observer(self._model_states.load_view(ids)):
+            index = self._theory_states.relation_indexes[expectation.relation]
+            yield self._comparisons.setdefault(expectation, _Comparison(expectation, index))
 
-    def _apply_theory_steps(
-        self, structure_id: int, steps: Iterable[tuple[str, ...]]
-    ) -> tuple[tuple[RefinementMismatch, ...], int]:
-        """Execute theory steps from a state; return any mismatches and the id of the resulting state."""
-        structure = self._structures[structure_id]
-        for name, *arguments in steps:
-            try:
-                step = resolve_step(self._theory, structure.domain, name, arguments)
-            except UsageError:
-                missing = f"the abstract protocol has no step {name}({', '.join(arguments)})"
-                return (RefinementMismatch(missing, missing),), structure_id
-            if failure := _check_guards_and_assertions(self._theory, structure, step):
-                return failure, structure_id
-            structure = step.apply_to(structure)
-        return tuple(self._check_claims(structure)), self._intern_structure(structure)
+    def _check_step(self, edge: _Edge, theory: int) -> int | Mismatches:
+        """Return the theory state after a model step, or the reasons why the theory rejects the step."""
+        label, _, comparisons = edge
+        self._edge_count += 1
+        label.count += 1
+        if (target := label.targets.get(theory)) is None:
+            outcome = self._theory_states.execute(theory, label.steps)
+            if isinstance(outcome, tuple):
+                return outcome
+            target = label.targets[theory] = outcome
+        ids = self._theory_states.states[target]
+        for comparison in comparisons:
+            if ids[comparison.index] not in comparison.agreeing:
+                return tuple(self._compare(comparisons, ids)) or target
+        return target
 
-    def _check_claims(self, structure: Structure) -> list[RefinementMismatch]:
-        """Return the invariant conjuncts and safety properties that are false; a state seen before is skipped."""
-        if self._structure_key(structure) in self._structure_ids:
-            return []
-        claims = (*self._theory.invariant, *self._theory.safety)
-        return [
-            RefinementMismatch(f"{claim.name} is violated: {claim.sentence}", claim.sentence)
-            for claim in claims
-            if not self._holds(claim, structure)
-        ]
+    def _compare(
+        self, comparisons: Iterable[_Comparison], ids: Sequence[int]
+    ) -> Iterator[RefinementMismatch]:
+        """Yield the differences between a model state and a theory state, and record what agrees."""
+        for comparison in comparisons:
+            expectation, value_id = comparison.expectation, ids[comparison.index]
+            if value_id not in comparison.agreeing:
+                relations = {expectation.relation: self._theory_states.tuple_sets[value_id]}
+                differences = list(
+                    expectation.describe_differences(Structure(self._theory_states.domain, relations))
+                )
+                yield from (RefinementMismatch(text, text) for text in differences)
+                if not differences:
+                    comparison.agreeing.add(value_id)
 
-    def _holds(self, claim: NamedFormula, structure: Structure) -> bool:
-        """Evaluate a claim, memoized on the values of the relations that it mentions."""
-        key = (claim.name, *(structure.relations[name] for name in claim.relations))
-        known = self._claim_cache.get(key)
-        if known is None:
-            known = self._claim_cache[key] = structure.holds(claim.formula)
-        return known
-
-    @staticmethod
-    def _structure_key(structure: Structure) -> tuple[Any, ...]:
-        return tuple(structure.relations.values())
-
-    def _intern_structure(self, structure: Structure) -> int:
-        """Return the id of a theory state, assigning the next id if the state is new."""
-        structure_id = self._structure_ids.setdefault(self._structure_key(structure), len(self._structures))
-        if structure_id == len(self._structures):
-            self._structures.append(structure)
-        return structure_id
-
-    def _rebuild_path(self, pair: StatePair) -> tuple[State, list[PathStep]]:
-        """Return the initial model state and the steps that lead to a pair."""
+    def _rebuild_path(
+        self, parents: Sequence[int], position: int, edge: _Edge, mismatches: Mismatches
+    ) -> _FailingPath:
+        """Return the run to the pair at ``position``, followed by the rejected ``edge``."""
         path = []
-        while (parent := self._parents[pair]) is not None:
-            pair, step = parent
-            path.append(step)
-        return self._memoized.decode_state(pair[0]), path[::-1]
-
-
-def _check_guards_and_assertions(
-    theory: Theory, structure: Structure, step: TheoryStep
-) -> tuple[RefinementMismatch, ...]:
-    """Return a mismatch for each false guard of a theory step or, if it is enabled, for each false assertion."""
-    transition, names = step.transition, step.name_arguments(structure.domain)
-    call = step.format_call(structure.domain)
-
-    def make_mismatch(name: str, formal: str) -> RefinementMismatch:
-        mistake = theory.mistakes.get(name)
-        return RefinementMismatch(formal, mistake.format_map(names) if mistake else formal)
-
-    if false_guards := step.find_false(structure, transition.guards):
-        return tuple(
-            make_mismatch(guard, f"guard '{guard}' of {call} is false. {transition.sentence}")
-            for guard in false_guards
-        )
-    broken = step.find_false(structure, transition.assertions)
-    return tuple(
-        make_mismatch(claim.name, f"{call} violates {claim.name}: {claim.sentence}")
-        for claim in transition.assertions
-        if claim.name in broken
-    )
+        model, theory = divmod(self._pairs[position], 1 << _THEORY_BITS)
+        while True:
+            path.append(self._model_states.list_steps(model)[self._expand(model).index(edge)])
+            if parents[position] == position:
+                return _FailingPath(self._model_states.get_state(model), tuple(path[::-1]), mismatches)
+            successor, position = (model, theory), parents[position]
+            model, theory = divmod(self._pairs[position], 1 << _THEORY_BITS)
+            edge = next(
+                e for e in self._expand(model) if (e.target, e.label.targets.get(theory)) == successor
+            )

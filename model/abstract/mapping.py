@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+from operator import getitem
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.abstract.instance import find_latest_epoch
@@ -11,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator
 
     from zabcheck.checker.proof.finite_model import Structure
+    from zabcheck.checker.proof.refinement import Expectation
 
 AbstractStep = tuple[object, ...]  # the transition's name, then its arguments
 EMPTY_HISTORY_ZXID = "0.1"  # smaller than every proposed zxid
@@ -36,19 +39,64 @@ def choose_quorum(quorums: Iterable[tuple[object, ...]], members: Container[obje
     return "".join(map(str, min(quorums, key=lambda quorum: sum(server not in members for server in quorum))))
 
 
-def compare_disk(
-    structure: Structure, number: int, name: object, disk: tuple[int, int, tuple[str, ...]]
-) -> Iterator[str]:
-    """Describe each difference between a server's acceptedEpoch, currentEpoch and log and the abstract state."""
-    accepted, entered, log = disk
+@dataclass(frozen=True)
+class ExpectedEpoch:
+    """The latest epoch that ``relation`` relates to a server."""
+
+    subject: str
+    relation: str
+    server: str
+    epoch: int
+
+    def describe_differences(self, structure: Structure) -> Iterator[str]:
+        server = structure.domain.names["server"].index(self.server)
+        return describe_mismatch(
+            self.subject, self.epoch, find_latest_epoch(structure, self.relation, server)
+        )
+
+
+@dataclass(frozen=True)
+class ExpectedZxids:
+    """The zxids that ``relation`` relates to a server, or to an epoch if ``owner`` is a number."""
+
+    subject: str
+    relation: str
+    owner: str | int
+    zxids: tuple[str, ...]
+
+    def describe_differences(self, structure: Structure) -> Iterator[str]:
+        owner = (
+            self.owner if isinstance(self.owner, int) else structure.domain.names["server"].index(self.owner)
+        )
+        return describe_mismatch(
+            self.subject, self.zxids, list_related_zxids(structure, self.relation, owner)
+        )
+
+
+@dataclass(frozen=True)
+class ExpectedAck:
+    """An ACK that a leader counts: a server, an epoch and, unless it answers NEWLEADER, a zxid."""
+
+    complaint: str
+    relation: str
+    names: tuple[str, ...]
+
+    def describe_differences(self, structure: Structure) -> Iterator[str]:
+        sorts = [structure.domain.names[sort] for sort in ("server", "epoch", "txn")]
+        if not any(
+            tuple(map(getitem, sorts, row)) == self.names for row in structure.relations[self.relation]
+        ):
+            yield self.complaint
+
+
+def expect_disk(
+    server: str, name: object, accepted: int, entered: int, log: Iterable[Any]
+) -> Iterator[Expectation]:
+    """Yield the acceptedEpoch, currentEpoch and log of the abstract ``server``, which the model calls ``name``."""
     name = format_server_name(name)
-    yield from describe_mismatch(
-        f"acceptedEpoch of {name}", accepted, find_latest_epoch(structure, "accepted", number)
-    )
-    yield from describe_mismatch(
-        f"currentEpoch of {name}", entered, find_latest_epoch(structure, "entered", number)
-    )
-    yield from describe_mismatch(f"the log of {name}", log, list_related_zxids(structure, "log", number))
+    yield ExpectedEpoch(f"acceptedEpoch of {name}", "accepted", server, accepted)
+    yield ExpectedEpoch(f"currentEpoch of {name}", "entered", server, entered)
+    yield ExpectedZxids(f"the log of {name}", "log", server, format_zxids(log))
 
 
 def describe_mismatch(subject: str, concrete: object, abstract: object) -> Iterator[str]:

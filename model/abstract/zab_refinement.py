@@ -7,18 +7,18 @@ each server's acceptedEpoch, currentEpoch, log and deliveries are compared.
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.mapping import (
+    ExpectedZxids,
     adopt_history,
     choose_quorum,
-    compare_disk,
-    describe_mismatch,
+    expect_disk,
     format_last_zxid,
     format_zxids,
-    list_related_zxids,
 )
 from zabcheck.model.formatting import format_server_name
 from zabcheck.model.zab.messages import Ack
@@ -32,6 +32,8 @@ if TYPE_CHECKING:
     from zabcheck.checker import Id
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
+    from zabcheck.checker.proof.model_states import StepMapper
+    from zabcheck.checker.proof.refinement import Expectation, Observer
     from zabcheck.checker.proof.theory import Theory
     from zabcheck.model.abstract.mapping import AbstractStep
     from zabcheck.model.zab.scope import Scope
@@ -191,28 +193,23 @@ class ZabRefinement:
         """Return no steps, because the only initial state corresponds to the abstract initial state."""
         return ()
 
-    def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
-        """Yield the abstract steps that one step of the model performs."""
-        mapping = STEP_MAPPINGS.get(instance.name)
-        for name, *arguments in mapping(before, after, *instance.arguments) if mapping else ():
-            yield str(name), *map(_strip_server_prefix, arguments)
+    def list_step_mappers(self, _scope: Scope) -> list[StepMapper]:
+        """Return a single mapper, because each transition's mapping reads only the servers that take part."""
+        return [_map_step]
 
-    def differences(self, state: State, structure: Structure) -> list[str]:
-        """Describe where a server's epochs, log or deliveries differ from the abstract state."""
-        return [
-            difference
-            for number, (name, server) in enumerate(state.servers.items())
-            for difference in (
-                *compare_disk(structure, number, name, _read_disk(server)),
-                *describe_mismatch(
-                    f"the delivered sequence of {format_server_name(name)}",
-                    format_zxids(get_delivered(server)),
-                    list_related_zxids(structure, "delivered", number),
-                ),
-            )
-        ]
+    def list_observers(self, scope: Scope) -> list[Observer]:
+        """Return an observer of each server's disk and deliveries."""
+        return [partial(_observe_server, name) for name in server_ids(scope)]
 
 
-def _read_disk(server: Server) -> tuple[int, int, tuple[str, ...]]:
-    """Return a server's acceptedEpoch, currentEpoch and logged zxids."""
-    return server.accepted_epoch, server.current_epoch, format_zxids(server.history.txns)
+def _map_step(before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
+    mapping = STEP_MAPPINGS.get(instance.name)
+    for name, *arguments in mapping(before, after, *instance.arguments) if mapping else ():
+        yield str(name), *map(_strip_server_prefix, arguments)
+
+
+def _observe_server(name: Id, state: State) -> Iterator[Expectation]:
+    me, server = state.servers[name], _strip_server_prefix(name)
+    yield from expect_disk(server, name, me.accepted_epoch, me.current_epoch, me.history.txns)
+    subject = f"the delivered sequence of {format_server_name(name)}"
+    yield ExpectedZxids(subject, "delivered", server, format_zxids(get_delivered(me)))

@@ -9,6 +9,8 @@ the log thread.
 
 from __future__ import annotations
 
+from functools import partial
+from itertools import permutations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
@@ -16,13 +18,13 @@ from zabcheck.checker.proof.finite_model import run_script
 from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.mapping import (
     EMPTY_HISTORY_ZXID,
+    ExpectedAck,
+    ExpectedZxids,
     adopt_history,
     choose_quorum,
-    compare_disk,
-    describe_mismatch,
+    expect_disk,
     format_last_zxid,
     format_zxids,
-    list_related_zxids,
 )
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.scope import nonempty_subsets
@@ -30,10 +32,12 @@ from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Role, Trun
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
+    from zabcheck.checker.proof.model_states import StepMapper
+    from zabcheck.checker.proof.refinement import Expectation, Observer
     from zabcheck.checker.proof.theory import Theory
     from zabcheck.model.abstract.mapping import AbstractStep
     from zabcheck.model.transaction import Txn
@@ -63,28 +67,14 @@ class _StepMapper:
     """Derives the abstract steps of one model step from the states before and after it."""
 
     def __init__(self, before: State, after: State, instance: Instance) -> None:
-        self._before, self._after, self._transition = before, after, instance.name
-        self._first_argument: object = instance.arguments[0]
-        self._ack_sender: object = instance.arguments[-1]  # meaningful only if the step processes an ACK
+        self._before, self._after, self._instance = before, after, instance
 
-    def map_steps(self) -> Iterator[AbstractStep]:
-        """Yield the abstract steps of all servers, ordered so that each step's guards are already established."""
-        servers = [
-            (sid, old_server, self._after.servers[sid]) for sid, old_server in self._before.servers.items()
-        ]
-        for mapper in (
-            self._map_restart_and_promise,
-            self._map_leadership,
-            self._map_trunc,
-            self._map_log_changes,
-            self._map_newleader_ack,
-            self._map_commits,
-            self._map_deliveries,
-        ):
-            for sid, old_server, new_server in servers:
-                yield from mapper(sid, old_server, new_server)
+    @property
+    def _ack_sender(self) -> object:
+        """The step's last argument, which is meaningful only if the step processes an ACK."""
+        return self._instance.arguments[-1]
 
-    def _map_restart_and_promise(
+    def map_restart_and_promise(
         self, sid: int, old_server: Server, new_server: Server
     ) -> Iterator[AbstractStep]:
         """Yield a server's ``crash``, ``recover`` and ``promise`` steps."""
@@ -100,7 +90,7 @@ class _StepMapper:
                 sid if new_server.leader is None else new_server.leader,
             )
 
-    def _map_leadership(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+    def map_leadership(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield the steps of a leader that starts its epoch with its own history, or that proposes."""
         if (
             new_server.is_leading
@@ -125,16 +115,16 @@ class _StepMapper:
         ):
             yield "propose", new_server.epoch, new_server.last_proposed
 
-    def _map_trunc(self, sid: int, _had: Server, new_server: Server) -> Iterator[AbstractStep]:
-        """Yield ``forget`` for each learner of the current epoch to which the leader sent TRUNC."""
-        for learner in new_server.handlers:
-            me = self._after.servers[learner]
+    def map_trunc(self, sid: int, _had: Server, new_server: Server, learner: int) -> Iterator[AbstractStep]:
+        """Yield ``forget`` if the leader sent TRUNC to ``learner``, which is in the leader's epoch."""
+        me = self._after.servers[learner]
+        if me.current_epoch == new_server.epoch:
             for packet in self._list_sent_packets(sid, learner):
-                if isinstance(packet, Trunc) and me.current_epoch == new_server.epoch:
+                if isinstance(packet, Trunc):
                     for txn in me.disk.log.after(packet.zxid)[:1]:
                         yield "forget", learner, new_server.epoch, txn.zxid
 
-    def _map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+    def map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield a server's appends, truncations and log replacements, and its acknowledgements of proposals."""
         old, new, epoch = old_server.disk.log, new_server.disk.log, new_server.accepted_epoch
         added = new.txns[old.length :] if old.is_prefix_of(new) else ()
@@ -152,17 +142,17 @@ class _StepMapper:
             if isinstance(packet, Ack) and packet.zxid.counter:
                 yield "acknowledge", sid, epoch, packet.zxid
 
-    def _map_newleader_ack(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+    def map_newleader_ack(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield the steps of a learner that writes currentEpoch or acknowledges NEWLEADER."""
         if (
-            self._transition not in NEWLEADER_TRANSITIONS
-            or sid != self._first_argument
+            self._instance.name not in NEWLEADER_TRANSITIONS
+            or sid != self._instance.arguments[0]
             or not new_server.is_learner
         ):
             return
         pending = (
             new_server.scope.switches.newleader
-            if self._transition == "learner_process_newleader"
+            if self._instance.name == "learner_process_newleader"
             else old_server.steps
         )
         for step in pending[: len(pending) - len(new_server.steps)]:
@@ -172,7 +162,7 @@ class _StepMapper:
             elif step is Sync.ACK_NEWLEADER:
                 yield "acknowledge_newleader", sid, new_server.accepted_epoch
 
-    def _map_commits(self, _sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+    def map_commits(self, _sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield the steps of a leader that establishes its epoch or commits proposals."""
         if not _is_serving_leader(new_server):
             return
@@ -191,7 +181,7 @@ class _StepMapper:
                     self._choose_quorum(proposal.acks | {self._ack_sender}),
                 )
 
-    def _map_deliveries(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+    def map_deliveries(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield ``deliver`` if the server delivered new transactions."""
         txns = list_delivered(new_server)
         if txns and txns != list_delivered(old_server):
@@ -207,6 +197,13 @@ class _StepMapper:
 
     def _choose_quorum(self, members: frozenset[object]) -> str:
         return choose_quorum(list_minimal_quorums(self._after.scope), members)
+
+
+def _map_stage(
+    stage: Callable[..., Iterator[AbstractStep]], sid: int, before: State, after: State, instance: Instance
+) -> Iterator[tuple[str, ...]]:
+    for step in stage(_StepMapper(before, after, instance), sid, before.servers[sid], after.servers[sid]):
+        yield tuple(map(str, step))
 
 
 def _is_serving_leader(me: Server) -> bool:
@@ -244,19 +241,29 @@ class ZooKeeperRefinement:
             if _is_serving_leader(me):
                 yield from (tuple(map(str, step)) for step in _script_serving_start(state, me))
 
-    def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
-        """Yield the abstract steps that one step of the model performs."""
-        for step in _StepMapper(before, after, instance).map_steps():
-            yield tuple(map(str, step))
+    def list_step_mappers(self, scope: Scope) -> list[StepMapper]:
+        """Return a mapper for each stage and server, ordered so that each step's guards are already established."""
 
-    def differences(self, state: State, structure: Structure) -> list[str]:
-        """Describe where disks, deliveries, histories or counted ACKs differ from the abstract state."""
-        server_names = structure.domain.names["server"]
+        def for_servers(*stages: Callable[..., Iterator[AbstractStep]]) -> list[StepMapper]:
+            return [partial(_map_stage, stage, sid) for stage in stages for sid in scope.sids]
+
         return [
-            difference
-            for sid, me in state.servers.items()
-            for difference in _compare_server(me, server_names.index(str(sid)), structure)
+            *for_servers(_StepMapper.map_restart_and_promise, _StepMapper.map_leadership),
+            *(
+                partial(_map_stage, partial(_StepMapper.map_trunc, learner=learner), sid)
+                for sid, learner in permutations(scope.sids, 2)
+            ),
+            *for_servers(
+                _StepMapper.map_log_changes,
+                _StepMapper.map_newleader_ack,
+                _StepMapper.map_commits,
+                _StepMapper.map_deliveries,
+            ),
         ]
+
+    def list_observers(self, scope: Scope) -> list[Observer]:
+        """Return an observer of each server's disk, deliveries, history and counted ACKs."""
+        return [partial(_observe_server, sid) for sid in scope.sids]
 
 
 def _script_first_epoch(scope: Scope) -> Iterator[tuple[str, ...]]:
@@ -302,39 +309,28 @@ def _script_serving_start(state: State, leader: Server) -> Iterator[AbstractStep
         yield "deliver", sid, epoch, last
 
 
-def _compare_server(me: Server, number: int, structure: Structure) -> Iterator[str]:
-    """Describe each difference between one server and the abstract state."""
-    sid = me.sid
-    yield from compare_disk(
-        structure, number, sid, (me.accepted_epoch, me.current_epoch, format_zxids(me.disk.log))
-    )
+def _observe_server(sid: int, state: State) -> Iterator[Expectation]:
+    me = state.servers[sid]
+    yield from expect_disk(str(sid), sid, me.accepted_epoch, me.current_epoch, me.disk.log)
     if me.phase is Phase.BROADCAST:
-        yield from describe_mismatch(
-            f"the delivered sequence of server {sid}",
-            format_zxids(list_delivered(me)),
-            list_related_zxids(structure, "delivered", number),
-        )
+        subject = f"the delivered sequence of server {sid}"
+        yield ExpectedZxids(subject, "delivered", str(sid), format_zxids(list_delivered(me)))
     if me.is_leading and me.phase in EPOCH_STARTED_PHASES:
         txns = (*me.tree.log, *me.to_apply.value, *(proposal.txn for proposal in me.outstanding.value))
-        yield from describe_mismatch(
-            f"the history of epoch {me.epoch}",
-            format_zxids(txns),
-            list_related_zxids(structure, "history", me.epoch),
-        )
-        yield from _find_miscounted_acks(me, structure)
+        yield ExpectedZxids(f"the history of epoch {me.epoch}", "history", me.epoch, format_zxids(txns))
+        yield from _list_counted_acks(me)
 
 
-def _find_miscounted_acks(me: Server, structure: Structure) -> Iterator[str]:
-    """Describe each ACK that the leader counts but the abstract state does not contain."""
-    names = structure.domain.names
+def _list_counted_acks(me: Server) -> Iterator[ExpectedAck]:
+    epoch = str(me.epoch)
     for sid in me.supporting:
-        if (names["server"].index(str(sid)), me.epoch) not in structure.relations["adopted"]:
-            yield f"server {me.sid} counts an ACK of NEWLEADER that server {sid} did not send"
+        complaint = f"server {me.sid} counts an ACK of NEWLEADER that server {sid} did not send"
+        yield ExpectedAck(complaint, "adopted", (str(sid), epoch))
     for proposal in me.outstanding.value:
-        zxid = names["txn"].index(str(proposal.txn.zxid))
+        zxid = str(proposal.txn.zxid)
         for sid in proposal.acks:
-            if (names["server"].index(str(sid)), me.epoch, zxid) not in structure.relations["acked"]:
-                yield (
-                    f"server {me.sid} still counts server {sid}'s ACK of {proposal.txn.zxid}, "
-                    "although it sent that server a TRUNC that removes the transaction"
-                )
+            complaint = (
+                f"server {me.sid} still counts server {sid}'s ACK of {zxid}, "
+                "although it sent that server a TRUNC that removes the transaction"
+            )
+            yield ExpectedAck(complaint, "acked", (str(sid), epoch, zxid))
