@@ -84,7 +84,7 @@ def check_refinement(
 ) -> RefinementResult:
     """Check every model step breadth first, until the first violation or a limit.
 
-    ``edges`` limits the number of model steps; the problem's time limit also applies.
+    ``edges`` limits the number of model steps; the problem's limits on time, depth and states (pairs) also apply.
     """
     checker = _RefinementChecker(problem, theory, refinement, edges)
     return checker.run(checker.search_breadth_first)
@@ -227,6 +227,7 @@ class _RefinementChecker:
             edges=self._edge_count,
             pairs=len(self._pairs),
             structures=len(self._theory_states.states),
+            depth=len(self._level_sizes),
             taken=dict(taken),
             misstep=self._build_violation(failure) if failure else None,
             seconds=self._problem.seconds,
@@ -254,12 +255,14 @@ class _RefinementChecker:
         """Explore all reachable pairs of a model state and a theory state."""
         pairs, roots = self._pairs, map(self._map_root, self._problem.evaluator.initial)
         pairs.extend(dict.fromkeys(model << _THEORY_BITS | theory for model, theory in roots))
-        visited, level_end = set(pairs), 0
+        visited, level_end, max_depth = set(pairs), 0, self._problem.options.limits.depth
         parents = array("I", range(len(pairs)))  # by position in `pairs`; an initial pair is its own parent
         for position, pair in enumerate(pairs):
             if position == level_end:
                 level_end = len(pairs)
                 self._level_sizes.append(level_end - position)
+                if max_depth is not None and len(self._level_sizes) >= max_depth:
+                    raise StopSearch(StopReason(StopCause.DEPTH_LIMIT, max_depth))
             self._expanded = position
             model, theory = divmod(pair, 1 << _THEORY_BITS)
             for edge in self._edges_of.get(model) or self._expand(model):
@@ -310,6 +313,8 @@ class _RefinementChecker:
             if self._edge_count >= self._max_edges:
                 raise StopSearch(f"the limit of {self._max_edges:,} steps was reached")
             self._next_poll = min(self._next_poll, self._max_edges)
+        if (max_states := self._problem.options.limits.states) is not None and len(self._pairs) >= max_states:
+            raise StopSearch(StopReason(StopCause.STATE_LIMIT, max_states))
         self._problem.poll()
 
     def _measure_progress(self) -> Progress:

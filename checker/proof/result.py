@@ -143,3 +143,5 @@ class RefinementResult:
     subject: str = ""
     # The typed form of `reason`; None unless the verdict is "incomplete".
     stop_reason: StopReason | None = None
+    # The breadth-first levels that were reached; 0 if only single runs were checked.
+    depth: int = 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rich.text import Text
 
@@ -13,7 +13,6 @@ from zabcheck.reports import json_keys
 from zabcheck.reports.commands.checklist import ChecklistRow, print_checklist
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, format_duration
-from zabcheck.reports.text.losses import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_heading, print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 from zabcheck.traces.results.outcome import GUARANTEE_LABELS
@@ -41,6 +40,45 @@ _ADVICE_BY_REASON = {
     INTERRUPTED: "run the command again and let it finish",
 }
 _DEFAULT_ADVICE = "retry with another --seed, or export the obligations for another solver with --smtlib DIR"
+
+
+class _Guarantee(NamedTuple):
+    """One of Zab's two guarantees, and the part of it that the proof establishes."""
+
+    statement: str
+    claims: tuple[str, ...]  # the safety properties of the theory; the first names the guarantee
+    theorem: str
+    not_proved: str
+
+
+_GUARANTEES = (
+    _Guarantee(
+        "committed proposals survive",
+        ("P1s", "Durability"),
+        "a committed proposal is in the initial history of every later epoch, and in some log of every quorum",
+        "that a committed proposal eventually reaches every server, which is liveness",
+    ),
+    _Guarantee(
+        "proposals that only a crashed leader had are discarded",
+        ("P2",),
+        "once a later epoch is established without a proposal, it is never committed, and no server that "
+        "has entered that epoch has it in its log",
+        "that such an epoch follows: a leader that restarts and is elected again may commit its proposal",
+    ),
+)
+_LINK_COMMAND = "zabcheck refine"
+_LINKED = (
+    "within bounds that this protocol allows every step of the models zab and zookeeper --release fixed, "
+    "and agrees on their epochs, logs and deliveries"
+)
+_NOT_LINKED = (
+    "larger bounds",
+    "reconfiguration",
+    "transaction values",
+    "transactions that are applied before they are logged",
+    "the models of real releases, which take forbidden steps",
+    "ZooKeeper's Java code",
+)
 
 
 class StagePrinter:
@@ -111,7 +149,7 @@ def _proves_guarantees(result: ProofResult) -> bool:
         result.verdict == "proved"
         and not result.is_subset
         and not result.mutant
-        and claims >= STATEMENT_BY_GUARANTEE.keys()
+        and all(claims.issuperset(guarantee.claims) for guarantee in _GUARANTEES)
     )
 
 
@@ -135,9 +173,11 @@ def _list_caveats(result: ProofResult) -> Iterator[Field]:
         if result.verdict == "unknown":
             yield Field("Action", _ADVICE_BY_REASON.get(reason, _DEFAULT_ADVICE))
     if _proves_guarantees(result):
-        yield Field(
-            "Not covered", "ZooKeeper's Java code and liveness; the proof is about the abstract protocol"
-        )
+        for guarantee in _GUARANTEES:
+            yield Field("Theorem", f"{guarantee.theorem} ({GUARANTEE_LABELS[guarantee.claims[0]]})")
+            yield Field("Not proved", guarantee.not_proved)
+        yield Field("Link", f"`{_LINK_COMMAND}` (not run here) checks {_LINKED}")
+        yield Field("Not covered", "; ".join(_NOT_LINKED))
     if result.is_subset:
         unselected = format_count(result.total - len(result.judged), "other obligation")
         yield Field("Not covered", f"{unselected} (omit --obligation to check all)")
@@ -147,8 +187,8 @@ def _print_body(console: Console, result: ProofResult) -> None:
     """Print the proved guarantees, the mutant's violating trace, or else the counterexample to induction."""
     if _proves_guarantees(result):
         rows = [
-            ChecklistRow("✓", text.capitalize(), "", GUARANTEE_LABELS[name])
-            for name, text in STATEMENT_BY_GUARANTEE.items()
+            ChecklistRow("✓", guarantee.statement.capitalize(), "", GUARANTEE_LABELS[guarantee.claims[0]])
+            for guarantee in _GUARANTEES
         ]
         print_checklist(console, rows)
         console.print()
@@ -245,6 +285,17 @@ def serialize_proof(result: ProofResult) -> dict[str, Any]:
         "total": result.total,
         "selected": len(result.judged),
         "subset": result.is_subset,
+        "guarantees": [
+            {
+                "statement": guarantee.statement,
+                "claims": list(guarantee.claims),
+                "theorem": guarantee.theorem,
+                "proved": _proves_guarantees(result),
+                "not_proved": guarantee.not_proved,
+            }
+            for guarantee in _GUARANTEES
+        ],
+        "link": {"command": _LINK_COMMAND, "checks": _LINKED, "not_covered": list(_NOT_LINKED)},
         "obligations": [serialize(obligation, json_keys.OBLIGATION_RESULT) for obligation in result.judged],
         "counterexample": None if result.refutation is None else _serialize_refutation(result.refutation),
         "run": None if result.replay is None else serialize(result.replay, json_keys.MUTANT_TRACE),

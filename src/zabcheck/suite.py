@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.abstract_refinement import check_as_property
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
@@ -71,24 +72,26 @@ def _build_scope_query(
 
 
 def run_suite(
-    queries: Sequence[Query], run: Callable[[Query], CheckResult]
+    queries: Sequence[Query],
+    run: Callable[[Query], CheckResult],
+    refine: Callable[[Query], CheckResult] = check_as_property,
 ) -> tuple[CheckResult, Query | None]:
-    """Check the scopes with ``run``, which share the time limit.
+    """Check the scopes with ``run``, or with ``refine`` if they check refinement. They share the time limit.
 
     Return the result of the first scope that does not hold, with its query. If all hold, return their combined result
     and ``None``.
     """
     results: list[CheckResult] = []
     with enforce_limits(queries[0].options.limits):
-        for query in queries:
-            results.append(result := run(query))
+        for scope, query in zip(suite.SCOPES, queries, strict=True):
+            results.append(result := (refine if scope.refines else run)(query))
             if result.verdict != "holds":
                 return replace(result, suite=tuple(_summarize_scopes(queries, results))), query
     return replace(_combine(queries[0], results), suite=tuple(_summarize_scopes(queries, results))), None
 
 
 def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]:
-    """Return the arguments of ``zabcheck check`` for one scope, which select its trace's property if necessary."""
+    """Return the arguments of the command for one scope, which select its trace's property if necessary."""
     added = {name for scope in suite.SCOPES for name in scope.added}
     name = result.trace.property if result and result.trace else None
     return [*query.title.split(), *(("--property", name) if name and name in added else ())]
@@ -97,7 +100,8 @@ def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]
 def _summarize_scopes(queries: Sequence[Query], results: Sequence[CheckResult]) -> Iterator[ScopeResult]:
     for number, (scope, query) in enumerate(zip(suite.SCOPES, queries, strict=True)):
         result = results[number] if number < len(results) else None
-        row = ScopeResult(scope.name, " ".join(["zabcheck check", *list_arguments(query, result)]))
+        command = ["zabcheck", "refine" if scope.refines else "check", *list_arguments(query, result)]
+        row = ScopeResult(scope.name, " ".join(command))
         yield (
             replace(
                 row, verdict=result.verdict, distinct_states=result.distinct_states, seconds=result.seconds
@@ -120,8 +124,9 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         }
     release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query, results))
     notes = tuple(dict.fromkeys(note for result in results for note in result.search_notes))
+    searches = [result for result in results if result.transitions]  # a refinement check counts none
     return replace(
-        results[-1],
+        searches[-1],
         model=SUITE_NAME,
         scope=release,
         chosen=release,
@@ -130,6 +135,7 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         verdict="violated" if missing else "holds",
         properties=AliasedDict(query.model.glossary, properties),
         guarantees=dict(suite.GUARANTEES),
+        labels=results[-1].labels,
         vacuous=(),
         assumptions=tuple(dict.fromkeys(text for result in results for text in result.assumptions)),
         remarks=(*query.remarks, *map(str, remarks)),
@@ -140,10 +146,10 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         transitions={
             name: replace(
                 coverage,
-                fired=sum(result.transitions[name].fired for result in results),
-                evaluations=sum(result.transitions[name].evaluations for result in results),
+                fired=sum(result.transitions[name].fired for result in searches),
+                evaluations=sum(result.transitions[name].evaluations for result in searches),
             )
-            for name, coverage in results[-1].transitions.items()
+            for name, coverage in searches[-1].transitions.items()
         },
         reductions=(),
         states_by_depth=(),

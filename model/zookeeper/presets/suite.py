@@ -34,12 +34,16 @@ NOT_COVERED = "observers, reconfiguration, and liveness beyond two crashes"
 
 @dataclass(frozen=True)
 class SuiteScope:
-    """One search of the suite. ``added`` are opt-in properties that it checks besides the default ones."""
+    """One search of the suite. ``added`` are opt-in properties that it checks besides the default ones.
+
+    If ``refines`` is set, the search is that of ``zabcheck refine``, and checks no property of the model.
+    """
 
     name: str
     bounds: Mapping[str, int | str]
     added: tuple[str, ...] = ()
     base: Model[Any] = failover.model
+    refines: bool = False
 
     def build_model(self) -> Model[Any]:
         """Return the base model, in which the added properties are checked by default."""
@@ -71,4 +75,6 @@ SCOPES = (
     SuiteScope("three writes", {**_ABSTRACT, "transactions": 3}, ("SecondKeptThirdDropped",)),
     SuiteScope("vote by vote, two writes", {"liveness": "off", "transactions": 2}),
     SuiteScope("vote by vote, liveness", {}),
+    # Last, because a violated property shows what harm a bug does, and a forbidden step does not.
+    SuiteScope("refinement of the proved protocol", {"election": "abstract"}, refines=True),
 )

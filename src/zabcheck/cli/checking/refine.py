@@ -124,16 +124,16 @@ def _check_against_abstract_zab(
 
     Returns None if ``--counterexample`` was given and no property is violated.
     """
-    from zabcheck.checker.proof.refinement import check_refinement, check_refinement_of_run
+    from zabcheck.abstract_refinement import check_every_step
+    from zabcheck.checker.proof.refinement import check_refinement_of_run
     from zabcheck.model.abstract import THEORY
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
-    refinement = REFINEMENTS[query.model.base.name]
     limits = Limits(seconds=args.max_seconds)
     if not args.counterexample:
-        options = Options((_pick_invariant(query),), limits, on_progress=listener)
-        problem = Problem(query.model, query.varied_scope, options, query.variants)
-        return check_refinement(problem, THEORY, refinement, args.max_steps)
+        return check_every_step(
+            replace(query, options=Options(limits=limits, on_progress=listener)), args.max_steps
+        )
     options = Options(query.options.properties, limits, liveness=False, on_progress=listener)
     problem = Problem(query.model, query.varied_scope, options, query.variants)
     stats = run_search(problem)
@@ -148,12 +148,4 @@ def _check_against_abstract_zab(
             stop_command(stats.stop_reason, "searching for a counterexample")
         return None
     root, path = min(violated, key=lambda violation: violation.depth).build_path()
-    return check_refinement_of_run(problem, THEORY, refinement, root, path)
-
-
-def _pick_invariant(query: Query) -> str:
-    """Return the name of any applicable invariant, because selecting no property would check all of them."""
-    properties = query.model.properties.values()
-    return next(
-        p.name for p in properties if p.kind is PropertyKind.INVARIANT and p.is_applicable(query.scope)
-    )
+    return check_refinement_of_run(problem, THEORY, REFINEMENTS[query.model.base.name], root, path)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import shlex
+from functools import partial
 from typing import TYPE_CHECKING
 
+from zabcheck.abstract_refinement import check_as_property
 from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.proof.refinement import REFINEMENT_PROPERTY
 from zabcheck.checker.result import SUITE_NAME
 from zabcheck.cli.arguments import get_scope_overrides
-from zabcheck.cli.checking.search_runner import search
+from zabcheck.cli.checking.search_runner import search, show_progress
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.model.zookeeper.presets import failover
 from zabcheck.option_parsing import parse_search_options
@@ -36,17 +39,22 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
 def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[CheckResult, Query]:
     """Run the suite. If a scope does not hold, return its query, and make ``args`` describe a check of it alone."""
 
-    def search_scope(query: Query) -> CheckResult:
+    def refine(query: Query) -> CheckResult:
+        with show_progress(query, quiet=args.quiet, engine="interpreted") as listener:
+            return check_as_property(query.with_progress_listener(listener))
+
+    def run_scope(command: str, query: Query) -> CheckResult:
         try:
-            return search(args, query)
+            return refine(query) if command == "refine" else search(args, query)
         except CheckerError:
-            print_stderr(f"zabcheck: note: stopped in `zabcheck check {shlex.join(list_arguments(query))}`")
+            print_stderr(
+                f"zabcheck: note: stopped in `zabcheck {command} {shlex.join(list_arguments(query))}`"
+            )
             raise
 
-    result, failed = run_suite(queries, search_scope)
+    result, failed = run_suite(queries, partial(run_scope, "check"), partial(run_scope, "refine"))
     if failed:
-        args.model, args.query_words = (
-            failed.model.name,
-            ("zabcheck", "check", *list_arguments(failed, result)),
-        )
+        args.model = failed.model.name
+        if REFINEMENT_PROPERTY not in result.properties:  # `refine` lacks most options of `check`
+            args.query_words = ("zabcheck", "check", *list_arguments(failed, result))
     return result, failed or queries[-1]
