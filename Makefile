@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all test-servers test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check test test-all test-refinement test-servers test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
@@ -34,11 +34,15 @@ test: .venv-dev/tests  ## the quick tests
 
 # The server tests often wait, so the others run beside them at a lower priority, and print first.
 # pytest exits with 5 if it selects nothing, which is an error only if both runs do.
-test-all: .venv-dev/installed  ## all tests; with ARGS=tests/traces, all those of one package
+test-all: .venv-dev/installed $(if $(ARGS),,test-refinement)  ## all tests; with ARGS=tests/traces, all those of one package
 	@log=$$(mktemp); $(DEV) -m pytest $(SERVERS) $(ARGS) >"$$log" 2>&1 & \
 	nice $(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS); first=$$?; \
 	wait $$!; second=$$?; cat "$$log"; rm "$$log"; \
 	case $$first$$second in 00 | 05 | 50) ;; *) exit 1 ;; esac
+
+# Too long for a slot of CI; it needs 5 GB.
+test-refinement: .venv-dev/tests  ## refinement with two crashes and two writes
+	$(DEV) -m zabcheck refine failover --election abstract --crashes 2 --transactions 2
 
 test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest $(SERVERS) $(ARGS)

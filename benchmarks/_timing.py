@@ -1,4 +1,4 @@
-"""Runs ``zabcheck check`` in a child process and measures it."""
+"""Runs ``zabcheck check`` or ``refine`` in a child process and measures it."""
 
 from __future__ import annotations
 
@@ -26,9 +26,11 @@ def _read_child_cpu_seconds() -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
-def time_check(arguments: str, command: str = CURRENT_COMMAND, cache: str | None = None) -> TimedCheck:
+def time_check(
+    arguments: str, command: str = CURRENT_COMMAND, cache: str | None = None, verb: str = "check"
+) -> TimedCheck:
     """Run a check, with ``cache`` as its cache directory if given. Exit unless the check reaches a verdict."""
-    line = f"{command} check {arguments} --quiet --json -"
+    line = f"{command} {verb} {arguments} --quiet --json -"
     environment = os.environ | ({"XDG_CACHE_HOME": cache} if cache else {})
     started, cpu_before = time.monotonic(), _read_child_cpu_seconds()
     process = subprocess.run(shlex.split(line), stdout=subprocess.PIPE, env=environment, check=False)

@@ -23,7 +23,7 @@ from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
-from zabcheck.checker.result import ReplayResult
+from zabcheck.checker.result import REFINEMENT_PROPERTY, ReplayResult
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
@@ -53,6 +53,11 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
         UsageError: the model lacks the property, or the scope is invalid.
     """
     validate_scope(scope)
+    if stored.property == REFINEMENT_PROPERTY and stored.property not in model.properties:
+        raise UsageError(
+            "the trace ends in a step that the proved protocol forbids, which a replay cannot check",
+            hint="run `zabcheck refine` with the same model and bounds, or `zabcheck explore` on the file",
+        )
     evaluator = Evaluator(model, scope, build_selection(model, scope, (stored.property,)))
     path, states, difference, reason = replay_steps(evaluator, stored)
     prop, trace = model.properties[model.property_name(stored.property)], None

@@ -33,7 +33,7 @@ from zabcheck.checker.proof.model_states import ModelStates
 from zabcheck.checker.proof.read_memo import ReadMemo
 from zabcheck.checker.proof.result import RefinementResult, RefinementViolation
 from zabcheck.checker.proof.theory_states import RefinementMismatch, TheoryStates
-from zabcheck.checker.result import Progress, StopCause, StopReason
+from zabcheck.checker.result import REFINEMENT_PROPERTY, Progress, StopCause, StopReason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -47,7 +47,6 @@ if TYPE_CHECKING:
 
     Observer = Callable[[Any], Iterable["Expectation"]]
 
-REFINEMENT_PROPERTY = "Refinement"
 # Steps between polls of the time limit and the progress listener.
 STEPS_PER_POLL = 256
 

@@ -10,10 +10,14 @@ from zabcheck.model.abstract.instance import find_latest_epoch
 from zabcheck.model.formatting import format_server_name
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator
+    from collections.abc import Callable, Container, Iterable, Iterator
 
+    from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
-    from zabcheck.checker.proof.refinement import Expectation
+
+    # The functions of which a mapping consists; see `zabcheck.checker.proof.refinement.Refinement`.
+    StepMapper = Callable[[Any, Any, Instance], Iterable[tuple[str, ...]]]
+    Observer = Callable[[Any], Iterable["Expectation"]]
 
 AbstractStep = tuple[object, ...]  # the transition's name, then its arguments
 EMPTY_HISTORY_ZXID = "0.1"  # smaller than every proposed zxid
@@ -87,6 +91,9 @@ class ExpectedAck:
             tuple(map(getitem, sorts, row)) == self.names for row in structure.relations[self.relation]
         ):
             yield self.complaint
+
+
+Expectation = ExpectedEpoch | ExpectedZxids | ExpectedAck
 
 
 def expect_disk(

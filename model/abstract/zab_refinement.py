@@ -32,10 +32,8 @@ if TYPE_CHECKING:
     from zabcheck.checker import Id
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
-    from zabcheck.checker.proof.model_states import StepMapper
-    from zabcheck.checker.proof.refinement import Expectation, Observer
     from zabcheck.checker.proof.theory import Theory
-    from zabcheck.model.abstract.mapping import AbstractStep
+    from zabcheck.model.abstract.mapping import AbstractStep, Expectation, Observer, StepMapper
     from zabcheck.model.zab.scope import Scope
     from zabcheck.model.zab.state import Server, State
 

@@ -28,7 +28,7 @@ from zabcheck.model.abstract.mapping import (
 )
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.scope import nonempty_subsets
-from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Role, Trunc
+from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Role, Snap, Trunc
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
@@ -36,10 +36,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
-    from zabcheck.checker.proof.model_states import StepMapper
-    from zabcheck.checker.proof.refinement import Expectation, Observer
     from zabcheck.checker.proof.theory import Theory
-    from zabcheck.model.abstract.mapping import AbstractStep
+    from zabcheck.model.abstract.mapping import AbstractStep, Expectation, Observer, StepMapper
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.scope import Scope
@@ -116,12 +114,13 @@ class _StepMapper:
             yield "propose", new_server.epoch, new_server.last_proposed
 
     def map_trunc(self, sid: int, _had: Server, new_server: Server, learner: int) -> Iterator[AbstractStep]:
-        """Yield ``forget`` if the leader sent TRUNC to ``learner``, which is in the leader's epoch."""
+        """Yield ``forget`` if the leader sent a TRUNC or SNAP that shortens the log of a learner of its epoch."""
         me = self._after.servers[learner]
         if me.current_epoch == new_server.epoch:
             for packet in self._list_sent_packets(sid, learner):
-                if isinstance(packet, Trunc):
-                    for txn in me.disk.log.after(packet.zxid)[:1]:
+                if isinstance(packet, Trunc | Snap):
+                    kept = packet.zxid if isinstance(packet, Trunc) else packet.tree.zxid
+                    for txn in me.disk.log.after(kept)[:1]:
                         yield "forget", learner, new_server.epoch, txn.zxid
 
     def map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
@@ -330,7 +329,7 @@ def _list_counted_acks(me: Server) -> Iterator[ExpectedAck]:
         zxid = str(proposal.txn.zxid)
         for sid in proposal.acks:
             complaint = (
-                f"server {me.sid} still counts server {sid}'s ACK of {zxid}, "
-                "although it sent that server a TRUNC that removes the transaction"
+                f"server {me.sid} counts server {sid}'s ACK of {zxid}, "
+                "which that server has not logged or is told to remove"
             )
             yield ExpectedAck(complaint, "acked", (str(sid), epoch, zxid))

@@ -13,8 +13,8 @@ from zabcheck.checker.dsl.property_catalog import PropertyLabels
 from zabcheck.checker.exploration.early_stop import SEARCH_GRACE, build_unstarted_result
 from zabcheck.checker.exploration.problem import Options, Problem
 from zabcheck.checker.exploration.watchdog import run_within_limits
-from zabcheck.checker.proof.refinement import REFINEMENT_PROPERTY, check_refinement
-from zabcheck.checker.result import PropertyResult
+from zabcheck.checker.proof.refinement import check_refinement
+from zabcheck.checker.result import REFINEMENT_PROPERTY, PropertyResult
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.refinements import REFINEMENTS
 

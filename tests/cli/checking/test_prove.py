@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import signal
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +15,8 @@ import z3
 from tests.checker.proof import lamp
 from tests.cli.masking import mask_measurements
 from zabcheck.checker.proof import prover
+from zabcheck.checker.proof.result import ObligationResult, ProofResult
+from zabcheck.model.abstract import THEORY
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,6 +44,26 @@ def test_a_subset_does_not_claim_the_theorem(zabcheck, tmp_path: Path, golden_ou
     golden_output(outcome)
     document = json.loads(report.read_text())
     assert [document[key] for key in ("verdict", "subset", "selected", "total")] == ["proved", True, 1, 810]
+    assert [guarantee["proved"] for guarantee in document["guarantees"]] == [False, False]
+
+
+def test_only_the_whole_proof_claims_the_guarantees(zabcheck, tmp_path: Path, monkeypatch, golden) -> None:
+    """The solver is replaced, so this tests the report only."""
+    judged = tuple(
+        ObligationResult("safety", claim.name, claim.sentence, "proved") for claim in THEORY.safety
+    )
+    result = ProofResult(THEORY.name, THEORY.sentence, judged, len(judged), 0.0)
+    monkeypatch.setattr("zabcheck.checker.proof.prover.prove", lambda *_: result)
+    report = tmp_path / "proof.json"
+
+    def list_proved() -> list[bool]:
+        return [guarantee["proved"] for guarantee in json.loads(report.read_text())["guarantees"]]
+
+    golden(zabcheck("prove", "--json", report).out)
+    assert list_proved() == [True, True]
+    result = replace(result, judged=(replace(judged[0], verdict="unknown"), *judged[1:]))
+    assert "CommittedSurvives" not in zabcheck("prove", "--json", report).out
+    assert list_proved() == [False, False]
 
 
 def test_selecting_every_obligation_is_the_whole_proof(

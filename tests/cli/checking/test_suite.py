@@ -56,6 +56,7 @@ def test_the_standard_suite_holds_and_fits_one_screen(zabcheck):
     assert max(map(len, lines)) <= 80
     assert [result["property_details"][name]["vacuous"] for name in suite.GUARANTEES] == [False] * 3
     assert result["properties"]["SecondKeptThirdDropped"] == "reached"
+    assert result["properties"]["Refinement"] == "holds"
 
 
 @pytest.mark.usefixtures("small_suite")
@@ -189,6 +190,51 @@ def test_the_python_api_runs_the_suite_without_a_model():
     assert api.check(scope={"release": "3.4.0"}).scope["release"] == "3.4.0"
     with pytest.raises(UsageError, match="--servers does not apply"):
         api.check(scope={"servers": 2})
+
+
+@pytest.fixture
+def refining_suite(monkeypatch):
+    """A scope without writes, and a refinement scope with one."""
+    refining = SuiteScope("refinement", {"election": "abstract", "servers": 2}, refines=True)
+    monkeypatch.setattr(suite, "SCOPES", (SMALL_SCOPES[0], refining))
+    monkeypatch.setattr(suite, "REQUIRED_GOALS", ())
+    monkeypatch.setattr(suite, "GUARANTEES", {})
+
+
+@pytest.mark.usefixtures("refining_suite")
+def test_a_refinement_scope_counts_the_pairs_of_its_command(zabcheck):
+    assert zabcheck("check", "--json", "r.json").status == 0
+    result = read_json("r.json")
+    assert (result["properties"]["Refinement"], list_verdicts(result)) == ("holds", ["holds"] * 2)
+    assert zabcheck(*shlex.split(result["suite"][1]["command"])[1:], "--json", "alone.json").status == 0
+    assert result["suite"][1]["distinct_states"] == read_json("alone.json")["pairs"] > 0
+    assert api.check().properties["Refinement"].verdict == "holds"
+
+
+@pytest.mark.usefixtures("refining_suite")
+def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output, golden_error):
+    reports = ("--json", "r.json", "--export", "r.jsonl", "--junit", "r.xml", "--write-test", "test_it.py")
+    outcome = zabcheck("check", "--variant", "acknowledged-before-logged", *reports)
+    assert outcome.status == 1
+    golden_output(outcome)
+    result = read_json("r.json")
+    assert (result["properties"], list_verdicts(result)) == (
+        {"Refinement": "violated"},
+        ["holds", "violated"],
+    )
+    assert zabcheck(*shlex.split(result["suite"][1]["command"])[1:], "--json", "alone.json").status == 1
+    assert read_json("alone.json")["misstep"]["trace"] == result["counterexample"]
+    assert (Path("r.jsonl").exists(), Path("test_it.py").exists()) == (True, False)
+    golden_error(zabcheck("replay", "r.json"))
+
+
+@pytest.mark.usefixtures("refining_suite")
+@pytest.mark.parametrize("limit", [("--max-states", 1), ("--max-depth", 3)])
+def test_a_limit_leaves_refinement_undecided(zabcheck, monkeypatch, limit):
+    monkeypatch.setattr(suite, "SCOPES", suite.SCOPES[1:])
+    assert zabcheck("check", *limit, "--json", "r.json").status == 3
+    result = read_json("r.json")
+    assert (result["properties"], list_verdicts(result)) == ({"Refinement": "not checked"}, ["incomplete"])
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ from zabcheck.checker.proof.refinement import check_refinement, check_refinement
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
 from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.presets import failover
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -83,6 +84,28 @@ COMMITTED_MEANWHILE = (
 def test_a_leader_forgets_before_a_follower_truncates() -> None:
     scope = build_fixed_scope(grain="coarse", timeouts=1)
     result = refine_script(build_problem(model, scope), COMMITTED_MEANWHILE)
+    assert result.misstep is None
+    assert (result.taken["forget"], result.taken["truncate"]) == (1, 1)
+
+
+# Server 2 restarts with 2.1, takes a snapshot of it as a prospective leader, resigns, and rejoins its old leader.
+REJOINS_WITH_SNAPSHOT = (
+    *("crash(2)", "leader_notice_end(1, 2)", "restart(2)", "learner_time_out(3, 1)"),
+    *("elect(2, (2,))", "leader_lose_quorum(2)", "join(2, 1)", "connect(2, 1)"),
+    *(
+        "leader_process_followerinfo(1, 2)",
+        "learner_process_leaderinfo(2, 1)",
+        "leader_process_ackepoch(1, 2)",
+    ),
+    *("learner_process_snap(2, 1)", "leader_send_newleader(1, 2)", "learner_process_proposal(2, 1)"),
+)
+
+
+def test_a_leader_forgets_before_a_snap_shortens_a_log() -> None:
+    scope = failover.FailoverScope(election="abstract", timeouts=1, storage="fine")
+    logged = ("leader_process_request(1)", "learner_process_proposal(2, 1)")
+    steps = (*logged, *REJOINS_WITH_SNAPSHOT, "learner_process_newleader(2, 1)")
+    result = refine_script(build_problem(failover.model, scope), steps)
     assert result.misstep is None
     assert (result.taken["forget"], result.taken["truncate"]) == (1, 1)
 

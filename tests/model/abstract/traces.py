@@ -47,5 +47,5 @@ def refine_script(problem: Problem, steps: Iterable[str]) -> RefinementResult:
     instances = {str(instance): instance for instance in problem.selection.transitions}
     path = [PathStep(instances[step]) for step in steps]
     return check_refinement_of_run(
-        problem, THEORY, REFINEMENTS[problem.model.name], problem.evaluator.initial[0], path
+        problem, THEORY, REFINEMENTS[problem.model.base.name], problem.evaluator.initial[0], path
     )

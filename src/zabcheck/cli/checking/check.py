@@ -112,7 +112,10 @@ def _run_suite(arguments: Sequence[str]) -> int:
     writer, charts = open_reports(args)
     result, query = search_suite(args, queries)
     report_result(args, query, result, writer, charts)
-    _write_requested_test(test_file, result, args, query)
+    if test_file and result.counterexample and result.counterexample.property not in query.model.properties:
+        print_stderr("zabcheck: note: no test was written, because a test cannot check refinement")
+    else:
+        _write_requested_test(test_file, result, args, query)
     return STATUS_BY_VERDICT[result.verdict]
 
 

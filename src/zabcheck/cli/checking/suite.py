@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.abstract_refinement import check_as_property
 from zabcheck.checker.errors import CheckerError
-from zabcheck.checker.proof.refinement import REFINEMENT_PROPERTY
-from zabcheck.checker.result import SUITE_NAME
+from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME
 from zabcheck.cli.arguments import get_scope_overrides
 from zabcheck.cli.checking.search_runner import search, show_progress
 from zabcheck.cli.exit_status import print_stderr
@@ -54,7 +53,9 @@ def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[Ch
 
     result, failed = run_suite(queries, partial(run_scope, "check"), partial(run_scope, "refine"))
     if failed:
-        args.model = failed.model.name
-        if REFINEMENT_PROPERTY not in result.properties:  # `refine` lacks most options of `check`
-            args.query_words = ("zabcheck", "check", *list_arguments(failed, result))
+        command = "refine" if REFINEMENT_PROPERTY in result.properties else "check"
+        args.model, args.query_words = (
+            failed.model.name,
+            ("zabcheck", command, *list_arguments(failed, result)),
+        )
     return result, failed or queries[-1]
