@@ -28,7 +28,7 @@ from zabcheck.model.abstract.mapping import (
 )
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.scope import nonempty_subsets
-from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Role, Snap, Trunc
+from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Commit, Role, Snap, Trunc
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
@@ -117,11 +117,20 @@ class _StepMapper:
         """Yield ``forget`` if the leader sent a TRUNC or SNAP that shortens the log of a learner of its epoch."""
         me = self._after.servers[learner]
         if me.current_epoch == new_server.epoch:
-            for packet in self._list_sent_packets(sid, learner):
-                if isinstance(packet, Trunc | Snap):
-                    kept = packet.zxid if isinstance(packet, Trunc) else packet.tree.zxid
-                    for txn in me.disk.log.after(kept)[:1]:
-                        yield "forget", learner, new_server.epoch, txn.zxid
+            packets = self._list_sent_packets(sid, learner)
+            for packet in packets:
+                if isinstance(packet, Trunc):
+                    kept = packet.zxid
+                elif isinstance(
+                    packet, Snap
+                ):  # the learner applies the COMMITs before it writes the snapshot
+                    kept = max(
+                        [packet.tree.zxid, *(each.zxid for each in packets if isinstance(each, Commit))]
+                    )
+                else:
+                    continue
+                for txn in me.disk.log.after(kept)[:1]:
+                    yield "forget", learner, new_server.epoch, txn.zxid
 
     def map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield a server's appends, truncations and log replacements, and its acknowledgements of proposals."""

@@ -74,9 +74,10 @@ _LINKED = (
 _NOT_LINKED = (
     "larger bounds",
     "reconfiguration",
+    "the synchronization of observers",
     "transaction values",
     "transactions that are applied before they are logged",
-    "the models of real releases, which take forbidden steps",
+    "the models of real releases, which can take forbidden steps",
     "ZooKeeper's Java code",
 )
 

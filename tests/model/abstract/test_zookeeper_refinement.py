@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.model.abstract.traces import build_problem, refine_counterexample, refine_script
+from zabcheck.checker import Options
+from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
@@ -108,6 +110,49 @@ def test_a_leader_forgets_before_a_snap_shortens_a_log() -> None:
     result = refine_script(build_problem(failover.model, scope), steps)
     assert result.misstep is None
     assert (result.taken["forget"], result.taken["truncate"]) == (1, 1)
+
+
+def test_a_snap_keeps_the_transactions_that_are_committed_with_it() -> None:
+    """2.1 is committed but not applied, so it is not in the SNAP. Only 2.2 leaves the disk."""
+    scope = failover.FailoverScope(
+        election="abstract", timeouts=1, storage="fine", grain="fine", transactions=2
+    )
+    logged = ("learner_process_proposal(2, 1)", "log_thread_write(2)")
+    steps = (
+        *("leader_process_request(1)", "log_thread_write(1)", "leader_process_request(1)"),
+        *(*logged, "leader_process_ack(1, 2)", *logged),
+        *REJOINS_WITH_SNAPSHOT,
+        *(
+            "learner_process_commit(2, 1)",
+            "learner_process_proposal(2, 1)",
+            "learner_process_newleader(2, 1)",
+        ),
+        *("learner_continue_sync(2)",) * 4,
+    )
+    result = refine_script(build_problem(failover.model, scope), steps)
+    assert result.misstep is None
+    assert (result.taken["commit"], result.taken["forget"], result.taken["truncate"]) == (1, 1, 1)
+
+
+def test_an_observer_enters_an_epoch_earlier_than_abstract_zab_allows() -> None:
+    """A known gap: an observer writes currentEpoch before it logs a DIFF, and abstract Zab treats it as a follower."""
+    scope = failover.FailoverScope(election="abstract", servers=2, observers=1)
+    misstep = check_refinement(build_problem(failover.model, scope), THEORY, ZooKeeperRefinement()).misstep
+    assert misstep is not None
+    assert misstep.step == "learner_process_newleader(3, 1)"
+    assert misstep.reasons[0].startswith("guard 'log covers the initial history' of write_log(3, ")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("bounds", "edges"),
+    [({}, 31_723), ({"transactions": 2}, 279_878)],
+    ids=str,
+)
+def test_every_step_of_a_failover_refines(bounds: dict[str, Any], edges: int) -> None:
+    scope = build_query(failover.model, {"election": "abstract", **bounds}, Options(), ()).scope
+    result = check_refinement(build_problem(failover.model, scope), THEORY, ZooKeeperRefinement())
+    assert (result.verdict, result.edges) == ("holds", edges)
 
 
 INTERRUPTED = (
