@@ -16,6 +16,9 @@ theory, and its elements are *individuals*. Nothing here is specific to Zab.
 `finite_model`         finite structures, and runs of a theory in them
 `counterexample`       minimizes and confirms z3's counterexamples
 `refinement`           checks that an executable model simulates a theory
+`model_states`         its memoized model side: numbered states and mapped steps
+`theory_states`        its memoized theory side: numbered states, guards and claims
+`read_memo`            memoizes functions by the value ids that they read
 `quorum_intersection`  checks arbitrary quorum systems with z3
 `result`               result types
 `z3_search_path`       restricts where z3 looks for its shared library

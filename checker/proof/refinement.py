@@ -266,7 +266,7 @@ class _RefinementChecker:
             model, theory = divmod(pair, 1 << _THEORY_BITS)
             for edge in self._edges_of.get(model) or self._expand(model):
                 outcome = self._check_step(edge, theory)
-                if type(outcome) is tuple:
+                if not isinstance(outcome, int):
                     return self._rebuild_path(parents, position, edge, outcome)
                 if (successor := edge.target << _THEORY_BITS | outcome) not in visited:
                     visited.add(successor)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import INTERRUPTED, StopReason
@@ -47,7 +46,11 @@ def check_every_step(query: Query, max_steps: int | None = None) -> RefinementRe
 def check_as_property(query: Query) -> CheckResult:
     """Check all steps, and return the outcome as that of the property ``Refinement``. Pairs count as states."""
     started = time.monotonic()
-    outcome = run_within_limits(partial(check_every_step, query), lambda reason: reason, grace=SEARCH_GRACE)
+
+    def check() -> RefinementResult | StopReason:
+        return check_every_step(query)
+
+    outcome = run_within_limits(check, lambda reason: reason, grace=SEARCH_GRACE)
     reason = outcome if isinstance(outcome, StopReason) else outcome.stop_reason
     result = replace(
         build_unstarted_result(query, "interpreted", reason or INTERRUPTED, time.monotonic() - started),

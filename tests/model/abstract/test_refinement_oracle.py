@@ -8,9 +8,10 @@ from dataclasses import replace
 import pytest
 
 from tests.model.abstract.traces import build_problem
-from zabcheck.checker.evaluation.evaluator import DirectAccessor
+from zabcheck.checker.evaluation.evaluator import DirectAccessor, State
 from zabcheck.checker.proof.finite_model import resolve_step
 from zabcheck.checker.proof.formula import exists
+from zabcheck.checker.proof.model_states import ModelStates
 from zabcheck.checker.proof.read_memo import ReadMemo
 from zabcheck.checker.proof.refinement import check_refinement
 from zabcheck.checker.proof.theory import NamedFormula
@@ -98,6 +99,15 @@ def test_counts_and_first_rejected_step_agree(model, scope, variants, verdict) -
 def test_a_claim_is_evaluated_after_a_change_to_any_of_its_relations() -> None:
     claim = NamedFormula("false", ~exists((n, e, t), acked(n, e, t) & committed(e, t)), "Nothing commits.")
     assert compare(build_problem(*ZAB), replace(THEORY, safety=(claim,))) == "violated"
+
+
+def test_states_with_large_value_ids_stay_distinct() -> None:
+    evaluator = build_problem(*FAILOVER).evaluator
+    index = [field.label for field in evaluator.schema.fields].index("spent.crashes")
+    root, states = evaluator.initial[0], ModelStates(evaluator, ())
+    variations = [State([*root[:index], count, *root[index + 1 :]]) for count in range(300)]
+    assert [states.add(state) for state in variations * 2] == [*range(300)] * 2
+    assert [states.get_state(number) for number in range(300)] == variations
 
 
 def test_a_function_runs_again_only_if_an_entry_that_it_read_differs() -> None:
