@@ -212,7 +212,7 @@ def test_a_refinement_scope_counts_the_pairs_of_its_command(zabcheck):
 
 
 @pytest.mark.usefixtures("refining_suite")
-def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output, golden_error):
+def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output):
     reports = ("--json", "r.json", "--export", "r.jsonl", "--junit", "r.xml", "--write-test", "test_it.py")
     outcome = zabcheck("check", "--variant", "acknowledged-before-logged", *reports)
     assert outcome.status == 1
@@ -225,7 +225,8 @@ def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output, golden_error)
     assert zabcheck(*shlex.split(result["suite"][1]["command"])[1:], "--json", "alone.json").status == 1
     assert read_json("alone.json")["misstep"]["trace"] == result["counterexample"]
     assert (Path("r.jsonl").exists(), Path("test_it.py").exists()) == (True, False)
-    golden_error(zabcheck("replay", "r.json"))
+    replayed = zabcheck("replay", "r.json")
+    assert (replayed.status, "run `zabcheck refine`" in replayed.err) == (2, True)
 
 
 @pytest.mark.usefixtures("refining_suite")
