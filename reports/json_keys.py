@@ -135,6 +135,7 @@ MUTANT_TRACE: Keys = ("steps", "violated")
 # conformance/result.py
 
 DISK_COMPARISON: Keys = ("server", "what", "model", "files")
+EXPANSION: Keys = ("options", "steps", "replaced")
 DIVERGENCE: Keys = ("said", "scope", "trace", "seed", "is_shortest")
 CONFORMANCE_RESULT: Keys = (
     *("by", "asked", "runs", "steps", "taken", "untried"),

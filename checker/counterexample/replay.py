@@ -27,7 +27,7 @@ from zabcheck.checker.result import REFINEMENT_PROPERTY, ReplayResult
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
@@ -86,17 +86,31 @@ def confirm_violation(run: ReplayedRun) -> ReplayedRun:
         return run
     violation = _match_liveness_violation(evaluator, prop, trace)
     assert violation is not None  # noqa: S101 - the trace was built from it
-    match search_continuations(evaluator, violation.liveness, run.states[-1]):
-        case Continuation.STUCK:
-            return run
-        case Continuation.UNKNOWN:
-            return replace(run, is_unconfirmed=True)
-        case Continuation.GOAL:
-            reason = f"{prop.name} can become true after the last step"
-        case Continuation.BOUND:
-            reason = "a bound can be reached after the last step"
+    continuation = search_continuations(evaluator, violation.liveness, run.states[-1])
+    if not (reason := _describe_recovery(prop, continuation)):
+        return replace(run, is_unconfirmed=continuation is Continuation.UNKNOWN)
     difference = run.result.first_difference or reason
     return replace(run, result=replace(run.result, trace=None, reason=reason, first_difference=difference))
+
+
+def _describe_recovery(prop: Property, continuation: Continuation) -> str:
+    """Return why ``continuation`` refutes a violation of ``prop``; empty if it does not."""
+    if continuation is Continuation.GOAL:
+        return f"{prop.name} can become true after the last step"
+    return "a bound can be reached after the last step" if continuation is Continuation.BOUND else ""
+
+
+def explain_missing_violation(
+    evaluator: Evaluator, claim: Trace, path: Sequence[PathStep], states: Sequence[State]
+) -> str:
+    """Return why a run does not show the violation or goal of ``claim``, whose steps are ignored; empty if it does."""
+    prop = evaluator.model.properties[claim.property]
+    trace, reason = _check_violation(evaluator, prop, claim, path, states)
+    if trace and prop.kind is PropertyKind.RECOVERY:
+        violation = _match_liveness_violation(evaluator, prop, trace)
+        assert violation is not None  # noqa: S101 - the trace was built from it
+        return _describe_recovery(prop, search_continuations(evaluator, violation.liveness, states[-1]))
+    return reason
 
 
 def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None:
@@ -213,13 +227,13 @@ def _has_effect(evaluator: Evaluator, before: State, after: State, step: Step) -
 
 
 def _check_violation(
-    evaluator: Evaluator, prop: Property, stored: Trace, path: list[PathStep], states: list[State]
+    evaluator: Evaluator, prop: Property, stored: Trace, path: Sequence[PathStep], states: Sequence[State]
 ) -> tuple[Trace | None, str]:
     """Return ``(trace, "")`` if the replayed path violates ``prop``, else ``(None, reason)``."""
     violation = None
     if prop.kind in LIVENESS_KINDS:
         violation = _match_liveness_violation(evaluator, prop, stored)
-        if violation is None or violation.since >= len(states):
+        if violation is None or max(violation.since, violation.cycle_from or 0) >= len(states):
             return None, f"the trace has no state from which {prop.name} is required"
     try:
         trace = build_counterexample(evaluator, prop, states[0], path, violation)
@@ -246,7 +260,7 @@ def _match_liveness_violation(
     for liveness in evaluator.selection.liveness_instances:
         if liveness.prop is prop and evaluator.render_arguments(liveness.instance) == stored.arguments:
             cycle = stored.cycle_from if prop.kind is PropertyKind.EVENTUALLY else None
-            if prop.kind is PropertyKind.EVENTUALLY and (cycle is None or cycle > len(stored.steps)):
+            if prop.kind is PropertyKind.EVENTUALLY and cycle is None:
                 return None
             return LivenessViolation(liveness, stored.since or 0, cycle)
     return None

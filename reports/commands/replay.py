@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from rich.text import Text
 
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_known_bugs, describe_violation, summarize_check
 from zabcheck.reports.json import serialize_check_result, serialize_trace
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from zabcheck.checker.result import ReplayResult, Verdict
-    from zabcheck.conformance.result import ServerReplayResult
+    from zabcheck.conformance.result import Expansion, ServerReplayResult
     from zabcheck.traces.results.outcome import Outcome
 
 
@@ -100,6 +101,8 @@ def _list_caveats(
         )
     if replay.first_difference and replay.first_difference != replay.reason:
         yield Field("Note", f"the replay differs from the stored trace: {replay.first_difference}")
+    if on_servers and on_servers.expansion:
+        yield Field("Expanded", _describe_expansion(on_servers.expansion))
     if on_servers and on_servers.agrees:
         steps = format_count(on_servers.steps, "step")
         yield Field("Servers", f"{on_servers.executed_by} replayed {steps} and matched the model")
@@ -115,6 +118,16 @@ def _list_caveats(
     elif outcome and replay.trace:
         violated = [outcome.labels[finding.property] for finding in outcome.findings if not finding.doubt]
         yield Field("Recording", f"violates {join_with_and(violated)}" if violated else "shows no violation")
+
+
+def _describe_expansion(expansion: Expansion) -> str:
+    text = f"into {format_count(expansion.steps, 'step')}"
+    if expansion.options:
+        text += f" of `{format_flags(expansion.options)}`"
+    if replaced := expansion.replaced:
+        steps = f"step{'s' if replaced[1:] else ''} {join_with_and(map(str, replaced))}"
+        text += f", in which other steps have the effect of {steps}"
+    return text
 
 
 def _shows_witness(replay: ReplayResult) -> bool:
@@ -200,8 +213,7 @@ def _print_client_results(console: Console, steps: int, on_servers: ServerReplay
     if on_servers.difference:
         print_wrapped(console, Text(f"not reproduced: {on_servers.difference}", style="bold red"), hanging=2)
     else:
-        # A replay on Apache ZooKeeper inserts steps that deliver client replies.
-        agreement = f"{_format_progress(on_servers.steps, max(steps, on_servers.steps))} matched the model"
+        agreement = f"{format_count(on_servers.steps, 'step')} matched the model"
         print_wrapped(console, Text(agreement, style="green"))
     for line in on_servers.clients:
         print_wrapped(console, Text(line), hanging=2)
@@ -251,6 +263,7 @@ def serialize_replay(
             "disk": [serialize(row, json_keys.DISK_COMPARISON) for row in on_servers.disk_comparisons],
             "clients": on_servers.clients,
             "data": data_directory,
+            "expansion": on_servers.expansion and serialize(on_servers.expansion, json_keys.EXPANSION),
         },
         "recording": None
         if outcome is None

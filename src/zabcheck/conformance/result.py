@@ -1,6 +1,6 @@
 """Result types of the conformance harnesses.
 
-The fields of `DiskComparison`, `ShrunkDivergence` and `ConformanceResult` are JSON keys and cannot be renamed.
+The fields of `DiskComparison`, `Expansion`, `ShrunkDivergence` and `ConformanceResult` are JSON keys and cannot be renamed.
 """
 
 from __future__ import annotations
@@ -27,6 +27,18 @@ class DiskComparison:
 
 
 @dataclass(frozen=True)
+class Expansion:
+    """How a trace was expanded into the steps of real servers."""
+
+    # The options of the model that were changed, with their new values.
+    options: Mapping[str, str]
+    # Number of steps after the expansion.
+    steps: int
+    # The numbers of the trace's steps that were omitted or replaced, such as a DIFF where real servers send SNAP.
+    replaced: tuple[int, ...]
+
+
+@dataclass(frozen=True)
 class ServerReplayResult:
     """The result of replaying one model run on real servers or clients."""
 
@@ -43,6 +55,7 @@ class ServerReplayResult:
     executed_by: str = "in-process reference servers"
     # The classified form of ``difference``. Only the Apache ZooKeeper harness sets it.
     divergence: Divergence | None = None
+    expansion: Expansion | None = None
 
     @property
     def agrees(self) -> bool:

@@ -272,7 +272,9 @@ def _replay_on_apache(replayed: ReplayedRun, args: argparse.Namespace) -> tuple[
         from zabcheck.conformance.apache.replay import replay_counterexample
     jars = Path(args.jars) if args.jars else find_installed_jar_dir()
     with _open_data_dir(args) as folder:
-        result = replay_counterexample(replayed.evaluator, replayed.path, replayed.states, folder, jars)
+        result = replay_counterexample(
+            replayed.evaluator, replayed.path, replayed.states, folder, jars, replayed.result.trace
+        )
         return result, validate(folder)
 
 

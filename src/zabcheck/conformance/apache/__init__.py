@@ -15,7 +15,6 @@ is a thread suspended at a breakpoint. Proxies between the servers cut and reset
 `steps`             maps each model transition to debugger actions
 `election_steps`    the same for vote-by-vote elections
 `state_comparison`  compares a server's memory and disk with the model
-`client_replies`    extends a counterexample so that clients get their replies before a crash
 `replay`            replays one run
 `random_runs`       generates runs
 `shrink`            minimizes a diverging run

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.conformance.apache.client import CLIENT_ERRORS
-from zabcheck.conformance.apache.client_replies import insert_reply_steps
 from zabcheck.conformance.apache.ensemble import DebuggedEnsemble
 from zabcheck.conformance.apache.jdwp import JvmExitedError
 from zabcheck.conformance.apache.server import StepFailedError
 from zabcheck.conformance.apache.state_comparison import compare_server
 from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
+from zabcheck.conformance.expansion import expand_run
 from zabcheck.conformance.in_process.ensemble import InProcessEnsemble, get_data_dir
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
@@ -28,22 +28,25 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
+    from zabcheck.checker.result import Trace
     from zabcheck.model.zookeeper.ensemble import Disk
     from zabcheck.model.zookeeper.ensemble import State as ModelState
     from zabcheck.model.zookeeper.scope import Scope
 
-HINT = " (a trace from a check with {} matches real servers more closely)"
 # Seconds for the servers to reach the model's state after a step.
 CONVERGENCE_TIMEOUT = 10.0
 
 
 def replay_counterexample(
-    evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State], folder: Path, jars: Path
+    evaluator: Evaluator,
+    path: Sequence[PathStep],
+    states: Sequence[State],
+    folder: Path,
+    jars: Path,
+    trace: Trace | None = None,
 ) -> ServerReplayResult:
     """Replay a counterexample with client replies inserted, then release the servers and verify each write."""
-    return replay_on_apache(
-        evaluator, *insert_reply_steps(evaluator, path, states), folder, jars, verify_writes=True
-    )
+    return replay_on_apache(evaluator, path, states, folder, jars, trace=trace, verify_writes=True)
 
 
 def replay_on_apache(
@@ -53,32 +56,22 @@ def replay_on_apache(
     folder: Path,
     jars: Path,
     *,
+    trace: Trace | None = None,
     verify_writes: bool = False,
 ) -> ServerReplayResult:
     """Execute ``path`` on servers started from ``jars``, and stop at the first divergence from ``states``.
 
-    Server data goes to ``folder``. With ``verify_writes``, a conforming run is followed by a check of which writes
-    survive once the servers run freely.
+    A coarse run is first expanded, into one that still shows the violation or goal of ``trace``. Server data goes to
+    ``folder``. With ``verify_writes``, clients get their replies, and a conforming run is followed by a check of which
+    writes survive once the servers run freely.
 
     Raises:
+        UsageError: The run cannot be expanded. No server has been started.
         ServerError: The host failed. This says nothing about conformance.
     """
-    scope = evaluator.scope
-    if scope.election == "abstract":
-        raise UsageError(
-            "a trace of the abstract election does not replay on Apache ZooKeeper",
-            hint="repeat the check without --compose, with `--election coarse` or `--election fine`",
-        )
-    if scope.reconfigurations and (scope.election, scope.discovery, scope.grain) != (
-        "coarse",
-        "fine",
-        "fine",
-    ):
-        raise UsageError(
-            "a trace with reconfigurations needs coarse elections and fine steps to replay on Apache ZooKeeper",
-            hint="repeat the check with `--election coarse --discovery fine --grain fine`",
-        )
-    run = prepend_startup(evaluator, path, states)
+    fine = expand_run(evaluator, path, states, trace, adds_replies=verify_writes)
+    evaluator, scope = fine.evaluator, fine.evaluator.scope
+    run = prepend_startup(evaluator, fine.path, fine.states)
     path, states = run.path, run.states
     write_initial_disks(scope, folder, run.disks)
     ensemble = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
@@ -110,8 +103,9 @@ def replay_on_apache(
                 divergence = Divergence(DivergenceKind.CLIENT_ERROR, str(error), type(error).__name__)
             if divergence:
                 ensemble.require_healthy_host()
-                message = f"{run.name_step(index)}: {divergence.message}{_suggest_finer_scope(scope)}"
-                divergence = replace(divergence, message=message)
+                number = index - run.startup_steps
+                step = fine.step_names[number] if number >= 0 else run.name_step(index)
+                divergence = replace(divergence, message=f"{step}: {divergence.message}")
             else:
                 steps += 1
             evaluator.poll()
@@ -127,6 +121,7 @@ def replay_on_apache(
         clients=tuple(clients),
         executed_by=f"Apache ZooKeeper {detect_release(jars)}",
         divergence=divergence,
+        expansion=fine.expansion,
     )
 
 
@@ -154,12 +149,6 @@ def write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -
     ).close()
     for recording in folder.glob("s*/data/recording"):
         shutil.rmtree(recording)
-
-
-def _suggest_finer_scope(scope: Scope) -> str:
-    """Return a message suffix that suggests the ``fine`` options which ``scope`` lacks; empty if it has them all."""
-    coarse = [f"--{name} fine" for name in ("storage", "grain") if getattr(scope, name) == "coarse"]
-    return HINT.format(" ".join(coarse)) if coarse else ""
 
 
 def syncs_from_disk_log(path: Iterable[PathStep]) -> bool:

@@ -129,7 +129,6 @@ class StepExecutor(ElectionSteps):
         for sid in learners:
             self._servers[sid].await_hit("connect")
         self._ensemble.heal()
-        self._run_coarse_discovery(leader, learners)
 
     def join(self, learner: int, leader: int) -> None:
         """Make ``learner`` discover an established ``leader`` through a real election.
@@ -154,7 +153,6 @@ class StepExecutor(ElectionSteps):
             server.resume_at("election")
             server.await_hit("connect")
             if server.elected_leader == leader:
-                self._run_coarse_discovery(leader, [learner])
                 return
             wrong_leader = server.elected_leader
             server.resume_at("connect")  # to the wrong leader, named by stale votes
@@ -167,19 +165,6 @@ class StepExecutor(ElectionSteps):
         """Return a round above every server's, so that stale votes (``lastMessageSent``) are ignored."""
         self._round = 1 + max(self._round, *(server.round for server in self._servers.values()))
         return self._round
-
-    def _run_coarse_discovery(self, leader: int, learners: Sequence[int]) -> None:
-        """Run the discovery phase for ``learners``, unless the scope has separate steps for it."""
-        if self._ensemble.scope.discovery == "fine":
-            return
-        for learner in learners:
-            self.connect(learner, leader)
-        for learner in learners:
-            self.leader_process_followerinfo(leader, learner)
-        for learner in learners:
-            self.learner_process_leaderinfo(learner, leader)
-        for learner in learners:
-            self.leader_process_ackepoch(leader, learner)
 
     def connect(self, learner: int, leader: int) -> None:
         """Connect one learner and wait for its handler. Connecting one at a time identifies the new handler."""

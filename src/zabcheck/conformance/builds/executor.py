@@ -20,7 +20,7 @@ from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from zabcheck.conformance.apache.jdwp import BreakpointHit
     from zabcheck.conformance.apache.server import DebuggedServer
@@ -38,6 +38,27 @@ class LenientExecutor(StepExecutor):
     """A `StepExecutor` that accepts any way of synchronizing a learner and of stopping its log thread."""
 
     _ensemble: ScheduleEnsemble
+
+    def elect(self, leader: int, supporters: tuple[int, ...]) -> None:
+        super().elect(leader, supporters)
+        self._run_coarse_discovery(leader, [sid for sid in supporters if sid != leader])
+
+    def join(self, learner: int, leader: int) -> None:
+        super().join(learner, leader)
+        self._run_coarse_discovery(leader, [learner])
+
+    def _run_coarse_discovery(self, leader: int, learners: Sequence[int]) -> None:
+        """Run the discovery phase for ``learners``, unless the schedule has separate steps for it."""
+        if self._ensemble.scope.discovery == "fine":
+            return
+        for learner in learners:
+            self.connect(learner, leader)
+        for learner in learners:
+            self.leader_process_followerinfo(leader, learner)
+        for learner in learners:
+            self.learner_process_leaderinfo(learner, leader)
+        for learner in learners:
+            self.leader_process_ackepoch(leader, learner)
 
     def learner_process_diff(self, learner: int, leader: int) -> None:
         """Deliver DIFF, TRUNC or SNAP, whichever the leader chose."""
