@@ -64,7 +64,7 @@ class Alignment(ABC):
 
     @abstractmethod
     def list_alternatives(self, run: AlignedRun) -> Iterator[Segment]:
-        """Yield the ways to continue ``run`` with any step."""
+        """Yield the ways to continue ``run`` with other steps."""
 
     def search(self, roots: Sequence[State]) -> Iterator[AlignedRun]:
         """Yield runs from ``roots`` that match the whole given run, roughly in order of their number of edits."""

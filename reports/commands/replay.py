@@ -126,7 +126,7 @@ def _describe_expansion(expansion: Expansion) -> str:
         text += f" of `{format_flags(expansion.options)}`"
     if replaced := expansion.replaced:
         steps = f"step{'s' if replaced[1:] else ''} {join_with_and(map(str, replaced))}"
-        text += f", in which other steps have the effect of {steps}"
+        text += f", without the trace's {steps}"
     return text
 
 
@@ -170,9 +170,10 @@ def print_replay(
             "is reached" if _shows_witness(replay) else "is false",
             replay.labels[trace.property],
         )
-    if on_servers is not None:
-        print_results = _print_disk_comparison if on_servers.disk_comparisons else _print_client_results
-        print_results(console, len(trace.steps) if trace else replay.replayed_steps, on_servers)
+    if on_servers and on_servers.disk_comparisons:
+        _print_disk_comparison(console, len(trace.steps) if trace else replay.replayed_steps, on_servers)
+    elif on_servers:
+        _print_client_results(console, on_servers)
     if outcome is not None:
         _print_validation(console, outcome, data_directory)
 
@@ -207,7 +208,7 @@ def _print_disk_comparison(console: Console, steps: int, on_servers: ServerRepla
         previous_server = row.server
 
 
-def _print_client_results(console: Console, steps: int, on_servers: ServerReplayResult) -> None:
+def _print_client_results(console: Console, on_servers: ServerReplayResult) -> None:
     """Print whether Apache ZooKeeper, or the kazoo clients of a recipe, matched the model."""
     print_heading(console, "Replay on a local ensemble")
     if on_servers.difference:

@@ -3,6 +3,8 @@
 python -m tests.conformance.expansion_campaign FIRST_SEED COUNT [JARS]
 """
 
+# ruff: noqa: T201 - a script prints its result
+
 from __future__ import annotations
 
 import sys
@@ -39,13 +41,10 @@ SCOPES = {
 }
 
 
-def make_evaluator(scope):
-    return Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
-
-
 @cache
 def get_evaluator(release, **bounds):
-    return make_evaluator(FailoverScope(release=release, **bounds))
+    scope = FailoverScope(release=release, **bounds)
+    return Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
 
 
 def describe_servers(evaluator, state):
@@ -63,10 +62,13 @@ def check_expansion(coarse, fine):
     scope = fine.evaluator.scope
     assert (scope.grain, scope.discovery, scope.storage) == ("fine", "fine", "fine")
     assert scope.election != "abstract"
-    evaluator = make_evaluator(scope)
+    names = [prop.name for prop in coarse.evaluator.selection.checked]
+    evaluator = Evaluator(
+        coarse.evaluator.model, scope, build_selection(coarse.evaluator.model, scope, names)
+    )
     assert fine.states[0] in evaluator.initial
     assert replay_path(evaluator, fine.states[0], fine.path) == list(fine.states)
-    assert len({choice for step in fine.path for choice in step.choices}) <= 1
+    assert all(len(set(step.choices)) <= 1 for step in fine.path)
 
     def list_inputs(path):
         names = {"leader_process_request", *(name for name, t in model.transitions.items() if t.fault)}
@@ -91,7 +93,9 @@ def main(first_seed, count, jars=None):
         try:
             fine = expand_run(run.evaluator, run.path, run.states)
         except UsageError as error:
-            print(f"seed {seed}, {name}, {release}, {time.process_time() - started:.1f} s: {error}", flush=True)
+            print(
+                f"seed {seed}, {name}, {release}, {time.process_time() - started:.1f} s: {error}", flush=True
+            )
             continue
         check_expansion(run, fine)
         counts[name, "expanded"] += 1

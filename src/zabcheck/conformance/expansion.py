@@ -19,20 +19,27 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.conformance.result import Expansion
-from zabcheck.conformance.startup import prepend_startup
+from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.checker.counterexample.alignment import AlignedRun, Observation, Segment
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.result import Trace
     from zabcheck.model.zookeeper.ensemble import State as ModelState
-    from zabcheck.model.zookeeper.scope import Scope
 
+# The options that describe real servers. ZooKeeper allows no smaller window or zxid counter.
+REAL_OPTIONS: dict[str, int | str] = {
+    "grain": "fine",
+    "discovery": "fine",
+    "storage": "fine",
+    "window": Scope.window,
+    "counter": Scope.counter,
+}
 # In the priority of `ensemble.find_next_task`.
 THREAD_TRANSITIONS = ("learner_continue_sync", "log_thread_write", "commit_thread_apply")
 # The number of matching runs that are tested for the violation. One test can explore a thousand states.
@@ -82,7 +89,7 @@ def expand_run(
         reason = reason or search.explain_failure()
         reasons.append(f"with `{format_flags(options)}`, {reason}" if options else reason)
     # Threads and discovery expand exactly, so only the other options can help.
-    flags = format_flags({name: options[name] for name in ("election", "storage") if name in options})
+    flags = format_flags({name: options[name] for name in options if name not in ("grain", "discovery")})
     raise UsageError(
         f"found no expansion of the trace into steps of real servers: {reasons[0]}",
         hint=f"repeat the check with `{flags}`{', without --compose' if scope.election == 'abstract' else ''}"
@@ -91,12 +98,12 @@ def expand_run(
     )
 
 
-def _list_fine_options(scope: Scope) -> Iterator[dict[str, str]]:
+def _list_fine_options(scope: Scope) -> Iterator[dict[str, int | str]]:
     """Yield the changes that make ``scope`` replayable, the preferred ones first."""
     # The harness cannot hold both the votes and the configurations that they carry.
     elections = ("coarse",) if scope.reconfigurations else ("coarse", "fine")
     for election in (scope.election,) if scope.election in elections else elections:
-        wanted = {"grain": "fine", "election": election, "discovery": "fine", "storage": "fine"}
+        wanted = {"election": election, **REAL_OPTIONS}
         yield {name: value for name, value in wanted.items() if getattr(scope, name) != value}
 
 
@@ -134,6 +141,7 @@ def observe_state(evaluator: Evaluator, values: State, *, hides_election: bool) 
         "the set of partitions": frozenset(pair for pair, is_apart in state.apart.items() if is_apart),
         "the number of writes": spent.transactions,
         "the number of faults": (spent.crashes, spent.timeouts, spent.resets, spent.write_failures),
+        "the number of membership changes": state.changes and state.changes.count,
         "the set of failed assertions": values[evaluator.schema.failed_index],
     }
 
@@ -144,7 +152,7 @@ class _FineAlignment(Alignment):
     def __init__(
         self,
         coarse: Evaluator,
-        options: dict[str, str],
+        options: dict[str, int | str],
         path: Sequence[PathStep],
         states: Sequence[State],
         *,
@@ -156,32 +164,24 @@ class _FineAlignment(Alignment):
         super().__init__([observe_state(coarse, s, hides_election=self._hides_election) for s in states])
         self.fine = _build_evaluator(coarse, options) if options else coarse
         self._instances = {(i.name, i.arguments): i for i in self.fine.selection.transitions}
-        self._startups = {root: prepend_startup(self.fine, (), (root,)).path for root in self.fine.initial}
 
     def observe(self, state: State) -> Observation:
         return observe_state(self.fine, state, hides_election=self._hides_election)
 
     def list_counterparts(self, run: AlignedRun) -> Iterator[Segment]:
         step = self._path[run.position]
-        if instance := self._instances.get((step.instance.name, step.instance.arguments)):
-            replies: Segment = ()
-            if self._adds_replies and instance.name == "crash":
-                replies = self._run_until_idle(run.state, [("commit_thread_apply", instance.arguments)])
-            segments = [(*replies, *rest) for rest in self._take(_get_end(run.state, replies), instance)]
-            segments.sort(key=lambda segment: _list_choices(segment) != step.choices)
-            yield from self._keep_uniform(run, segments)
+        if not (instance := self._instances.get((step.instance.name, step.instance.arguments))):
+            return
+        if self._adds_replies and instance.name == "crash":
+            replies = self._run_until_idle(run.state, [("commit_thread_apply", instance.arguments)])
+            yield from self._extend(run.state, replies, instance)
+        segments = self._take(run.state, instance)
+        yield from sorted(segments, key=lambda segment: _list_choices(segment) != step.choices)
 
     def list_alternatives(self, run: AlignedRun) -> Iterator[Segment]:
-        self.fine.poll()
-        segments = [s for instance in self._instances.values() for s in self._take(run.state, instance)]
-        yield from self._keep_uniform(run, segments)
-
-    def _keep_uniform(self, run: AlignedRun, segments: Iterable[Segment]) -> Iterator[Segment]:
-        """Yield the segments that repeat the run's only choice: real leaders sync from the log always or never."""
-        prefixes = run.list_prefixes()
-        made = {choice for step in self._startups[prefixes[0].state] for choice in step.choices}
-        made.update(*(_list_choices(prefix.segment) for prefix in prefixes))
-        return (segment for segment in segments if len(made.union(_list_choices(segment))) <= 1)
+        for instance in self._instances.values():
+            if not self.fine.model.transitions[instance.name].fault:
+                yield from self._take(run.state, instance)
 
     def _take(self, state: State, instance: Instance) -> list[Segment]:
         """Return each way to take ``instance`` and the steps that the coarse scope joins to it."""
@@ -198,9 +198,16 @@ class _FineAlignment(Alignment):
         return [(*segment, *self._run_until_idle(segment[-1][1], threads)) for segment in segments]
 
     def _extend(self, start: State, segment: Segment, instance: Instance) -> list[Segment]:
-        """Return ``segment``, which begins in ``start``, followed by each enabled step of ``instance``."""
-        successors = self.fine.successors(_get_end(start, segment), instance)
-        return [(*segment, (PathStep(instance, choices), after)) for choices, after in successors]
+        """Return ``segment``, which begins in ``start``, followed by each enabled step of ``instance``.
+
+        In one step, a real leader syncs all learners from its on-disk log or none, so the choices must be equal.
+        """
+        successors = self.fine.successors(segment[-1][1] if segment else start, instance)
+        return [
+            (*segment, (PathStep(instance, choices), after))
+            for choices, after in successors
+            if len(set(choices)) <= 1
+        ]
 
     def _run_until_idle(self, start: State, keys: Sequence[tuple[str, tuple[int, ...]]]) -> Segment:
         """Take the first enabled step among ``keys`` until none is enabled."""
@@ -262,26 +269,22 @@ class _FineAlignment(Alignment):
         """Describe the first original step that no run matched."""
         if (run := self.furthest) is None:
             return "no start-up leads to the trace's initial state"
-        step = f"step {run.position + 1}, {self._path[run.position].instance},"
+        step = f"step {run.position + 1}, {self._path[run.position].instance}"
         expected = self.observations[run.position + 1]
         for segment in self.list_counterparts(run):
             for label, value in self.observe(segment[-1][1]).items():
                 if value != expected.get(label, value):
-                    return f"after {step} {label} is {render(value)}, but the trace has {render(expected[label])}"
-        return f"{step} is not enabled"
+                    return f"after {step}, {label} is {render(value)}, but the trace has {render(expected[label])}"
+        return f"no step has the effect of {step}"
 
 
-def _build_evaluator(coarse: Evaluator, options: dict[str, str]) -> Evaluator:
+def _build_evaluator(coarse: Evaluator, options: dict[str, int | str]) -> Evaluator:
     """Return an evaluator for the changed scope. It keeps the properties, although some need the original bounds."""
     scope = replace(coarse.scope, **options)
     if options.get("election") == "fine":  # the abstract election has no rounds, and each real one needs one
         scope = replace(scope, rounds=max(scope.rounds, scope.epochs))
     transitions = build_selection(coarse.model, scope).transitions
     return Evaluator(coarse.model, scope, replace(coarse.selection, transitions=transitions), coarse.poll)
-
-
-def _get_end(start: State, segment: Segment) -> State:
-    return segment[-1][1] if segment else start
 
 
 def _list_choices(segment: Segment) -> tuple[int, ...]:

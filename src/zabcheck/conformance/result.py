@@ -1,6 +1,7 @@
 """Result types of the conformance harnesses.
 
-The fields of `DiskComparison`, `Expansion`, `ShrunkDivergence` and `ConformanceResult` are JSON keys and cannot be renamed.
+The fields of `DiskComparison`, `Expansion`, `ShrunkDivergence` and `ConformanceResult` are JSON keys and cannot be
+renamed.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ class Expansion:
     """How a trace was expanded into the steps of real servers."""
 
     # The options of the model that were changed, with their new values.
-    options: Mapping[str, str]
+    options: Mapping[str, int | str]
     # Number of steps after the expansion.
     steps: int
     # The numbers of the trace's steps that were omitted or replaced, such as a DIFF where real servers send SNAP.

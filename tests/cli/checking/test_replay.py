@@ -98,6 +98,14 @@ def test_watch_prints_changes_of_an_expression(zabcheck, tmp_path: Path, golden_
     golden_error(zabcheck(*user_model, "--watch", "decison == commit"))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("variant", ["ZOOKEEPER-4925", "zxid-without-epoch", "ZOOKEEPER-2846"])
+def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path, golden_error):
+    path = tmp_path / "trace.json"
+    assert zabcheck("check", "zookeeper", "--variant", variant, "--json", path).status == 1
+    golden_error(zabcheck("replay", path, "--jars", tmp_path / "missing"))
+
+
 def test_variant_without_a_wire_encoding_skips_the_servers(zabcheck, tmp_path: Path, golden) -> None:
     path = tmp_path / "mangled.json"
     mangled = ["zookeeper", "--variant", "value-mangled", "--property", "Integrity"]

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.processes import list_apache_servers
+from tests.real.ensemble import folders
 from zabcheck import validate
 from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.conformance.apache.replay import replay_on_apache
@@ -76,6 +77,32 @@ def test_a_stock_leader_sends_trunc_where_the_fixed_model_sends_diff(lost: Path,
     result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, DEBIAN_JAR_DIR)
     assert result.divergence.kind is DivergenceKind.WRONG_PACKETS
     assert run.path[result.steps].instance.name == "leader_process_ackepoch"
+
+
+@pytest.mark.parametrize("goal", ["UnannouncedCommitSurvives", "LeaderOnlyProposalTruncated"])
+def test_witness_of_failover_replays(goal: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    """Runs on each available release; ``ZOOKEEPER_JARS`` adds 3.9.5."""
+    path = tmp_path / "witness.json"
+    for release, jars in folders().items():
+        options = ("--release", release, "--property", goal, "--witness", goal)
+        assert zabcheck("check", "failover", *options, "--json", path).status == 0
+        outcome = zabcheck("replay", path, "--jars", jars, "--json", "-")
+        assert outcome.status == 0, outcome
+        result = json.loads(outcome.out)
+        servers = result["servers"]
+        assert (result["verdict"], servers["agree"]) == ("reached", True)
+        assert servers["expansion"]["options"] == {"grain": "fine", "storage": "fine"}
+        assert servers["taken"] == servers["expansion"]["steps"] > result["steps"]
+        assert result["recording"]["verdict"] == "conforms"
+
+
+def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path, golden) -> None:
+    path = tmp_path / "mutant.json"
+    options = ("--release", "3.8.0", "--election", "coarse", "--variant", "acknowledged-before-logged")
+    assert zabcheck("check", "failover", *options, "--json", path).status == 1
+    outcome = zabcheck("replay", path, "--on", "apache", "--json", "-")
+    assert outcome.status == 3, outcome
+    golden(json.loads(outcome.out)["servers"]["difference"])
 
 
 def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:

@@ -51,6 +51,7 @@ JVM_OPTIONS = (
     "-Dzookeeper.maxBatchSize=1",
     # A leader syncs from its log only if the log is smaller than the snapshot.
     "-Dzookeeper.preAllocSize=0",
+    "-Dzookeeper.snapshotSizeFactor=1",
     "-Dzookeeper.snapshot.trust.empty=true",
     # Resend dropped votes quickly.
     "-Dzookeeper.fastleader.maxNotificationInterval=400",
@@ -63,14 +64,13 @@ JVM_OPTIONS = (
 class DebuggableProcesses(ApacheEnsemble):
     """Apache ZooKeeper processes that start suspended and wait for a JDWP connection."""
 
-    def __init__(self, layout: EnsembleLayout, jars: Path, *, sends_log: bool) -> None:
+    def __init__(self, layout: EnsembleLayout, jars: Path) -> None:
         super().__init__(layout, jars)
         if version_key(self.release) < version_key(MIN_RELEASE):
             raise UsageError(
                 f"ZooKeeper {self.release} in {jars} lacks the methods on which replay sets breakpoints",
                 hint=f"use the jars of release {MIN_RELEASE} or later",
             )
-        self._options = (*JVM_OPTIONS, f"-Dzookeeper.snapshotSizeFactor={1 if sends_log else -1}")
         self._archive_options = list_archive_options(jars)
         self.debug_ports = dict(
             zip(layout.sids, free_ports(len(layout.sids), besides=layout.ports()), strict=True)
@@ -94,7 +94,7 @@ class DebuggableProcesses(ApacheEnsemble):
             *agent,
             *hosts,
             *self._archive_options,
-            *self._options,
+            *JVM_OPTIONS,
             *command[position:],
         ]
 
@@ -111,7 +111,7 @@ class DebuggableProcesses(ApacheEnsemble):
 class DebuggedEnsemble:
     """The Apache ZooKeeper servers of one replay, each attached to a debugger, with their links and clients."""
 
-    def __init__(self, scope: Scope, folder: Path, jars: Path, *, sends_log: bool) -> None:
+    def __init__(self, scope: Scope, folder: Path, jars: Path) -> None:
         self.scope, self.folder = scope, folder
         reconfig_settings = (*RECONFIG_SETTINGS, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
         layout = (AliasedLayout if scope.reconfigurations else EnsembleLayout)(
@@ -123,7 +123,7 @@ class DebuggedEnsemble:
             settings=SETTINGS + (reconfig_settings if scope.reconfigurations else ()),
             capture=folder / "peer-traffic.pcap",
         )
-        self.processes = DebuggableProcesses(layout, jars, sends_log=sends_log)
+        self.processes = DebuggableProcesses(layout, jars)
         for sid in scope.sids if scope.reconfigurations else ():
             self.aliased_layout.write_configuration(sid, make_initial_configuration(scope, sid))
         self._reaper = OrphanReaper(folder)

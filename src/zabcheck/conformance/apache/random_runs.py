@@ -54,7 +54,7 @@ def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
     At each step the transition instances race with exponentially distributed delays, and the first enabled one wins.
     """
     states, path = [random.choice(evaluator.initial)], list[PathStep]()
-    # Real leaders sync from the on-disk log either always or never, so a run uses only one of the two choices.
+    # In one step, a real leader syncs all learners from its on-disk log or none. A run keeps one of the two choices.
     excluded_choice = random.choice((0, 1))
     delays_faults = random.random() < DELAYED_FAULTS_PROBABILITY
     rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]

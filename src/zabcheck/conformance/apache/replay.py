@@ -21,10 +21,11 @@ from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import detect_release
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
@@ -74,7 +75,7 @@ def replay_on_apache(
     run = prepend_startup(evaluator, fine.path, fine.states)
     path, states = run.path, run.states
     write_initial_disks(scope, folder, run.disks)
-    ensemble = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
+    ensemble = DebuggedEnsemble(scope, folder, jars)
     steps, clients = 0, list[str]()
     divergence: Divergence | None
     try:
@@ -92,7 +93,12 @@ def replay_on_apache(
             if divergence:
                 break
             try:
-                executor.execute_step(index, evaluator.load_proxy(states[index]))
+                before = evaluator.load_proxy(states[index])
+                if choices := path[index].choices:  # the model's only choice is in `plan_sync`
+                    executor.set_sync_source(
+                        before, path[index].instance.arguments[0], uses_log=not choices[0]
+                    )
+                executor.execute_step(index, before)
                 executor.apply_role_changes(evaluator.load_proxy(states[index + 1]))
                 divergence = _await_agreement(evaluator, ensemble, states[index + 1])
             except StepFailedError as error:
@@ -105,7 +111,8 @@ def replay_on_apache(
                 ensemble.require_healthy_host()
                 number = index - run.startup_steps
                 step = fine.step_names[number] if number >= 0 else run.name_step(index)
-                divergence = replace(divergence, message=f"{step}: {divergence.message}")
+                message = f"{step}: {divergence.message}{_suggest_release(scope, detect_release(jars))}"
+                divergence = replace(divergence, message=message)
             else:
                 steps += 1
             evaluator.poll()
@@ -151,9 +158,11 @@ def write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -
         shutil.rmtree(recording)
 
 
-def syncs_from_disk_log(path: Iterable[PathStep]) -> bool:
-    """Return whether leaders in this run sync learners from the on-disk log wherever the model allows a choice."""
-    return not any(1 in step.choices for step in path if step.instance.name == "leader_process_ackepoch")
+def _suggest_release(scope: Scope, release: str) -> str:
+    """Return a suffix for a divergence if the model is not that of the servers' ``release``."""
+    if release not in RELEASE_SWITCHES or RELEASE_SWITCHES[release] == RELEASE_SWITCHES[scope.release]:
+        return ""
+    return f" (the trace is of release {scope.release}; `--release {release}` selects the model of these servers)"
 
 
 def _await_agreement(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State) -> Divergence | None:

@@ -24,7 +24,7 @@ def require_working_build(jars: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="zabcheck-smoke-") as name:
         folder = Path(name)
         layout = EnsembleLayout(folder, 2, client_port=free_ports(2)[0], tick=2000)
-        ensemble = DebuggableProcesses(layout, jars, sends_log=True)
+        ensemble = DebuggableProcesses(layout, jars)
         ensemble.is_detached = True
         reaper = OrphanReaper(folder)
         try:

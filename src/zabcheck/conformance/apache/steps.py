@@ -12,7 +12,7 @@ from zabcheck.conformance.in_process.ensemble import get_data_dir
 from zabcheck.model.configuration import Change, get_proposed_configuration
 from zabcheck.model.zookeeper.catalog.switches import LogThread, Sync
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.model.zookeeper.state.server import Phase, SyncMode
+from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -184,6 +184,15 @@ class StepExecutor(ElectionSteps):
     def learner_process_leaderinfo(self, learner: int, leader: int) -> None:
         """Resume the leader's handler so that it flushes LEADERINFO to the learner."""
         self._servers[leader].resume_at("written", learner, "LEADERINFO")
+
+    def set_sync_source(self, before: State, leader: int, *, uses_log: bool) -> None:
+        """Allow or forbid a sync from the on-disk log in the leader's next step, where the model has a choice."""
+        server = self._servers[leader]
+        for learner in before.servers[leader].list_learners(Stage.SYNCED):
+            if before.links[learner][leader].is_open:
+                server.await_hit("newleader", learner)  # this handler must have read the previous value
+        database = server.vm.read_field(server.peer, "zkDb")
+        server.vm.write_field(database, "snapshotSizeFactor", 1 if uses_log else -1)
 
     def leader_process_ackepoch(self, leader: int, learner: int) -> None:
         """Resume the leader's handler that holds the learner's ACKEPOCH."""

@@ -118,7 +118,7 @@ class ScheduleEnsemble(DebuggedEnsemble):
     writer: ScheduleClients
 
     def __init__(self, scope: Scope, folder: Path, jars: Path, poll: Callable[[], None]) -> None:
-        super().__init__(scope, folder, jars, sends_log=True)
+        super().__init__(scope, folder, jars)
         self.clock = IdleClock(lambda: list(self.processes.pids.values()), poll)
         self.writer = ScheduleClients(self.processes.layout.port, folder / HISTORY_FILE, self.clock)
         # Idle seconds to wait for a breakpoint.

@@ -47,7 +47,7 @@ def explain_unsupported(scope: Scope) -> str:
     if scope.reconfigurations:
         return "the in-process ensemble does not support reconfiguration; use `--on apache`"
     if scope.election == "abstract":
-        return "real servers cannot follow the abstract election"
+        return "the in-process ensemble does not support the abstract election; use `--on apache`"
     if not scope.switches.logs_what_was_proposed:
         return "the variant corrupts transactions in a way that real servers cannot encode"
     return ""
