@@ -98,8 +98,8 @@ def test_witness_of_failover_replays(goal: str, zabcheck: Callable[..., Any], tm
 
 def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path, golden) -> None:
     path = tmp_path / "mutant.json"
-    options = ("--release", "3.8.0", "--election", "coarse", "--variant", "acknowledged-before-logged")
-    assert zabcheck("check", "failover", *options, "--json", path).status == 1
+    options = "--release 3.8.0 --election coarse --discovery coarse --variant no-trunc --property ProposalConsistent"
+    assert zabcheck("check", "failover", *options.split(), "--json", path).status == 1
     outcome = zabcheck("replay", path, "--on", "apache", "--json", "-")
     assert outcome.status == 3, outcome
     golden(json.loads(outcome.out)["servers"]["difference"])

@@ -160,9 +160,9 @@ def write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -
 
 def _suggest_release(scope: Scope, release: str) -> str:
     """Return a suffix for a divergence if the model is not that of the servers' ``release``."""
-    if release not in RELEASE_SWITCHES or RELEASE_SWITCHES[release] == RELEASE_SWITCHES[scope.release]:
+    if RELEASE_SWITCHES.get(release, scope.switches) == scope.switches:
         return ""
-    return f" (the trace is of release {scope.release}; `--release {release}` selects the model of these servers)"
+    return f" (the trace has another release or a variant; `--release {release}` models these servers)"
 
 
 def _await_agreement(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State) -> Divergence | None:
