@@ -98,7 +98,7 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 	rm -rf build .sanitize/$*
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py $(MORE_TESTS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py $(MORE_TESTS)
 
 # growth.py imports the tests' generators, which need the test packages.
 bench: .venv/installed .venv-dev/installed

@@ -295,6 +295,8 @@ typedef struct {
     ParentLink parent_links[BATCH_SIZE]; /* valid only with a parent log or Worker.consume_successors */
 } StateBatch;
 
+#define QUEUED_POSITION_BITS 13 /* of a key; several positions per state of a full outbox */
+
 /* The private state of one search thread, aligned to avoid false sharing. */
 typedef struct Worker {
     _Alignas(128) struct Core *core;
@@ -315,9 +317,10 @@ typedef struct Worker {
     u32 unit_end;
     FrontierChunk *output_chunk;
     Buffer misses;
-    Buffer *outboxes; /* by rank */
-    u64 *fired;       /* by transition instance */
-    u64 new_states;   /* found for the next level */
+    Buffer *outboxes;      /* by rank: unpacked states */
+    u32 *queued_positions; /* by the leading bits of a key: the outbox position of the last state with these bits */
+    u64 *fired;            /* by transition instance */
+    u64 new_states;        /* found for the next level */
     u64 generated, terminal, deadlocks;
     u64 orbit_states;  /* sum of the orbit sizes of the new states */
     PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */
@@ -350,6 +353,7 @@ typedef struct Core {
     u32 state_vectors; /* size of an unpacked state and its mask; at least 3 (transitions, predicates, row ids) */
     u32 transition_words, predicate_words, mask_words; /* 64-bit words of a mask's two parts, and their sum */
     u32 rank, rank_count;
+    u32 *owner_blocks, owner_block_count; /* the blocks that decide the rank of a state; if none, all of them do */
     int store;
     bool symmetric;
     u32 failed_block; /* holds only the set of failed assertions; row 0 is the empty set */
@@ -402,6 +406,7 @@ typedef struct Core {
     u32 bound_path_count;
 
     Worker *workers;
+    Buffer scratch; /* bytes, for packing a message and for sorting a level */
     Buffer pending_misses;
     size_t pending_index; /* first unresolved entry of pending_misses */
 
@@ -564,12 +569,14 @@ void frontier_append(Worker *worker, u32 *const *states, u32 count);
 void frontier_clear(Core *core);
 
 /* search/rank_exchange.c */
-size_t state_message_size(const Core *core);
-u32 owner_rank(const Core *core, Hash fingerprint);
+u32 owner_rank(const Core *core, const u32 *rows);
 void log_edge(Worker *worker);
 void route_to_owners(Worker *worker);
-void receive_rows(Core *core, u32 sender, u32 block, const u32 *ids, size_t count);
-void receive_states(Core *core, u32 sender, const u8 *messages, size_t count);
+
+/* search/rank_messages.c */
+void pack_new_rows(Core *core, Buffer *message);
+void pack_outboxes(Core *core, u32 rank, Buffer *message);
+bool receive_message(Core *core, u32 sender, const u8 *bytes, size_t size);
 
 /* search/simulate.c */
 typedef struct {

@@ -35,6 +35,7 @@ from zabcheck.checker.exploration.problem import (
     read_current_memory,
 )
 from zabcheck.checker.exploration.watchdog import block_preemption, defer_preemption
+from zabcheck.checker.native_engine import owner_selection
 from zabcheck.checker.native_engine.fallback import FallbackMonitor
 from zabcheck.checker.native_engine.liveness_graph import NativeGraph, is_triggered
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.checker.native_engine.distributed_core import DistributedCore
     from zabcheck.checker.native_engine.state_layout import Layout
 
 # The minimum number of seconds between checkpoints, and the largest share of the run time spent on writing them.
@@ -101,6 +103,9 @@ class NativeSearch:
         # The triggers of liveness properties may not have been evaluated in the states of a checkpoint.
         self._is_resumed = False
         self._may_regroup = True
+        # False with symmetry, under which only a fingerprint is the same for all states of an orbit.
+        self._may_select_owners = not options.symmetry
+        self._expected_states = 0
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = CHECKPOINT_INTERVAL
         # The checkpoint in the cache, from which the same command resumes after the process is killed.
@@ -139,8 +144,7 @@ class NativeSearch:
                 raise
             except StopSearch as stop:
                 self.stop_reason = stop.stop_reason
-                with self._update_atomically():
-                    self._collect_hits(len(self.level_sizes))
+                self._settle()
             stats = self._build_stats()
             self._check_liveness(stats)
             self._save_or_discard_progress(stats)
@@ -257,6 +261,7 @@ class NativeSearch:
 
     def _start_from_initial_states(self, states: int) -> None:
         """Make the initial states level 1; ``states`` sizes the visited set."""
+        self._expected_states = states
         self.core.start(states, self.session.memory_limit, False)
         self.level_sizes = [self.core.next_level()]
         self._collect_hits(0)
@@ -281,6 +286,8 @@ class NativeSearch:
             self._deactivate_decided()
             if self._may_regroup and not self.problem.should_stop(self.hits):
                 self._regroup_if_useful()
+            if self.session.distributed and not self.problem.should_stop(self.hits):
+                self._reassign_if_useful(self.session.distributed)
 
     def _list_settled_hits(self) -> list[str]:
         """Return the hits of completely expanded levels. A resumed search finishes its level, whatever that has hit."""
@@ -322,6 +329,29 @@ class NativeSearch:
             self._deactivate_decided()
         gc.collect()  # free the core that is not used
 
+    def _reassign_if_useful(self, core: DistributedCore) -> None:
+        """Search again if other blocks should decide the ranks of states: a stored fingerprint cannot be moved."""
+        if core.local_shard.owner_blocks:
+            if not owner_selection.is_unbalanced(core.count_states_by_rank()):
+                return
+            blocks: tuple[int, ...] = ()
+            reason = "the states are spread unevenly over the ranks"
+            self._may_select_owners = False
+        elif (
+            self._may_select_owners
+            and owner_selection.is_due(self.level_sizes)
+            and (blocks := core.propose_owner_blocks())
+        ):
+            reason = "another assignment of states to ranks needs fewer messages"
+        else:
+            return
+        self.problem.announce_restart(reason)
+        with self._update_atomically():
+            core.set_owner_blocks(blocks)
+            self.session.activate_properties(self.hits)
+            self.hits = {}
+            self._start_from_initial_states(self._expected_states)
+
     def _expand_level(self) -> None:
         """Run the core until the current level is expanded, resolving misses and writing periodic checkpoints."""
         limits = self.problem.options.limits
@@ -343,6 +373,13 @@ class NativeSearch:
                     self._try_checkpoint(self.problem.options.checkpoint)
                 elif not self._autosave():
                     self._checkpoint_interval = math.inf
+
+    def _settle(self) -> None:
+        """Deliver the states that are queued for other ranks and record the hits, in the middle of a level."""
+        with self._update_atomically():
+            if self.session.distributed and self.level_sizes:
+                self.session.distributed.call_all("exchange")
+            self._collect_hits(len(self.level_sizes))
 
     def _collect_hits(self, expanded: int) -> None:
         """Record the hits from expanding level ``expanded``, which is 0 for the initial states.
@@ -450,10 +487,7 @@ class NativeSearch:
     def _write_checkpoint(self, path: Path) -> None:
         """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
         start_time = time.monotonic()
-        with self._update_atomically():
-            if self.session.distributed:
-                self.session.distributed.call_all("exchange")
-            self._collect_hits(len(self.level_sizes))
+        self._settle()
         if (
             self._stale_checkpoint
             and self._stale_checkpoint.exists()
@@ -545,9 +579,10 @@ class NativeSearch:
         An orbit's fingerprint is the least of several hashes, which makes a collision up to that many times likelier.
         """
         # Only states on the same rank can collide.
-        ranks = self.session.distributed.ranks if self.session.distributed else 1
+        distributed = self.session.distributed
+        share = max(distributed.count_states_by_rank()) / max(1, states) if distributed else 1
         pair_probability = max(
-            len(self.session.mappings) / 2.0**128, 0.5 ** self.core.statistics()["key_bits"] / ranks
+            len(self.session.mappings) / 2.0**128, 0.5 ** self.core.statistics()["key_bits"] * share
         )
         return pair_probability * states * (states - 1) / 2
 

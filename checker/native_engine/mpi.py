@@ -69,8 +69,6 @@ class MpiWorld:
         try:
             result = self._execute(*call)
         except (CheckerError, OSError, MemoryError) as error:
-            if call[1] == "exchange":  # the other ranks would wait forever in the collective
-                self.comm.Abort(3)
             result = error
         return self.comm.gather(result)
 

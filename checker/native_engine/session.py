@@ -260,9 +260,18 @@ class NativeSession:
 
     def deactivate_properties(self, names: Container[str]) -> None:
         """Stop evaluating the named goals and invariants, which have been reached or violated."""
+        for number in self._find_predicates(names):
+            self.core.set_active(number, False)
+
+    def activate_properties(self, names: Container[str]) -> None:
+        """Evaluate the named goals and invariants again, for a search that returns to the initial states."""
+        for number in self._find_predicates(names):
+            self.core.set_active(number, True)
+
+    def _find_predicates(self, names: Container[str]) -> Iterator[int]:
         for number, (prop, _) in enumerate(self.problem.selection.predicates):
             if prop.kind in (PropertyKind.GOAL, PropertyKind.INVARIANT) and prop.name in names:
-                self.core.set_active(number, False)
+                yield number
 
     def copy_counters(self, stats: SearchStats) -> None:
         """Copy the core's counts of generated states, terminal states and fired transitions into ``stats``."""

@@ -16,10 +16,13 @@ from hypothesis import HealthCheck, given, settings
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, bounded, facts, first_goal, native
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model
-from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.errors import CheckpointError
-from zabcheck.checker.native_engine import block_selection
+from zabcheck.checker.native_engine import block_selection, owner_selection
+from zabcheck.checker.native_engine.distributed_core import Shard
 from zabcheck.checker.native_engine.mpi import MpiWorld, detect_rank, run_distributed
+from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint
+from zabcheck.checker.native_engine.session import NativeSession
 from zabcheck.model import MODEL_NAMES, shipped
 
 if TYPE_CHECKING:
@@ -88,6 +91,31 @@ def check_checkpoints() -> None:
                 native(model, scope, store=store, resume=file)
 
 
+def check_owners() -> None:
+    """Search levels that take many messages, with owner blocks, and stop at the state limit and the memory limit."""
+    model, scope = TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(8)
+    with (
+        patch.object(block_selection, "SELECT_AFTER_STATES", 20_000),
+        patch.multiple(owner_selection, MAX_DEVIATION=0.3, MAX_IMBALANCE=3),
+        tempfile.TemporaryDirectory() as folder,
+    ):
+        file = Path(folder, "search")
+        stopped = native(model, scope, checkpoint=file, limits=Limits(states=300_000))
+        assert 300_000 <= stopped.distinct_states < 320_000
+        assert Checkpoint(file).read_progress(model)["owner_blocks"]
+        with patch.object(NativeSession, "memory_limit", 10 << 20):
+            stopped = native(model, scope, checkpoint=file, resume=file)
+        assert stopped.stop_reason.cause is StopCause.MEMORY_LIMIT
+        assert NoteKind.CHECKPOINT_WRITTEN in [note.kind for note in stopped.search_notes]
+        with SINGLE_PROCESS:
+            single = native(model, scope)
+        assert facts(native(model, scope, resume=file)) == facts(single)
+
+
+def fail_to_receive() -> None:
+    native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6))
+
+
 def kill_a_rank(file: str) -> None:
     """Kill rank 1 as soon as a checkpoint exists."""
 
@@ -116,4 +144,6 @@ if __name__ == "__main__":
     _, name, *arguments = sys.argv
     if name == "kill_a_rank" and detect_rank() == 1:
         Path(f"{arguments[0]}.pid").write_text(str(os.getpid()))
+    if name == "fail_to_receive" and detect_rank() == int(arguments.pop()):
+        patch.object(Shard, "receive_message", side_effect=ValueError("invalid message")).start()
     sys.exit(run_distributed(lambda: globals()[name](*arguments) or 0))

@@ -11,11 +11,10 @@
 #define READ_BATCH_STATES 4096 /* frontier states per call of read() */
 #define MAX_CAPACITY ((u64)1 << 44) /* in buckets; the size of a visited set in bytes cannot overflow */
 
-/* Returns the value ids of a block's rows from `first` on, as bytes. */
-PyObject *rows_to_bytes(const Block *block, u32 first) {
+/* Returns the value ids of a block's rows, as bytes. */
+static PyObject *rows_to_bytes(const Block *block) {
     size_t row_bytes = block->field_count * sizeof(u32);
-    return PyBytes_FromStringAndSize((const char *)row_ids(block, first),
-                                     (Py_ssize_t)((block->row_count - first) * row_bytes));
+    return PyBytes_FromStringAndSize((const char *)block->ids, (Py_ssize_t)(block->row_count * row_bytes));
 }
 
 /* Returns the tuple that `load` takes: the rows of each block; the number of unexpanded states in the current level
@@ -25,7 +24,7 @@ PyObject *Core_dump(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
     if (core->out_of_memory) return PyErr_NoMemory(); /* states were dropped, so a checkpoint would be unsound */
     PyObject *blocks = PyList_New(core->block_count);
-    for (u32 b = 0; blocks && b < core->block_count; b++) PyList_SetItem(blocks, b, rows_to_bytes(&core->blocks[b], 0));
+    for (u32 b = 0; blocks && b < core->block_count; b++) PyList_SetItem(blocks, b, rows_to_bytes(&core->blocks[b]));
     if (!blocks) return NULL;
     u64 counts[2] = {0, 0};
     for (u32 i = 0; i < core->unit_count; i++) counts[0] += core->units[i].end - core->units[i].begin;

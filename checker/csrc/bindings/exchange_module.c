@@ -1,60 +1,79 @@
-/* The methods of `Core` that exchange rows and states between MPI ranks and search the edge log backwards. */
+/* The methods of `Core` that assign states to MPI ranks, exchange them and search the edge log backwards. */
 #include "bindings/module.h"
 
 #include <stdlib.h>
 
-/* Returns, for each block, the value ids of the rows added since the last call. */
-PyObject *Core_take_new_rows(CoreObject *self, PyObject *Py_UNUSED(unused)) {
-    PyObject *list = PyList_New(0);
-    for (u32 b = 0; list && b < self->core.block_count; b++) {
-        Block *block = &self->core.blocks[b];
-        list_append_steal(&list, rows_to_bytes(block, block->rows_sent));
-        block->rows_sent = block->row_count;
-    }
-    return list;
-}
+#define MAX_STEPS_PER_STATE 16 /* on average; a sample ends early if it has more */
 
-PyObject *Core_receive_rows(CoreObject *self, PyObject *args) {
+/* Chooses the blocks that decide the owner of a state. A search must keep the blocks with which it started. */
+PyObject *Core_set_owner_blocks(CoreObject *self, PyObject *sequence) {
     Core *core = &self->core;
-    unsigned sender, block;
-    const char *ids;
-    Py_ssize_t size;
-    if (!PyArg_ParseTuple(args, "IIy#", &sender, &block, &ids, &size) ||
-        !check_index(sender, core->rank_count, "rank") || !check_index(block, core->block_count, "block"))
-        return NULL;
-    receive_rows(core, sender, block, (const void *)ids, (size_t)size / sizeof(u32) / core->blocks[block].field_count);
+    Py_ssize_t count;
+    u32 *blocks = parse_indexes(sequence, &count, core->permutation_count > 1 ? 0 : core->block_count, "owner block");
+    if (!blocks) return NULL;
+    free(core->owner_blocks);
+    core->owner_blocks = blocks, core->owner_block_count = (u32)count;
     Py_RETURN_NONE;
 }
 
-/* Returns the queued states for each rank, and empties the outboxes. */
-PyObject *Core_take_outboxes(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+/* Returns (rank, message) for each other rank, and empties the outboxes. */
+PyObject *Core_take_messages(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
+    if (!check_searching(core)) return NULL;
+    Buffer *message = &core->scratch;
+    message->count = 0;
+    pack_new_rows(core, message);
+    size_t rows_end = message->count;
     PyObject *list = PyList_New(0);
     for (u32 rank = 0; list && rank < core->rank_count; rank++) {
-        size_t count = 0, size = state_message_size(core);
-        for (u32 w = 0; w < core->worker_count; w++) count += core->workers[w].outboxes[rank].count;
-        PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(count * size));
-        for (u32 w = 0; bytes && w < core->worker_count; w++) {
-            Buffer *outbox = &core->workers[w].outboxes[rank];
-            count -= outbox->count;
-            if (outbox->count) memcpy(PyBytes_AsString(bytes) + count * size, outbox->items, outbox->count * size);
-            outbox->count = 0;
-        }
-        list_append_steal(&list, bytes);
+        if (rank == core->rank) continue;
+        message->count = rows_end;
+        pack_outboxes(core, rank, message);
+        list_append_steal(&list, Py_BuildValue("Iy#", rank, message->items, (Py_ssize_t)message->count));
     }
     return list;
 }
 
-/* Inserts a sender's states. Returns STOP_MEMORY, STOP_MISSES if there are misses to resolve, or STOP_NONE. */
-PyObject *Core_receive_states(CoreObject *self, PyObject *args) {
+/* Inserts the states of a message. Returns STOP_MEMORY, STOP_MISSES if there are misses to resolve, or STOP_NONE. */
+PyObject *Core_receive_message(CoreObject *self, PyObject *args) {
     Core *core = &self->core;
     unsigned sender;
-    const char *messages;
-    Py_ssize_t size;
-    if (!PyArg_ParseTuple(args, "Iy#", &sender, &messages, &size) || !check_index(sender, core->rank_count, "rank"))
-        return NULL;
-    receive_states(core, sender, (const u8 *)messages, (size_t)size / state_message_size(core));
+    Py_buffer message;
+    if (!check_searching(core) || !PyArg_ParseTuple(args, "Iy*", &sender, &message)) return NULL;
+    bool valid = sender < core->rank_count && sender != core->rank &&
+                 receive_message(core, sender, message.buf, (size_t)message.len);
+    PyBuffer_Release(&message);
+    if (!valid) return PyErr_Format(PyExc_ValueError, "invalid message from rank %u", sender);
     return PyLong_FromLong(core->out_of_memory ? STOP_MEMORY : core->workers[0].misses.count ? STOP_MISSES : STOP_NONE);
+}
+
+/* Leaf callback: appends the row ids of the current state and of its successor to the buffer in Worker.context. */
+static void record_step(Worker *worker, const Leaf *leaf) {
+    if (!build_successor(worker, leaf)) return;
+    size_t size = worker->core->block_count * sizeof(u32);
+    memcpy(buffer_push(worker->core, worker->context, size), worker->current, size);
+    memcpy(buffer_push(worker->core, worker->context, size), successor_rows(worker), size);
+}
+
+/* Returns the row ids of both ends of the known steps from about `limit` evenly spaced states of the current level. */
+PyObject *Core_sample_steps(CoreObject *self, PyObject *args) {
+    Core *core = &self->core;
+    unsigned limit;
+    if (!PyArg_ParseTuple(args, "I", &limit) || !check_searching(core)) return NULL;
+    Worker *worker = &core->workers[0];
+    Buffer ends = {0};
+    worker->exclusive = true, worker->context = &ends, worker->current = worker->expanding->rows[0];
+    u64 interval = core->current_level_size / (limit + (u64)1) + 1;
+    for (const FrontierChunk *chunk = core->current_chunks; chunk; chunk = chunk->next)
+        for (u64 i = 0; i < chunk->count && ends.count < (u64)2 * MAX_STEPS_PER_STATE * limit; i += interval) {
+            chunk_read_state(core, chunk, (u32)i, worker->current);
+            for (u32 t = 0; t < core->transition_count; t++) for_each_leaf(worker, core->trees[t].root, record_step);
+        }
+    PyObject *bytes =
+        PyBytes_FromStringAndSize((char *)ends.items, (Py_ssize_t)(ends.count * core->block_count * sizeof(u32)));
+    worker->context = NULL;
+    core_free(core, ends.items, ends.capacity);
+    return bytes;
 }
 
 /* Returns the number of edges logged so far. */

@@ -121,6 +121,7 @@ static void core_destroy(Core *core) {
         free(core->key_width);
     free(core->key_word), free(core->key_shift), free(core->units), free(core->workers),
         free(core->pending_misses.items), free(core->bound_reads.items);
+    free(core->owner_blocks), free(core->scratch.items);
     memset(core, 0, sizeof *core);
 }
 
@@ -571,10 +572,11 @@ static PyMethodDef methods[] = {
     {"sample_rows", (PyCFunction)Core_sample_rows, METH_VARARGS, "sample_rows(limit) -> rows of states, as bytes"},
     {"copy_search", (PyCFunction)Core_copy_search, METH_VARARGS, "copy_search(source, memory_limit) -> bool"},
     {"take_fingerprints", (PyCFunction)Core_take_fingerprints, METH_O, "take_fingerprints(source)"},
-    {"take_new_rows", (PyCFunction)Core_take_new_rows, METH_NOARGS, "take_new_rows() -> bytes by block"},
-    {"receive_rows", (PyCFunction)Core_receive_rows, METH_VARARGS, "receive_rows(sender, block, bytes)"},
-    {"take_outboxes", (PyCFunction)Core_take_outboxes, METH_NOARGS, "take_outboxes() -> bytes by rank"},
-    {"receive_states", (PyCFunction)Core_receive_states, METH_VARARGS, "receive_states(sender, bytes) -> stop reason"},
+    {"set_owner_blocks", (PyCFunction)Core_set_owner_blocks, METH_O, "set_owner_blocks(blocks)"},
+    {"take_messages", (PyCFunction)Core_take_messages, METH_NOARGS, "take_messages() -> [(rank, bytes)]"},
+    {"receive_message", (PyCFunction)Core_receive_message, METH_VARARGS,
+     "receive_message(sender, bytes) -> stop reason"},
+    {"sample_steps", (PyCFunction)Core_sample_steps, METH_VARARGS, "sample_steps(limit) -> rows of steps, as bytes"},
     {"edge_log_length", (PyCFunction)Core_edge_log_length, METH_NOARGS, "edge_log_length() -> edges logged"},
     {"find_predecessors", (PyCFunction)Core_find_predecessors, METH_VARARGS,
      "find_predecessors(first, end, targets) -> fingerprints"},

@@ -32,7 +32,6 @@ bool check_index(Py_ssize_t value, size_t end, const char *description);
 void free_object(PyObject *self);
 /* Appends `item` and steals the reference. If `item` is NULL or the append fails, sets *list to NULL. */
 void list_append_steal(PyObject **list, PyObject *item);
-PyObject *rows_to_bytes(const Block *block, u32 first);
 /* Returns a state as a tuple of value ids, one per field. */
 PyObject *rows_to_value_ids(const Core *core, const u32 *rows);
 /* Returns (tree, value ids): the instance that Python must evaluate, and the state. */
@@ -57,7 +56,7 @@ CoreMethod Core_dump, Core_write_frontier, Core_visited_memory, Core_load;
 /* regroup_module.c */
 CoreMethod Core_copy_search, Core_take_fingerprints;
 /* exchange_module.c */
-CoreMethod Core_take_new_rows, Core_receive_rows, Core_take_outboxes, Core_receive_states, Core_edge_log_length,
+CoreMethod Core_set_owner_blocks, Core_take_messages, Core_receive_message, Core_sample_steps, Core_edge_log_length,
     Core_find_predecessors;
 
 #endif

@@ -65,7 +65,7 @@ void load_initial_state(Worker *worker, const u32 *rows) {
 /* Feeds an initial state into the pipeline, if this rank owns it. Its index takes the place of the parent. */
 void add_initial_state(Worker *worker, const u32 *rows, u64 initial_index) {
     const Core *core = worker->core;
-    if (owner_rank(core, fingerprint_of(core, rows, NULL)) != core->rank) return;
+    if (owner_rank(core, rows) != core->rank) return;
     load_initial_state(worker, rows);
     worker->filling->parent_links[worker->filling->count] = (ParentLink){.parent = initial_index};
     worker->generated++;

@@ -33,10 +33,6 @@ static void chunk_reset(const Core *core, FrontierChunk *chunk) {
     chunk->count = 0;
 }
 
-static u8 *state_at(const Core *core, const FrontierChunk *chunk, size_t index) {
-    return (u8 *)chunk->widths + core->block_count + index * chunk->stride;
-}
-
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packing keeps only the low bytes of row ids and masks");
 
 /* Unpacks the row ids of `count` states, starting at index `from`. Returns the address of the first state's mask. */
@@ -182,6 +178,7 @@ void advance_level(Core *core) {
         core->workers[w].new_states = 0;
         core->workers[w].output_chunk = NULL;
     }
+    if (core->rank_count > 1) sort_level(core);
     split_level_into_units(core);
     core->parent_position = 0;
 }

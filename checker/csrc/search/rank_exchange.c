@@ -1,21 +1,36 @@
-/* Distributed search by hash partitioning: each MPI rank owns the states whose fingerprints map to it, and queues
- * all other successors for their owners.
+/* Distributed search by hash partitioning: each MPI rank owns the states whose hashes map to it, and queues all other
+ * successors for their owners. rank_messages.c encodes the queues.
  *
- * Value ids are the same on all ranks, because all ranks receive the same table updates in the same order. Row ids
- * are local, so a rank must send the contents of its new rows before any state that uses them. Python moves the
- * bytes (native_engine/distributed_core.py).
+ * The hash is that of a few blocks, so that a step which changes none of them stays on its rank
+ * (native_engine/owner_selection.py). Without such blocks it is the fingerprint.
  */
 #include "search/worker.h"
 
-#define OUTBOX_LIMIT_BYTES ((size_t)2 << 20) /* approximate size of a worker's outboxes at which the phase ends */
+/* A phase ends, so that the outboxes are sent, when one of them holds its share of the first number of states, and at
+ * least the second. */
+#define MAX_QUEUED_STATES 4096
+#define MIN_MESSAGE_STATES 256
 
-/* Returns the size in bytes of a state in transit. It has the layout of an unpacked state: mask, then row ids. */
-size_t state_message_size(const Core *core) { return core->state_vectors * sizeof(Vec128); }
+/* Stores the ranks that own `count` states. `keys` holds their fingerprints, or is NULL.
+ *
+ * A rank depends on bits 12 to 43 of the high word of a hash, which a compact visited set does not store and which are
+ * too low to be biased by the choice of the least hash under symmetry. */
+static void find_owners(const Core *core, const u32 *const *states, const u64 *keys, size_t count, u32 *owners) {
+    memset(owners, 0, count * sizeof *owners);
+    for (size_t i = 0; !core->owner_block_count && i < count; i++)
+        owners[i] = (u32)((keys ? keys[2 * i + 1] : fingerprint_of(core, states[i], NULL).hi) >> 12);
+    for (size_t k = 0; k < core->owner_block_count; k++) {
+        size_t block = core->owner_blocks[k];
+        const Vec128 *hashes = core->blocks[block].hashes; /* without symmetry, one for each row */
+        for (size_t i = 0; i < count; i++) owners[i] ^= (u32)(hashes[states[i][block]][1] >> 12);
+    }
+    for (size_t i = 0, ranks = core->rank_count; i < count; i++) owners[i] = (u32)((u64)owners[i] * ranks >> 32);
+}
 
-/* Returns the rank that owns a fingerprint. It uses bits 12 to 43 of the high word, which a compact visited set does
- * not store and which are too low to be biased by the choice of the least hash under symmetry. */
-u32 owner_rank(const Core *core, Hash fingerprint) {
-    return (u32)((u64)(u32)(fingerprint.hi >> 12) * core->rank_count >> 32);
+u32 owner_rank(const Core *core, const u32 *rows) {
+    u32 owner;
+    find_owners(core, &rows, NULL, 1, &owner);
+    return owner;
 }
 
 /* Appends the step from the current state to the successor being built to the edge log. Each state is identified by
@@ -27,51 +42,37 @@ void log_edge(Worker *worker) {
     if (fwrite(edge, sizeof edge, 1, core->edge_log) != 1) core->log_write_failed = true;
 }
 
+/* Appends a state to an outbox, unless Worker.queued_positions leads to an equal state there. The rows are compared,
+ * so an outdated position is harmless. */
+static inline void queue_state(Worker *worker, Buffer *outbox, u32 *rows, u64 key) {
+    Core *core = worker->core;
+    size_t size = core->state_vectors * sizeof(Vec128), mask_bytes = core->mask_words * sizeof(u64);
+    u32 *position = &worker->queued_positions[key >> (64 - QUEUED_POSITION_BITS)];
+    if (*position < outbox->count &&
+        !memcmp(outbox->items + *position * size + mask_bytes, rows, core->block_count * sizeof(u32)))
+        return;
+    *position = (u32)outbox->count;
+    memcpy(buffer_push(core, outbox, size), mask_of(core, rows), size);
+    if (outbox->count * core->rank_count >= MAX_QUEUED_STATES && outbox->count >= MIN_MESSAGE_STATES)
+        request_stop(core, STOP_TIME);
+}
+
 /* Moves the states that other ranks own from the prefetched batch to their outboxes, and compacts the batch. */
 void route_to_owners(Worker *worker) {
-    Core *core = worker->core;
+    const Core *core = worker->core;
     StateBatch *batch = worker->prefetched;
-    size_t size = state_message_size(core), words = core->key_words;
-    u32 kept = 0;
-    for (u32 i = 0; i < batch->count; i++) {
-        u32 *rows = batch->rows[i];
-        const u64 *key = worker->keys + i * words;
-        u32 owner =
-            owner_rank(core, core->store == STORE_EXACT ? fingerprint_of(core, rows, NULL) : (Hash){key[0], key[1]});
-        if (owner == core->rank) {
-            for (size_t w = 0; w < words; w++) worker->keys[kept * words + w] = key[w];
-            worker->stabilizer_sizes[kept] = worker->stabilizer_sizes[i];
-            batch->rows[i] = batch->rows[kept];
-            batch->rows[kept++] = rows;
-            continue;
-        }
-        Buffer *outbox = &worker->outboxes[owner];
-        memcpy(buffer_push(core, outbox, size), mask_of(core, rows), size);
-        if (outbox->count * size * core->rank_count > OUTBOX_LIMIT_BYTES)
-            atomic_store_explicit(&core->stop_reason, STOP_TIME, memory_order_relaxed);
+    size_t words = core->key_words;
+    u64 *keys = worker->keys;
+    u32 owners[BATCH_SIZE], remote[BATCH_SIZE], remote_count = 0;
+    find_owners(core, (const u32 *const *)batch->rows, core->store == STORE_EXACT ? NULL : keys, batch->count, owners);
+    for (u32 i = 0, rank = core->rank; i < batch->count; remote_count += owners[i++] != rank) remote[remote_count] = i;
+    for (const u32 *i = remote; i < remote + remote_count; i++)
+        queue_state(worker, &worker->outboxes[owners[*i]], batch->rows[*i], keys[*i * words]);
+    /* Fill each gap with the last state. The order of a level affects no verdict or count. */
+    while (remote_count) {
+        u32 gap = remote[--remote_count], last = --batch->count, *rows = batch->rows[gap];
+        batch->rows[gap] = batch->rows[last], batch->rows[last] = rows;
+        for (size_t w = 0; w < words; w++) keys[gap * words + w] = keys[last * words + w];
+        worker->stabilizer_sizes[gap] = worker->stabilizer_sizes[last];
     }
-    batch->count = kept;
-}
-
-/* Interns the next `count` rows of a sender's block and records their local ids. */
-void receive_rows(Core *core, u32 sender, u32 block_id, const u32 *ids, size_t count) {
-    Block *block = &core->blocks[block_id];
-    for (size_t i = 0; i < count; i++)
-        *(u32 *)buffer_push(core, &block->remote_rows[sender], sizeof(u32)) =
-            row_intern(core, block_id, ids + i * block->field_count, true);
-}
-
-/* Translates received states to local row ids and passes them through the pipeline like local successors. */
-void receive_states(Core *core, u32 sender, const u8 *messages, size_t count) {
-    Worker *worker = &core->workers[0];
-    size_t size = state_message_size(core);
-    worker->exclusive = true;
-    for (size_t i = 0; i < count; i++) {
-        u32 *rows = successor_rows(worker);
-        memcpy(mask_of(core, rows), messages + i * size, size);
-        for (u32 b = 0; b < core->block_count; b++)
-            rows[b] = ((const u32 *)(void *)core->blocks[b].remote_rows[sender].items)[rows[b]];
-        emit_successors(worker, 1);
-    }
-    worker_flush(worker);
 }

@@ -33,10 +33,16 @@ static inline TreeRef descend(const Worker *worker, TreeRef ref) {
 void request_stop(Core *core, int reason);
 
 /* frontier.c */
+static inline u8 *state_at(const Core *core, const FrontierChunk *chunk, size_t index) {
+    return (u8 *)chunk->widths + core->block_count + index * chunk->stride;
+}
 size_t chunk_bytes(const Core *core);
 void load_masks(const Core *core, const u8 *bytes, size_t stride, const StateBatch *batch);
 void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch);
 void drop_finished_units(Core *core);
+
+/* level_order.c */
+void sort_level(Core *core);
 
 /* tree_eval.c and worker.c */
 void eval_cache_resize(Worker *worker);

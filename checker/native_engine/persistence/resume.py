@@ -57,6 +57,7 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
         "ranks": distributed.ranks if distributed else 1,
     }
     if distributed:
+        progress["owner_blocks"] = distributed.local_shard.owner_blocks
         distributed.call_all("save", path, stamp)
     write_checkpoint(path, header, session.local_core, progress)
     if distributed:
@@ -149,6 +150,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     if not _has_valid_counters(session, progress):
         raise checkpoint.make_corruption_error()
     builder.evaluations = progress["evaluations"]
+    if distributed:
+        distributed.set_owner_blocks(progress.get("owner_blocks", ()))
     checkpoint.load_into(session.local_core, session.memory_limit)
     if distributed:
         distributed.call_all("restore", path, progress["stamp"], session.memory_limit)

@@ -39,7 +39,7 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
 
 
 @pytest.mark.parametrize("ranks", [2, 3])
-@pytest.mark.parametrize("scenario", ["shipped_models", "random_models", "traces", "checkpoints"])
+@pytest.mark.parametrize("scenario", ["shipped_models", "random_models", "traces", "checkpoints", "owners"])
 def test_ranks_agree_with_one_process(scenario: str, ranks: int) -> None:
     process = mpirun(ranks, "tests.checker.on_ranks", f"check_{scenario}")
     assert process.returncode == 0, process.stderr
@@ -53,6 +53,12 @@ def test_a_lost_rank_ends_the_search_and_it_is_resumed(
     assert mpirun(3, "tests.checker.on_ranks", "kill_a_rank", path).returncode == 128 + signal.SIGKILL
     process = mpirun(3, "tests.checker.on_ranks", "check_resumed", path)
     assert process.returncode == 0, process.stderr
+
+
+@pytest.mark.parametrize("rank", ["0", "1"])
+def test_an_error_during_an_exchange_ends_the_job(rank: str) -> None:
+    process = mpirun(2, "tests.checker.on_ranks", "fail_to_receive", rank)
+    assert (process.returncode, process.stderr.count(f"rank {rank} cannot exchange states")) == (3, 1)
 
 
 def test_only_one_rank_prints_the_result(tmp_path: Path) -> None:
