@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from array import array
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from struct import Struct
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.evaluation.evaluator import PathStep, ReadOnlyAccessor
@@ -13,7 +13,7 @@ from zabcheck.checker.evaluation.read_tracking import TrackingAccessor
 from zabcheck.checker.proof.read_memo import ReadMemo
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
@@ -21,10 +21,20 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.proof.theory_states import NamedStep
 
-    # Takes the states before and after a model step, and its transition instance.
-    StepMapper = Callable[[Any, Any, Instance], Iterable[NamedStep]]
-    # The index of a transition instance, the index of one of its branches, and that branch.
-    EnabledBranch = tuple[int, int, Branch]
+    # The label prefixes of some fields, and a function of the states before and after a step and of its instance.
+    # The function must yield nothing for a step that changes none of these fields. The prefix "" matches all steps.
+    StepMapper = tuple[tuple[str, ...], Callable[[Any, Any, Instance], Iterable[NamedStep]]]
+
+
+class _EnabledBranch(NamedTuple):
+    """A branch of a transition instance. The first two fields give the interpreter's order."""
+
+    instance: int
+    position: int
+    branch: Branch
+    # For each field that the branch's operations change: its index, and its new value id by the old one.
+    operations: tuple[tuple[int, dict[int, int]], ...]
+    mappers: tuple[int, ...]  # those that watch a written field
 
 
 class _Suffix:
@@ -47,19 +57,35 @@ class _LazyInstance:
         return getattr(self._instances[self._vector[self._position]], name)
 
 
+def _find_watched(evaluator: Evaluator, prefixes: tuple[str, ...]) -> int | None:
+    """Return the bit mask of the fields whose labels start with one of ``prefixes``, or None for all steps."""
+    labels = [field.label for field in evaluator.schema.fields]
+    for prefix in prefixes:
+        if not any(label.startswith(prefix) for label in labels):
+            raise ValueError(f"a refinement mapping watches '{prefix}', which matches no field")
+    return (
+        None
+        if "" in prefixes
+        else sum(1 << i for i, label in enumerate(labels) if label.startswith(prefixes))
+    )
+
+
 class ModelStates:
     """The states of a model, stored as packed value ids. Transitions and mappers are memoized by their reads."""
 
-    def __init__(self, evaluator: Evaluator, mappers: Iterable[StepMapper]) -> None:
+    def __init__(self, evaluator: Evaluator, mappers: Sequence[StepMapper]) -> None:
         self._memoized = MemoizedEvaluator(evaluator)
         self._instances = evaluator.selection.transitions
         self._field_count = len(evaluator.schema.fields)
+        self._wide = Struct(f"{self._field_count}I")
         self._packed: list[bytes] = []
         self._numbers: dict[bytes, int] = {}
         self._before, self._after = TrackingAccessor(self._memoized), TrackingAccessor(self._memoized)
         self._before_view = evaluator.schema.build_proxy(ReadOnlyAccessor(self._before))
         self._after_view = evaluator.schema.build_proxy(ReadOnlyAccessor(self._after))
-        self._theory_steps = ReadMemo(partial(self._call_mapper, mapper) for mapper in mappers)
+        self._theory_steps = ReadMemo(partial(self._call_mapper, function) for _, function in mappers)
+        self._watched = [_find_watched(evaluator, prefixes) for prefixes, _ in mappers]
+        self._branches: dict[int, _EnabledBranch] = {}  # by id() of the branch, which the entry keeps alive
         # Instances with the same arguments mostly read the same fields, so one tree serves them all.
         groups: dict[Exact, list[int]] = {}
         for index, instance in enumerate(self._instances):
@@ -70,11 +96,11 @@ class ModelStates:
         """Return the number of a state."""
         return self._add_ids(self._memoized.intern_state(state))
 
-    def _add_ids(self, ids: StateIds) -> int:
+    def _add_ids(self, ids: Sequence[int]) -> int:
         try:
             packed = bytes(ids)
         except ValueError:  # an id is above 255
-            packed = array("I", ids).tobytes()
+            packed = self._wide.pack(*ids)
         if (number := self._numbers.setdefault(packed, len(self._packed))) == len(self._packed):
             self._packed.append(packed)
         return number
@@ -82,7 +108,7 @@ class ModelStates:
     def get_ids(self, number: int) -> StateIds:
         """Return the value ids of a state."""
         packed = self._packed[number]
-        return tuple(packed if len(packed) == self._field_count else array("I", packed))
+        return tuple(packed) if len(packed) == self._field_count else self._wide.unpack(packed)
 
     def get_state(self, number: int) -> State:
         """Return the field values of a state."""
@@ -96,28 +122,42 @@ class ModelStates:
     def list_steps(self, number: int) -> list[PathStep]:
         """Return the enabled steps of a state, in the interpreter's order."""
         enabled = sorted(self._enabled.evaluate(self.get_ids(number)))
-        return [PathStep(self._instances[index], branch.choices) for index, _, branch in enabled]
+        return [PathStep(self._instances[each.instance], each.branch.choices) for each in enabled]
 
     def expand(self, number: int) -> Iterator[tuple[tuple[NamedStep, ...], int]]:
         """Yield the theory steps and the successor of each step in `list_steps`."""
         before = self.get_ids(number)
-        for index, _, branch in sorted(self._enabled.evaluate(before)):
-            after = self._memoized.apply_branch(before, branch)
-            yield self._theory_steps.evaluate((*before, *after, index)), self._add_ids(after)
+        for index, _, branch, operations, mappers in sorted(self._enabled.evaluate(before)):
+            after = list(before)
+            for field, value_id in branch.assignments:
+                after[field] = value_id
+            for field, results in operations:
+                if (result := results.get(before[field])) is None:
+                    result = results[before[field]] = self._memoized.apply_branch(before, branch)[field]
+                after[field] = result
+            yield self._theory_steps.evaluate((*before, *after, index), mappers), self._add_ids(after)
 
     def map_step(self, source: int, target: int, instance: Instance) -> tuple[NamedStep, ...]:
         """Return the theory steps of one step."""
         vector = (*self.get_ids(source), *self.get_ids(target), self._instances.index(instance))
         return self._theory_steps.evaluate(vector)
 
-    def _list_enabled(self, indexes: list[int], ids: StateIds) -> Iterator[EnabledBranch]:
+    def _list_enabled(self, indexes: list[int], ids: StateIds) -> Iterator[_EnabledBranch]:
         for index in indexes:
-            for position, branch in enumerate(
-                self._memoized.get_effects(self._instances[index], ids).branches
-            ):
-                yield index, position, branch
+            effects = self._memoized.get_effects(self._instances[index], ids)
+            for position, branch in enumerate(effects.branches):
+                if id(branch) not in self._branches:
+                    operations = tuple((field, dict[int, int]()) for field, _ in branch.operations)
+                    writes = effects.footprint.writes
+                    mappers = tuple(
+                        n for n, mask in enumerate(self._watched) if mask is None or mask & writes
+                    )
+                    self._branches[id(branch)] = _EnabledBranch(index, position, branch, operations, mappers)
+                yield self._branches[id(branch)]
 
-    def _call_mapper(self, mapper: StepMapper, vector: StateIds) -> Iterable[NamedStep]:
+    def _call_mapper(
+        self, mapper: Callable[..., Iterable[NamedStep]], vector: StateIds
+    ) -> Iterable[NamedStep]:
         self._after.begin(cast("StateIds", _Suffix(vector, self._field_count)))
         instance = cast("Instance", _LazyInstance(self._instances, vector, 2 * self._field_count))
         return mapper(self.load_view(vector), self._after_view, instance)

@@ -35,11 +35,12 @@ class ReadMemo(Generic[T]):
         # An inner node is [position, {value id: child}], and a leaf is a tuple. None is a tree without paths.
         self._roots: list[Any] = [None] * len(self._functions)
 
-    def evaluate(self, vector: Vector) -> tuple[T, ...]:
-        """Return the items of all functions in order, and run only those whose trees do not cover ``vector``."""
+    def evaluate(self, vector: Vector, numbers: Iterable[int] | None = None) -> tuple[T, ...]:
+        """Return the items of the numbered functions, or of all. Run only those whose trees miss ``vector``."""
         items: tuple[T, ...] = ()
-        for number, root in enumerate(self._roots):
-            node = root
+        roots = self._roots
+        for number in range(len(roots)) if numbers is None else numbers:
+            node = roots[number]
             while type(node) is list:
                 node = node[1].get(vector[node[0]])
             if node:

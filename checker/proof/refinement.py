@@ -71,8 +71,8 @@ class Refinement(Protocol):
     def initial_steps(self, state: Any, /) -> Iterable[NamedStep]:
         """Return the theory steps that lead from `start` to the counterpart of an initial model state."""
 
-    def list_step_mappers(self, scope: Any, /) -> Iterable[StepMapper]:
-        """Return functions whose results, concatenated, are the theory steps that correspond to a model step."""
+    def list_step_mappers(self, scope: Any, /) -> Sequence[StepMapper]:
+        """Return mappers whose results, concatenated, are the theory steps that correspond to a model step."""
 
     def list_observers(self, scope: Any, /) -> Iterable[Observer]:
         """Return functions that take a model state and say what a theory state must contain to agree with it."""

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.finite_model import Structure
 
     # The functions of which a mapping consists; see `zabcheck.checker.proof.refinement.Refinement`.
-    StepMapper = Callable[[Any, Any, Instance], Iterable[tuple[str, ...]]]
+    StepMapper = tuple[tuple[str, ...], Callable[[Any, Any, Instance], Iterable[tuple[str, ...]]]]
     Observer = Callable[[Any], Iterable["Expectation"]]
 
 AbstractStep = tuple[object, ...]  # the transition's name, then its arguments

@@ -193,7 +193,7 @@ class ZabRefinement:
 
     def list_step_mappers(self, _scope: Scope) -> list[StepMapper]:
         """Return a single mapper, because each transition's mapping reads only the servers that take part."""
-        return [_map_step]
+        return [(("",), _map_step)]
 
     def list_observers(self, scope: Scope) -> list[Observer]:
         """Return an observer of each server's disk and deliveries."""

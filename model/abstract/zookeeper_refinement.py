@@ -250,23 +250,42 @@ class ZooKeeperRefinement:
                 yield from (tuple(map(str, step)) for step in _script_serving_start(state, me))
 
     def list_step_mappers(self, scope: Scope) -> list[StepMapper]:
-        """Return a mapper for each stage and server, ordered so that each step's guards are already established."""
+        """Return a mapper for each stage and server, ordered so that each step's guards are already established.
 
-        def for_servers(*stages: Callable[..., Iterator[AbstractStep]]) -> list[StepMapper]:
-            return [partial(_map_stage, stage, sid) for stage in stages for sid in scope.sids]
+        Each lists the fields of which one must change for it to yield a step.
+        """
+
+        def for_servers(stage: Callable[..., Iterator[AbstractStep]], *watched: str) -> list[StepMapper]:
+            return [
+                (
+                    tuple(prefix.format(me=f"servers[{sid}]") for prefix in watched),
+                    partial(_map_stage, stage, sid),
+                )
+                for sid in scope.sids
+            ]
 
         return [
-            *for_servers(_StepMapper.map_restart_and_promise, _StepMapper.map_leadership),
+            *for_servers(
+                _StepMapper.map_restart_and_promise, "{me}.role", "{me}.current_epoch", "{me}.accepted_epoch"
+            ),
+            *for_servers(_StepMapper.map_leadership, "{me}.phase", "{me}.last_proposed"),
             *(
-                partial(_map_stage, partial(_StepMapper.map_trunc, learner=learner), sid)
+                (
+                    (f"links[{learner}][{sid}]",),
+                    partial(_map_stage, partial(_StepMapper.map_trunc, learner=learner), sid),
+                )
                 for sid, learner in permutations(scope.sids, 2)
             ),
-            *for_servers(
-                _StepMapper.map_log_changes,
-                _StepMapper.map_newleader_ack,
-                _StepMapper.map_commits,
-                _StepMapper.map_deliveries,
+            *(
+                (
+                    (f"servers[{sid}].disk", *(f"links[{to}][{sid}]" for to in scope.sids if to != sid)),
+                    partial(_map_stage, _StepMapper.map_log_changes, sid),
+                )
+                for sid in scope.sids
             ),
+            *for_servers(_StepMapper.map_newleader_ack, ""),
+            *for_servers(_StepMapper.map_commits, "{me}.role", "{me}.phase", "{me}.outstanding"),
+            *for_servers(_StepMapper.map_deliveries, "{me}.phase", "{me}.tree", "{me}.disk"),
         ]
 
     def list_observers(self, scope: Scope) -> list[Observer]:

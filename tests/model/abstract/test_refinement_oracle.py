@@ -1,4 +1,4 @@
-"""The memoizing refinement check agrees with a search that memoizes nothing."""
+"""The memoizing refinement check agrees with a search that memoizes nothing and skips no mapper."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def search_plainly(problem, theory, refinement):
         for instance in evaluator.selection.transitions:
             for _, after in list(evaluator.successors(before, instance)):
                 views = view(before), view(after)
-                steps = [step for f in refinement.list_step_mappers(scope) for step in f(*views, instance)]
+                steps = [step for _, f in refinement.list_step_mappers(scope) for step in f(*views, instance)]
                 count += 1
                 taken.update(step[0] for step in steps)
                 target = execute(theory, source, steps)
