@@ -205,6 +205,7 @@ class _RefinementChecker:
         try:
             with self._problem.enable_polling(self._measure_progress), _pause_garbage_collector():
                 outcome = explore()
+                self._edges_of.clear()  # most of the objects that the collector would traverse when it resumes
         except StopSearch as stop:
             outcome = stop.stop_reason
         failure = outcome if isinstance(outcome, _FailingPath) else None
