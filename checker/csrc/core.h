@@ -295,7 +295,11 @@ typedef struct {
     ParentLink parent_links[BATCH_SIZE]; /* valid only with a parent log or Worker.consume_successors */
 } StateBatch;
 
-#define QUEUED_POSITION_BITS 13 /* of a key; several positions per state of a full outbox */
+/* An entry of a worker's direct-mapped cache of the states in its outboxes. */
+typedef struct {
+    u16 key_bits, position;
+} QueuedState;
+#define QUEUED_STATE_BITS 13 /* the leading bits of a key, which index that cache */
 
 /* The private state of one search thread, aligned to avoid false sharing. */
 typedef struct Worker {
@@ -317,10 +321,10 @@ typedef struct Worker {
     u32 unit_end;
     FrontierChunk *output_chunk;
     Buffer misses;
-    Buffer *outboxes;      /* by rank: unpacked states */
-    u32 *queued_positions; /* by the leading bits of a key: the outbox position of the last state with these bits */
-    u64 *fired;            /* by transition instance */
-    u64 new_states;        /* found for the next level */
+    Buffer *outboxes; /* by rank: unpacked states */
+    QueuedState *queued_states;
+    u64 *fired;     /* by transition instance */
+    u64 new_states; /* found for the next level */
     u64 generated, terminal, deadlocks;
     u64 orbit_states;  /* sum of the orbit sizes of the new states */
     PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
 # Stop reasons in ascending priority. The job stops for the highest reason of any rank.
 STOP_PRIORITY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_STATES, _core.STOP_MISSES, _core.STOP_MEMORY)
+# The seconds, for each rank of the job, after which a rank sends and receives even if no outbox is full.
+SEND_INTERVAL = 0.001
 # The bits of a fingerprint that identify a state in the edge log.
 EDGE_LOG_KEY_MASK = (1 << 64) - 1
 
@@ -51,15 +53,14 @@ class Shard(_core.Core):
         A rank stops when it has gained ``new_states`` states. Stopping for any reason but the end of its level stops
         the other ranks too. No message is in transit afterwards.
         """
-        deadline, state_limit = time.monotonic() + seconds, self.statistics()["states"] + new_states
+        deadline, interval = time.monotonic() + seconds, min(seconds, SEND_INTERVAL * self._comm.size)
+        state_limit = min(self.statistics()["states"] + new_states, NO_LIMIT)
         reason, failure = _core.STOP_TIME, None
         with open_channel(self._comm) as channel:
             while reason == _core.STOP_TIME and not channel.has_stopped_peer:
                 if channel.can_send:
                     try:
-                        reason = self.run(
-                            deadline - time.monotonic(), min(state_limit, NO_LIMIT), memory_limit
-                        )
+                        reason = self.run(interval, state_limit, memory_limit)
                     except OSError as error:  # the edge log is full, which rank 0 can report
                         failure = error
                     if failure or reason != _core.STOP_TIME or time.monotonic() >= deadline:

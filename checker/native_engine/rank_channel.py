@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 # The messages to each rank that may be in transit. This bounds the states that a rank must still accept after it has
 # reached its memory limit.
-SEND_WINDOW = 4
+SEND_WINDOW = 8
 
 
 class Tag(IntEnum):

@@ -42,16 +42,16 @@ void log_edge(Worker *worker) {
     if (fwrite(edge, sizeof edge, 1, core->edge_log) != 1) core->log_write_failed = true;
 }
 
-/* Appends a state to an outbox, unless Worker.queued_positions leads to an equal state there. The rows are compared,
- * so an outdated position is harmless. */
+/* Appends a state to an outbox, unless Worker.queued_states leads to an equal state there. The rows are compared, so
+ * an outdated or truncated position is harmless. */
 static inline void queue_state(Worker *worker, Buffer *outbox, u32 *rows, u64 key) {
     Core *core = worker->core;
     size_t size = core->state_vectors * sizeof(Vec128), mask_bytes = core->mask_words * sizeof(u64);
-    u32 *position = &worker->queued_positions[key >> (64 - QUEUED_POSITION_BITS)];
-    if (*position < outbox->count &&
-        !memcmp(outbox->items + *position * size + mask_bytes, rows, core->block_count * sizeof(u32)))
+    QueuedState *queued = &worker->queued_states[key >> (64 - QUEUED_STATE_BITS)];
+    if (queued->key_bits == (u16)key && queued->position < outbox->count &&
+        !memcmp(outbox->items + queued->position * size + mask_bytes, rows, core->block_count * sizeof(u32)))
         return;
-    *position = (u32)outbox->count;
+    *queued = (QueuedState){(u16)key, (u16)outbox->count};
     memcpy(buffer_push(core, outbox, size), mask_of(core, rows), size);
     if (outbox->count * core->rank_count >= MAX_QUEUED_STATES && outbox->count >= MIN_MESSAGE_STATES)
         request_stop(core, STOP_TIME);

@@ -29,7 +29,7 @@ void worker_open(Core *core, Worker *worker) {
     cursors_open(&worker->transition_cursors, (size_t)BATCH_WORK_LIMIT + core->transition_count);
     cursors_open(&worker->predicate_cursors, (size_t)BATCH_WORK_LIMIT + core->predicate_count);
     worker->outboxes = alloc_isolated(core->rank_count, sizeof(Buffer));
-    if (core->rank_count > 1) worker->queued_positions = alloc_isolated(1 << QUEUED_POSITION_BITS, sizeof(u32));
+    if (core->rank_count > 1) worker->queued_states = alloc_isolated(1 << QUEUED_STATE_BITS, sizeof(QueuedState));
     worker->fired = alloc_isolated(core->transition_count, sizeof(u64));
 }
 
@@ -42,7 +42,7 @@ void worker_close(Core *core, Worker *worker) {
     core_free(core, worker->misses.items, worker->misses.capacity);
     for (u32 r = 0; worker->outboxes && r < core->rank_count; r++)
         core_free(core, worker->outboxes[r].items, worker->outboxes[r].capacity);
-    free(worker->outboxes), free(worker->queued_positions);
+    free(worker->outboxes), free(worker->queued_states);
     *worker = (Worker){0};
 }
 
