@@ -1,7 +1,8 @@
 """Compares two MPI ranks in separate network namespaces with one single-worker process, in alternating runs.
 
 It prints the ratio of the wall times and the bytes sent per distinct state, both as Open MPI counts them and as the
-network interfaces do. It needs root, iproute2, Open MPI, mpi4py and two idle cores.
+network interfaces do. The tables are cached, unless the question has ``--no-cache``. It needs root, iproute2, Open MPI,
+mpi4py and two idle cores.
 
 python benchmarks/two_ranks.py --turns 5
 """
