@@ -170,6 +170,8 @@ class Problem:
         # The stored data on which the search rests, and which is suspect if the search fails.
         self.cache_entry: Path | None = None
         self.resumed_checkpoint: Path | None = None
+        # True if that checkpoint's steps may have been tested under only some permutations of the ids.
+        self.assumes_symmetry = False
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)

@@ -33,6 +33,10 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
 EXEMPT_AT_BOUND = "required only from states with spare bounds"
+SYMMETRIC = (
+    "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
+    "permutations of the ids (omit --resume to test all)"
+)
 
 
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
@@ -71,6 +75,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     on_pass = (
         problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
     )
+    if verdict == "holds" and problem.assumes_symmetry:
+        on_pass = (*on_pass, Remark(RemarkKind.ASSUMPTION, f"the check assumes that {SYMMETRIC}", SYMMETRIC))
     properties = _build_property_results(problem, stats, vacuity_reasons)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     exempt = {name: EXEMPT_AT_BOUND for name in properties if name in holding & stats.bounded}

@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
 # The version of every model in the release that wrote format 5.
 HEADERLESS_MODEL_VERSION = 1
+# The largest symmetry group under which releases up to 0.2.0 tested every step.
+MAX_FORMERLY_TESTED_GROUP = 24
 
 
 def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) -> None:
@@ -54,6 +56,7 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
         "instances": problem.selection.list_labels(),
         "value_hash": _hash_values(session, journal),
         "stamp": stamp,
+        "assumes_symmetry": problem.assumes_symmetry,
         "ranks": distributed.ranks if distributed else 1,
     }
     if distributed:
@@ -159,6 +162,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise checkpoint.make_corruption_error()
     if not checkpoint.header:
         _check_headerless_search(session, path, progress["levels"][0])
+    is_large_group = len(session.mappings) > MAX_FORMERLY_TESTED_GROUP
+    problem.assumes_symmetry = bool(progress.get("assumes_symmetry", is_large_group))
     return session
 
 

@@ -11,6 +11,7 @@ import pytest
 from tests.checker.agreement import native, needs_core
 from tests.checker.orbit_oracle import compute_orbits, list_levels
 from zabcheck.checker import Cell, Id, Limits, Model, SetOf, UsageError, option, require
+from zabcheck.checker.native_engine.persistence import resume
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -133,6 +134,27 @@ def test_a_resumed_search_checks_the_states_that_it_adds(tmp_path: Path) -> None
     native(model, Scope(), symmetry=True, checkpoint=path, resume=path, limits=Limits(depth=3))
     with pytest.raises(UsageError, match="property 'P' is not symmetric"):
         native(model, Scope(), symmetry=True, resume=path)
+
+
+@pytest.mark.parametrize(("ids", "is_earlier", "count"), [(5, True, 1), (4, True, 0), (5, False, 0)])
+def test_a_pass_states_that_an_earlier_checkpoint_was_not_fully_tested(
+    tmp_path, monkeypatch, ids, is_earlier, count
+):
+    model, scope, path, write = make_shop(), Scope(ids=ids), tmp_path / "search", resume.write_checkpoint
+    model.invariant(name="P")(lambda s: s.queue.view(len) <= 3)
+
+    def write_as_earlier_release(file, header, core, progress):
+        del progress["assumes_symmetry"]
+        write(file, header, core, progress)
+
+    with monkeypatch.context() as patch:
+        if is_earlier:
+            patch.setattr(resume, "write_checkpoint", write_as_earlier_release)
+        native(model, scope, symmetry=True, checkpoint=path, limits=Limits(depth=2))
+    native(model, scope, symmetry=True, checkpoint=path, resume=path, limits=Limits(depth=3))
+    result = native(model, scope, symmetry=True, resume=path)
+    assert result.verdict == "holds"
+    assert ["only some permutations" in text for text in result.assumptions] == [True] * count
 
 
 @dataclass
