@@ -49,9 +49,9 @@ GUARD_MESSAGES = {
     "is committed": "server {n} delivers {t}, which is not committed",
     # Truncation and recovery.
     "keeps ACKs of the initial history": (
-        "the TRUNC to server {n} removes {t}, which is in the initial history of epoch {e}"
+        "the TRUNC or SNAP to server {n} removes {t}, which is in the initial history of epoch {e}"
     ),
-    "keeps ACKs of committed transactions": "the TRUNC to server {n} removes committed transaction {t}",
+    "keeps ACKs of committed transactions": "the TRUNC or SNAP to server {n} removes committed transaction {t}",
     "keeps the initial history": (
         "server {n} truncates its log from {t} on, which removes part of the initial history of epoch {e}"
     ),

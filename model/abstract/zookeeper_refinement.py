@@ -121,12 +121,10 @@ class _StepMapper:
             for packet in packets:
                 if isinstance(packet, Trunc):
                     kept = packet.zxid
-                elif isinstance(
-                    packet, Snap
-                ):  # the learner applies the COMMITs before it writes the snapshot
-                    kept = max(
-                        [packet.tree.zxid, *(each.zxid for each in packets if isinstance(each, Commit))]
-                    )
+                elif isinstance(packet, Snap):
+                    # The learner applies the COMMITs before it writes the snapshot.
+                    committed = (each.zxid for each in packets if isinstance(each, Commit))
+                    kept = max([packet.tree.zxid, *committed])
                 else:
                     continue
                 for txn in me.disk.log.after(kept)[:1]:
