@@ -106,7 +106,9 @@ def run_distributed(command: Callable[[], int]) -> int:
         ) from error
     world = MpiWorld(MPI.COMM_WORLD)
     if world.comm.rank:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 handles it, and needs all ranks to checkpoint
+        # Launchers signal every rank. Rank 0 handles the signal, and needs the others to write a checkpoint.
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, signal.SIG_IGN)
         try:
             world.serve()
         except Exception:  # noqa: BLE001 - any exit but an abort would leave the other ranks waiting

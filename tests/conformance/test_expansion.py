@@ -88,3 +88,10 @@ def test_matching_states_do_not_suffice_without_the_violation():
     assert expand_run(run.evaluator, run.path, run.states).expansion
     with pytest.raises(UsageError):
         expand(run)
+
+
+def test_a_trace_that_needs_a_small_counter_is_not_sent_back_to_the_checker():
+    with pytest.raises(UsageError) as raised:
+        expand(find_counterexample("ZOOKEEPER-1277"))
+    assert raised.value.hint.startswith("omit --on")
+    assert raised.value.hint.endswith("--counter")

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.alignment import Alignment
 from zabcheck.checker.counterexample.replay import explain_missing_violation
-from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.dsl.scope import format_flag, format_flags
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
@@ -88,14 +88,23 @@ def expand_run(
             reason = reason or problem
         reason = reason or search.explain_failure()
         reasons.append(f"with `{format_flags(options)}`, {reason}" if options else reason)
-    # Threads and discovery expand exactly, so only the other options can help.
-    flags = format_flags({name: options[name] for name in options if name not in ("grain", "discovery")})
     raise UsageError(
         f"found no expansion of the trace into steps of real servers: {reasons[0]}",
-        hint=f"repeat the check with `{flags}`{', without --compose' if scope.election == 'abstract' else ''}"
-        if flags
-        else "omit --on and --jars",
+        hint=_suggest_check(scope, options),
     )
+
+
+def _suggest_check(scope: Scope, options: dict[str, int | str]) -> str:
+    """Return what to do about a trace of ``scope`` that has no expansion with ``options``."""
+    if small := [format_flag(name) for name in ("window", "counter") if name in options]:
+        return (
+            f"omit --on and --jars, because Apache ZooKeeper cannot run with the trace's {' or '.join(small)}"
+        )
+    # Threads and discovery expand exactly, so only the other options can help.
+    flags = format_flags({name: options[name] for name in options if name not in ("grain", "discovery")})
+    if not flags:
+        return "omit --on and --jars"
+    return f"repeat the check with `{flags}`{', without --compose' if scope.election == 'abstract' else ''}"
 
 
 def _list_fine_options(scope: Scope) -> Iterator[dict[str, int | str]]:

@@ -17,19 +17,14 @@ HAS_MPI = (shutil.which("mpirun") and find_spec("mpi4py")) or os.environ.get("ZA
 pytestmark = [pytest.mark.servers, pytest.mark.skipif(not HAS_MPI, reason="no Open MPI, or no mpi4py")]
 
 
+def build_command(ranks: int, *arguments: str | Path) -> list[str | Path]:
+    options = "-q --allow-run-as-root --oversubscribe --bind-to none --mca mpi_yield_when_idle 1"
+    return ["mpirun", *options.split(), "-n", str(ranks), sys.executable, "-m", *arguments]
+
+
 def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
-    launcher = [
-        "mpirun",
-        "-q",
-        "--allow-run-as-root",
-        "--oversubscribe",
-        "--bind-to",
-        "none",
-        "-n",
-        str(ranks),
-    ]
     return subprocess.run(
-        [*launcher, "--mca", "mpi_yield_when_idle", "1", sys.executable, "-m", *arguments],
+        build_command(ranks, *arguments),
         cwd=Path(__file__).parents[3],
         capture_output=True,
         text=True,
@@ -53,6 +48,20 @@ def test_a_lost_rank_ends_the_search_and_it_is_resumed(
     assert mpirun(3, "tests.checker.on_ranks", "kill_a_rank", path).returncode == 128 + signal.SIGKILL
     process = mpirun(3, "tests.checker.on_ranks", "check_resumed", path)
     assert process.returncode == 0, process.stderr
+
+
+def test_sigterm_to_every_rank_saves_the_search(tmp_path: Path) -> None:
+    path = tmp_path / "search"
+    query = ("zabcheck", "check", "zab", "--timeouts", "3", "--transactions", "2", "--restarts", "1")
+    command = build_command(2, *query, "--checkpoint", path)
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as job:
+        next(line for line in job.stderr if "states" in line)  # the first progress report
+        for rank in Path(f"/proc/{job.pid}/task/{job.pid}/children").read_text().split():
+            os.kill(int(rank), signal.SIGTERM)
+        job.communicate(timeout=120)
+    assert job.returncode == 3
+    resumed = mpirun(2, *query, "--resume", path, "--max-depth", "1", "--json", "-", "--quiet")
+    assert json.loads(resumed.stdout)["distinct_states"] > 1000
 
 
 @pytest.mark.parametrize("rank", ["0", "1"])
