@@ -59,7 +59,7 @@ def test_counterexample_option_without_a_violation_is_inconclusive(zabcheck, gol
 
 @pytest.mark.slow
 def test_an_interrupted_refinement_is_incomplete(start, golden) -> None:
-    process = start("refine", "zookeeper")
+    process = start("refine", "failover", "--election", "abstract", "--crashes", "2", "--transactions", "2")
     assert process.stderr.readline().startswith("5")
     process.send_signal(signal.SIGINT)
     out, err = process.communicate()
