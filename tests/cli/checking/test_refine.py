@@ -65,6 +65,7 @@ def test_an_interrupted_refinement_is_incomplete(start, golden) -> None:
     out, err = process.communicate()
     assert process.returncode == 3
     golden(out.splitlines()[0])
+    assert "no forbidden step found, but the search was interrupted" in " ".join(out.split())
     assert "Traceback" not in err
 
 
