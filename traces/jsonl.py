@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from codecs import BOM_UTF8
+from functools import cache
 from inspect import cleandoc
 from typing import TYPE_CHECKING, Any
 
@@ -36,7 +37,12 @@ def _decode_hex(kind: type[Any], value: Any) -> Any:
     raise ValueError(f"expected a hexadecimal number such as '0x100000003', got {value!r}")
 
 
-_decoder = msgspec.json.Decoder(Event, dec_hook=_decode_hex)
+@cache
+def _build_decoder() -> msgspec.json.Decoder[Any]:
+    """Build the decoder on first use, because it evaluates the annotations of every event class."""
+    return msgspec.json.Decoder(Event, dec_hook=_decode_hex)
+
+
 _encoder = msgspec.json.Encoder(enc_hook=hex)
 
 
@@ -73,7 +79,7 @@ def decode_line(line: bytes, at: str) -> Base:
 def _decode_event(line: bytes) -> Base:
     """Decode one line, and check the schema version if it is a header."""
     try:
-        event: Base = _decoder.decode(line)
+        event: Base = _build_decoder().decode(line)
     except msgspec.ValidationError:
         # Only a header may have extra keys: the tool version, or those of a newer schema.
         fields = msgspec.json.decode(line)
@@ -81,7 +87,7 @@ def _decode_event(line: bytes) -> Base:
             raise
         EVENT_LOG.require_supported(fields.get(EVENT_LOG.key))
         fields.pop(TOOL_KEY, None)
-        event = _decoder.decode(_encoder.encode(fields))
+        event = _build_decoder().decode(_encoder.encode(fields))
     if isinstance(event, Recording):
         EVENT_LOG.require_supported(event.schema)
     return event

@@ -19,8 +19,6 @@ from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, Property
 from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluation.evaluator import Evaluator, State
-from zabcheck.checker.evaluation.selection import Selection, build_selection
 from zabcheck.checker.exploration.available_memory import is_nearly_exhausted, read_available_memory
 from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
 
@@ -29,7 +27,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.counterexample.builder import LivenessViolation
     from zabcheck.checker.dsl.model import Model
-    from zabcheck.checker.evaluation.evaluator import PathStep
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
+    from zabcheck.checker.evaluation.selection import Selection
     from zabcheck.checker.result import Progress
 
 # Seconds between checks of the time limit, progress reports and signal handling.
@@ -145,6 +144,10 @@ class Problem:
         coverage: bool = True,
         checkpoints: CheckpointLog | None = None,
     ) -> None:
+        # Trace validation imports this module only for the limits.
+        from zabcheck.checker.evaluation.evaluator import Evaluator  # noqa: PLC0415
+        from zabcheck.checker.evaluation.selection import build_selection  # noqa: PLC0415
+
         validate_scope(scope)
         _validate_options(options)
         self.model = model

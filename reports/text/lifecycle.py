@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import pairwise, starmap
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.checker.result import Standing
+from zabcheck.checker.dsl.report_data import Standing
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 

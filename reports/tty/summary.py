@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from rich.cells import cell_len
 from rich.text import Text
 
-from zabcheck.checker.result import StopCause, StopReason
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.reports.text.job_log import escape_line
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_labelled, print_wrapped

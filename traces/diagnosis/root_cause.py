@@ -7,7 +7,7 @@ from dataclasses import replace
 from operator import itemgetter
 from typing import TYPE_CHECKING, TypeGuard
 
-from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.dsl.report_data import Standing
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
@@ -28,6 +28,7 @@ from zabcheck.traces.track import is_disk_track, is_log_track
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from zabcheck.checker.result import LifecycleEvent
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.finding import Finding
@@ -56,6 +57,8 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
     conclusive = [finding for finding in outcome.findings if not finding.doubt]
     if not conclusive or outcome.events > MAX_EVENTS:
         return add_finding_events(outcome)
+    from zabcheck.checker.result import Lifecycle  # noqa: PLC0415 - slow to import
+
     timeline = Timeline.from_recording(recording, max(map(find_view_index, conclusive)))
     findings = sorted(
         outcome.findings, key=lambda finding: (bool(finding.doubt), _compute_finding_time(finding, timeline))
@@ -139,6 +142,8 @@ def _build_lifecycle_events(
 
     The first step describes the initial state and gets the number 0.
     """
+    from zabcheck.checker.result import LifecycleEvent  # noqa: PLC0415 - slow to import
+
     actors = tuple(steps[-1].actor_states)
     return tuple(
         LifecycleEvent(

@@ -54,7 +54,6 @@ from zabcheck.traces.membership.config_events import (
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
-from zabcheck.traces.readers.pcap import parser as wire
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -203,6 +202,10 @@ class OpenRecording:
 
     def read_captures(self) -> Iterator[Base]:
         """Yield the events of all packet captures, using the configured addresses to identify servers."""
+        if not self.files.captures:
+            return
+        from zabcheck.traces.readers.pcap import parser as wire  # noqa: PLC0415 - imports dpkt
+
         addresses: dict[tuple[str, int] | str, int] = {}
         ports: dict[int, wire.PeerProtocol] = {}
         if self.ensemble is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from zabcheck.checker.result import PropertyLabels
+from zabcheck.checker.dsl.property_catalog import PropertyLabels
 from zabcheck.traces.results.outcome import Outcome
 
 

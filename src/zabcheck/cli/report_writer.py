@@ -201,13 +201,15 @@ class ReportWriter:
         events: Callable[[], Iterable[Base]] = tuple,
     ) -> None:
         """Write every requested file. ``events`` produces the events of the trace that ``page`` renders."""
-        from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
-
         self.write_json(document)
         if self._github:
+            from zabcheck.reports.ci_formats.writers import render_github_annotations
+
             print_annotations(render_github_annotations(suites))
         for name, file in self._ci.items():
             if file:
+                from zabcheck.reports.ci_formats.writers import RENDERERS
+
                 self.save(file, RENDERERS[name](suites))
         if page and self._html:
             from zabcheck.reports.diagram.page import render_page as html

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Ballot, Closed, Hex, Missing, Sent, Unrecognised
-from zabcheck.traces.readers.pcap.parser import is_opaque_connection
 from zabcheck.traces.results.details.anomalies import AnomalyKind, QuorumUndecided
 from zabcheck.traces.results.details.packets import PacketWithoutQuorum, QuorumResponse
 from zabcheck.traces.rules.ack_tracker import AckTracker, Rollback
@@ -108,6 +107,8 @@ class CaptureQuorumRule(Rule):
             if connection.leadership is not None:
                 connection.leadership.broken_learners.add(connection.learner)
             return
+        from zabcheck.traces.readers.pcap.parser import is_opaque_connection  # noqa: PLC0415 - imports dpkt
+
         if event.track.count("/") > 1 and (isinstance(event, Missing) or is_opaque_connection(event)):
             self._mark_unreadable(get_capture_name(event.track), event.server)
 
