@@ -35,6 +35,7 @@ from zabcheck.checker.exploration.problem import (
     read_current_memory,
 )
 from zabcheck.checker.exploration.watchdog import block_preemption, defer_preemption
+from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.native_engine import owner_selection
 from zabcheck.checker.native_engine.fallback import FallbackMonitor
 from zabcheck.checker.native_engine.liveness_graph import NativeGraph, is_triggered
@@ -64,18 +65,6 @@ CHECKPOINT_INTERVAL, MAX_CHECKPOINT_OVERHEAD = 180.0, 0.02
 MIN_STATES_FOR_ADVICE = 100_000
 RESOURCE_LIMITS = (StopCause.MEMORY_LIMIT, StopCause.TIME_LIMIT)
 FAILURE_NOTES = (NoteKind.CHECKPOINT_FAILED, NoteKind.CHECKPOINT_NOT_WRITTEN)
-# Allocations between runs of the garbage collector. The tables consist of many long-lived tuples without cycles.
-GC_THRESHOLD = 50_000
-
-
-@contextmanager
-def _collect_garbage_rarely() -> Iterator[None]:
-    thresholds = gc.get_threshold()
-    gc.set_threshold(thresholds[0] and max(thresholds[0], GC_THRESHOLD))  # 0 disables the collector
-    try:
-        yield
-    finally:
-        gc.set_threshold(*thresholds)
 
 
 class FallBackToInterpreter(Exception):  # noqa: N818 - a request, not an error
@@ -133,7 +122,7 @@ class NativeSearch:
 
     def run(self) -> SearchStats:
         """Search until no state is left, the query is decided or a limit is reached; then check liveness."""
-        with self.problem.enable_polling(self._measure_progress), _collect_garbage_rarely():
+        with self.problem.enable_polling(self._measure_progress), collect_garbage_rarely():
             try:
                 self._resume_or_start()
                 self._explore_levels()

@@ -24,6 +24,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if arguments is None:
             discard_unwritten_stderr()
             _restore_default_sigint()
+            _skip_final_collections()
         return status
     except KeyboardInterrupt:
         from zabcheck.cli.exit_status import ExitStatus, print_stderr
@@ -73,3 +74,10 @@ def _restore_default_sigint() -> None:
 
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
+def _skip_final_collections() -> None:
+    """Hide all objects from the garbage collector, which would traverse them several times at shutdown."""
+    import gc
+
+    gc.freeze()
