@@ -6,8 +6,9 @@ Callers branch on the enums and read the fields. ``str()`` gives the text that `
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum, auto
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 MAX_NAMES_SHOWN = 4
 
@@ -46,7 +47,7 @@ class StopCause(Enum):
     OTHER = auto()  # detail: free text from a listener that raised StopSearch
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class StopReason:
     """A `StopCause` with its details."""
 
@@ -130,7 +131,7 @@ class RemedyKind(Enum):
     MORE_MACHINES = auto()
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class LimitAdvice:
     """Advice for a search that reached its time or memory limit."""
 
@@ -168,7 +169,7 @@ class NoteKind(Enum):
     CHECKPOINT_NOT_WRITTEN = auto()  # path, and in detail why there was nothing to save
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class SearchNote:
     """A note on how a search ran, as opposed to a remark on its verdict."""
 

@@ -15,7 +15,7 @@ GC_THRESHOLD = 50_000
 
 @contextmanager
 def collect_garbage_rarely() -> Iterator[None]:
-    """Avoid repeated traversals of objects that stay alive, such as modules or the tables of a search."""
+    """Avoid repeated traversals of objects that stay alive, such as the tables of a search."""
     thresholds = gc.get_threshold()
     gc.set_threshold(thresholds[0] and max(thresholds[0], GC_THRESHOLD))  # 0 disables the collector
     try:

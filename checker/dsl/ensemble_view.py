@@ -5,14 +5,16 @@ A model sets `Model.ensemble_spec`. The checker adds the parts that depend on ea
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Any, Literal
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class EntryView:
     """A server's copy of one transaction."""
 
@@ -25,7 +27,7 @@ class EntryView:
     """True once any leader has committed the transaction, whether or not this server knows."""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class ServerView:
     """One server. ``name`` is the rendered actor of its steps."""
 
@@ -42,7 +44,7 @@ class ServerView:
     """The entries that left ``log`` since the last user action or, if committed, ever. The checker sets this."""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class MessageView:
     """A message in flight."""
 
@@ -53,7 +55,7 @@ class MessageView:
     """The transition that takes ``(receiver, sender)`` and receives it; empty while another message is ahead."""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class GuaranteeView:
     """The value of a guarantee in one state."""
 
@@ -63,7 +65,7 @@ class GuaranteeView:
     reason: str = ""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class EnsembleView:
     """The servers and the network in one state. Pairs of servers are unordered."""
 
@@ -83,7 +85,7 @@ class EnsembleView:
     """The server that took the last step."""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Control:
     """An enabled step that a click on the picture takes."""
 
@@ -97,7 +99,7 @@ class Control:
     words: str
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class EnsembleSpec:
     """How a model is drawn, and how a user drives it in the explorer."""
 

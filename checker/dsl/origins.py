@@ -9,11 +9,12 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
-from dataclasses import dataclass
 from functools import lru_cache
 from itertools import islice
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 Function = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Origin:
     """An expression that can produce a value."""
 
@@ -35,7 +36,7 @@ class Origin:
     function: Function | ast.Module | None = None  # the definition that contains the expression
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class _Context:
     """The function that contains an expression, and the names that are visible there."""
 

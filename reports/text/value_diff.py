@@ -6,12 +6,12 @@ The diff of a tuple or set lists the removed and added elements; the diff of a r
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 OPENING_BRACKETS, CLOSING_BRACKETS = "⟨{([", "⟩})]"
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class BracketedValue:
     """A parsed tuple, set or record, such as ``Name(a=1, b=2)``: its prefix, brackets and top-level elements."""
 

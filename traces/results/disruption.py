@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.advice import Advice
@@ -48,7 +49,7 @@ class DisruptionScope(StrEnum):
     EXCERPT = "excerpt"  # the logs have errors, but do not show whether the servers serve
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Hearing:
     """The peers whose election notifications reached a server, and those whose notifications did not."""
 
@@ -57,7 +58,7 @@ class Hearing:
     misses: tuple[int, ...]
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Cause:
     """One reason for a disruption."""
 
@@ -69,7 +70,7 @@ class Cause:
     hearing: tuple[Hearing, ...] = ()
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Disruption:
     """An interval without service. Times are those of `IncidentTimeline`, or ``None`` if unknown."""
 

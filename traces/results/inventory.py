@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -11,7 +13,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.server_reports import ServerReport
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class ServerInventory:
     """The servers whose files were supplied."""
 

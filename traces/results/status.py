@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum, StrEnum, auto
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 
 class Status(StrEnum):
@@ -82,7 +83,7 @@ STATUS_BY_PROBLEM_KIND = {
 }
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Problem:
     """One reason why a recording is not healthy."""
 

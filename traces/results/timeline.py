@@ -6,8 +6,9 @@ could not be aligned, whose times stay on its own clock.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
+
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import SymptomName
@@ -20,7 +21,7 @@ ROUTINE_SYMPTOMS = ("client disconnected", "client warning")
 Precision = Literal["exact", "at least", "about"]
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class WarningBurst:
     """Occurrences of one symptom on one server in quick succession."""
 
@@ -35,7 +36,7 @@ class WarningBurst:
     """the log location of the first line"""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class SymptomSummary:
     """All occurrences of one symptom on one server. Errors with different causes are summarized separately."""
 
@@ -58,7 +59,7 @@ class SymptomSummary:
         )
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class LeaderlessInterval:
     """A period from the detection of a leader's failure, or from the start of the servers, to the next leader."""
 
@@ -84,7 +85,7 @@ class LeaderlessInterval:
         return self.end - self.start
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class ServingPeriod:
     """A period in which a server served clients, or in which its log shows nothing to the contrary."""
 
@@ -95,7 +96,7 @@ class ServingPeriod:
     """infinite if the server still serves when the logs end"""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class ServerClock:
     """The difference between a server's clock and the reference clock, from time zones or skew."""
 
@@ -106,7 +107,7 @@ class ServerClock:
     """whether the timestamps of the two logs overlap, which suggests that their time zone is the same"""
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class IncidentTimeline:
     """The leaderless intervals and warnings in the server logs of a recording, each in order of time."""
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
+from zabcheck.lazy_dataclass import lazy_dataclass
 from zabcheck.model.properties import RECORDING_GLOSSARY
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class TraceProperty:
     """A property that is checked on recordings, with the evidence that the check requires."""
 

@@ -49,14 +49,13 @@ WIDER_BOUNDS: dict[tuple[str, str], dict[str, int | str]] = {
 HARMS = tuple(Harm)
 # The harms that persist after all servers are running again.
 DATA_HARMS = (Harm.WRITE_LOST, Harm.FAILED_WRITE_RETURNS, Harm.SERVERS_DIVERGE)
+_FOLDED_NAMES = [(bug, {name.casefold() for name in (bug.name, *bug.aliases)}) for bug in (*BUGS, *UNMODELED)]
 
 
 def find_bugs(name: str) -> tuple[Bug, ...]:
     """Return the bugs, modeled or not, with this name or alias. A JIRA number needs no prefix, and case is ignored."""
     names = {name.casefold(), f"zookeeper-{name}"}
-    return tuple(
-        bug for bug in (*BUGS, *UNMODELED) if names & {known.casefold() for known in (bug.name, *bug.aliases)}
-    )
+    return tuple(bug for bug, known in _FOLDED_NAMES if not names.isdisjoint(known))
 
 
 def find_bug(name: str) -> Bug | None:

@@ -1,15 +1,20 @@
 """The ``zabcheck`` entry point.
 
-Only `sys` is imported before `KeyboardInterrupt` is handled, so that Ctrl-C never prints a traceback.
+Only built-in modules are imported before `KeyboardInterrupt` is handled, so that Ctrl-C never prints a traceback.
 """
 
 from __future__ import annotations
 
+import gc
 import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+# The first collection comes after the imports, whose objects stay alive. The older generations follow soon, so that
+# `--each` frees finished recordings. Searches keep the defaults, because their garbage can hold native tables.
+VALIDATION_GC_THRESHOLDS = 200_000, 1, 1
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -17,6 +22,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         if arguments is None and not all(word.startswith("-") for word in sys.argv[1:2]):
             _reexec_with_fixed_hash_seed()
+        if arguments is None and sys.argv[1:2] == ["validate"]:
+            gc.set_threshold(*VALIDATION_GC_THRESHOLDS)
         from zabcheck.cli.commands import run
         from zabcheck.cli.output import discard_unwritten_stderr
 
@@ -24,7 +31,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if arguments is None:
             discard_unwritten_stderr()
             _restore_default_sigint()
-            _skip_final_collections()
+            gc.freeze()  # otherwise, shutdown traverses all objects several times
         return status
     except KeyboardInterrupt:
         from zabcheck.cli.exit_status import ExitStatus, print_stderr
@@ -74,10 +81,3 @@ def _restore_default_sigint() -> None:
 
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-
-
-def _skip_final_collections() -> None:
-    """Hide all objects from the garbage collector, which would traverse them several times at shutdown."""
-    import gc
-
-    gc.freeze()
