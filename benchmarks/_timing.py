@@ -1,4 +1,4 @@
-"""Runs ``zabcheck check`` or ``refine`` in a child process and measures it."""
+"""Runs ``zabcheck check``, ``refine`` or ``validate`` in a child process and measures it."""
 
 from __future__ import annotations
 

@@ -3,6 +3,7 @@
 python benchmarks/ratios.py                          # all pairs; about an hour
 python benchmarks/ratios.py --runs 1 liveness all    # the named pairs
 python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline baseline-warm
+python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck --runs 20 baseline-start-up
 """
 
 from __future__ import annotations
@@ -34,6 +35,8 @@ PAIRS = {
     "baseline-failover": ("failover --workers 1", "failover --workers 1"),
     "baseline-suite": ("--workers 1", "failover --workers 1"),
 }
+# The pair that runs `validate healthy`. Both commands need cached bytecode, as after a pip installation.
+START_UP = "baseline-start-up"
 
 
 class Run(NamedTuple):
@@ -59,17 +62,34 @@ def summarize(runs: list[Run]) -> str:
     return f"{states:,.0f} states, {cpu:.1f} s CPU, {wall:.1f} s wall, {peak / 2**20:,.0f} MiB"
 
 
+def compare_start_up(baseline: str, runs: int) -> str:
+    """Time the validation of a tiny recording with both commands, after one run that fills the file cache."""
+    pairs = [
+        [
+            time_check("healthy", command, verb="validate").cpu_seconds
+            for command in (CURRENT_COMMAND, baseline)
+        ]
+        for _ in range(1 + runs)
+    ][1:]
+    ratios = [first / second for first, second in pairs]
+    measured, reference = map(median, zip(*pairs, strict=True))
+    return f"{median(ratios):.3f} ({min(ratios):.3f} to {max(ratios):.3f}); {measured:.2f} s and {reference:.2f} s CPU"
+
+
 def main() -> None:
     """Print, for each pair, the ratio in each run and the medians of both checks."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("pairs", nargs="*", metavar="PAIR", help=", ".join(PAIRS))
+    parser.add_argument("pairs", nargs="*", metavar="PAIR", help=", ".join([*PAIRS, START_UP]))
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--baseline", metavar="COMMAND", help="another zabcheck, for the pairs 'baseline*'")
     parsed = parser.parse_args()
-    available = [name for name in PAIRS if parsed.baseline or not name.startswith("baseline")]
+    available = [name for name in (*PAIRS, START_UP) if parsed.baseline or not name.startswith("baseline")]
     if unknown := set(parsed.pairs).difference(available):
         parser.error(f"cannot measure {min(unknown)}; choose from {', '.join(available)}, or pass --baseline")
     for name in parsed.pairs or available:
+        if name == START_UP:
+            print(f"{name}: {compare_start_up(parsed.baseline, parsed.runs)}", flush=True)
+            continue
         commands = CURRENT_COMMAND, parsed.baseline if name.startswith("baseline") else CURRENT_COMMAND
         is_warm = name.endswith("-warm")
         checks = [arguments if is_warm else f"{arguments} --no-cache" for arguments in PAIRS[name]]
