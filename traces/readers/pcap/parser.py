@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import struct
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import TYPE_CHECKING, Any, BinaryIO, Literal, TypeAlias
 
 from zabcheck.formats.java_compat import to_unsigned64
@@ -20,26 +21,24 @@ from zabcheck.formats.wire.election_messages import (
     PROTOCOL_VERSIONS,
     SASL_MAGIC,
     ElectionDecoder,
-    IgnoredMessage,
     InitialMessage,
     VoteMessage,
 )
-from zabcheck.formats.wire.quorum_packets import QuorumDecoder
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket
 from zabcheck.formats.wire.resynchronization import find_notification_boundary, find_packet_boundary
 from zabcheck.traces.event import Ballot, Closed, Configured, Handshake, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.config_events import parse_config_text, parse_reconfig_transaction
 from zabcheck.traces.readers.pcap.addresses import SidResolver
 from zabcheck.traces.readers.pcap.reassembly import StreamData, StreamEnd, TcpReassembler
-from zabcheck.traces.readers.pcap.segments import CaptureGap, read_tcp_segments
+from zabcheck.traces.readers.pcap.segments import CaptureGap, read_segment_batches
 from zabcheck.traces.readers.pcap.usability import CaptureUsage
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from zabcheck.formats.wire.quorum_packets import QuorumPacket
     from zabcheck.traces.event import Base
-    from zabcheck.traces.readers.pcap.reassembly import StreamLost, TcpConnection, TcpFlow
+    from zabcheck.traces.readers.pcap.reassembly import StreamItem, StreamLost, TcpConnection, TcpFlow
     from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
 PeerProtocol: TypeAlias = Literal["quorum", "election"]
@@ -49,6 +48,8 @@ PACKETS_WITHOUT_ZXID = frozenset({"REQUEST", "REVALIDATE", "SYNC", "UPTODATE"})
 MAX_UNIDENTIFIED_BYTES = 1 << 16
 # The most recent bytes of a flow in which a message boundary is sought.
 RESYNCHRONIZATION_WINDOW_BYTES = 1 << 14
+# Events that are decoded before the rules get any; see `segments.BATCH_BYTES`. One segment can complete many more.
+MAX_BATCH_EVENTS = 256
 OPENED_EARLIER = "the connection was opened before the capture started"
 # Protocols that cannot be decoded but may carry traffic between servers.
 OPAQUE_PROTOCOLS = ("TLS", "SASL")
@@ -124,58 +125,65 @@ class _CaptureParser:
         self.location = name
         self.time: float | None = None
         self.usage = CaptureUsage()
+        self.reassembler = TcpReassembler()
+        self.has_gap = False
 
     def read(self, stream: BinaryIO) -> Iterator[Base]:
         """Reassemble the capture's TCP streams and yield their events."""
-        reassembler, has_gap = TcpReassembler(), False
-        for segment in read_tcp_segments(stream, self.name):
-            self.location = f"{self.name}, frame {segment.frame_number}"
-            if isinstance(segment, CaptureGap):
-                yield self.capture_track.create_event(Missing, self.location, what=segment.reason)
-                has_gap = True
-                continue
-            self.time = segment.time
-            self._count_segment(segment)
-            for item in reassembler.feed(segment):
-                yield from self._on_stream_item(item)
-        for lost in reassembler.finish():
-            yield from self._on_lost(lost)
+        for segments in read_segment_batches(stream, self.name):
+            events = self._on_segments(segments)
+            while batch := list(islice(events, MAX_BATCH_EVENTS)):
+                yield from batch
+        for lost in self.reassembler.finish():
+            yield self._on_lost(lost)
         # A gap already explains a capture without messages.
-        if (reason := self.usage.explain_unusable()) and (self.usage.messages or not has_gap):
+        if (reason := self.usage.explain_unusable()) and (self.usage.messages or not self.has_gap):
             # Encryption is no defect of the file: no other capture of these servers would show more.
             if self.usage.is_encrypted and not self.usage.messages:
                 yield self.capture_track.create_event(Unrecognised, self.name, what=ENCRYPTED)
             else:
                 yield self.capture_track.create_event(Missing, self.name, what=reason)
 
-    def _count_segment(self, segment: TcpSegment) -> None:
-        """Add a segment to the usage counts. Without known ports, its bytes may belong to any application."""
-        if not self._is_foreign(segment.source, segment.target):
-            self.usage.captured_bytes += segment.length if self.ports else 0
-            self.usage.truncated_frames += len(segment.data) < segment.length
+    def _on_segments(self, segments: Iterable[TcpSegment | CaptureGap]) -> Iterator[Base]:
+        """Yield the events that the segments complete, and count their bytes."""
+        for segment in segments:
+            self.location = f"{self.name}, frame {segment.frame_number}"
+            if isinstance(segment, CaptureGap):
+                yield self.capture_track.create_event(Missing, self.location, what=segment.reason)
+                self.has_gap = True
+                continue
+            self.time = segment.time
+            if segment.length and not self._is_foreign(segment.source, segment.target):
+                # Without known ports, the bytes may belong to any application.
+                self.usage.captured_bytes += segment.length if self.ports else 0
+                self.usage.truncated_frames += len(segment.data) < segment.length
+            for item in self.reassembler.feed(segment):
+                yield from self._on_stream_item(item)
 
-    def _is_foreign(self, *endpoints: Endpoint) -> bool:
-        """Return whether the servers' ports are known, and no endpoint has one of them."""
-        return bool(self.ports) and not any(port in self.ports for _, port in endpoints)
+    def _is_foreign(self, one: Endpoint, other: Endpoint) -> bool:
+        """Return whether the servers' ports are known, and neither endpoint has one of them."""
+        return one[1] not in self.ports and other[1] not in self.ports and bool(self.ports)
 
-    def _on_stream_item(self, item: StreamData | StreamLost | StreamEnd) -> Iterator[Base]:
-        """Yield the events for one output of the reassembler: data, a gap, or the end of a flow."""
-        if isinstance(item, StreamEnd):
-            state = item.flow.connection.parser_state
-            if isinstance(state, _ConnectionState):
-                side = state.client if state.client.flow is item.flow else state.server
-                yield self._create_event(side, Closed, connection=state.name)
-        elif isinstance(item, StreamData):
-            yield from self._on_data(item.flow, item.data)
-        else:
-            yield from self._on_lost(item)
+    def _on_stream_item(self, item: StreamItem) -> Iterable[Base]:
+        """Return the events for one output of the reassembler: data, a gap, or the end of a flow."""
+        flow = item.flow
+        state = flow.connection.parser_state
+        if isinstance(state, _ConnectionState):
+            side = state.client if state.client.flow is flow else state.server
+            if isinstance(item, StreamData) and side.decoder is not None:
+                return self._decode(state, side, item.data)
+            if isinstance(item, StreamEnd):
+                return [self._create_event(side, Closed, connection=state.name)]
+        if isinstance(item, StreamData):
+            return self._on_data_without_decoder(flow, item.data)
+        return [] if isinstance(item, StreamEnd) else [self._on_lost(item)]
 
-    def _on_lost(self, lost: StreamLost) -> Iterator[Base]:
-        """Stop decoding a flow that has a gap. Emit `Missing`, or `Unrecognised` if no ZooKeeper port is involved."""
+    def _on_lost(self, lost: StreamLost) -> Base:
+        """Stop decoding a flow that has a gap, and return the event that reports it."""
         state, side = self._get_states(lost.flow)
         side.decoder = None
         state.abandoned |= state.protocol is None
-        yield self._report_gap(state, side, lost.reason)
+        return self._report_gap(state, side, lost.reason)
 
     def _report_gap(self, state: _ConnectionState, side: _FlowState, reason: str) -> Base:
         """Return a `Missing` event for a flow, or `Unrecognised` if no ZooKeeper port is involved."""
@@ -210,8 +218,8 @@ class _CaptureParser:
         side.seeks_boundary, side.buffered = False, bytearray()
         yield from self._decode(state, side, window[offset:])
 
-    def _on_data(self, flow: TcpFlow, data: bytes) -> Iterator[Base]:
-        """Decode the next bytes of a flow, buffering them until the connection's protocol is known."""
+    def _on_data_without_decoder(self, flow: TcpFlow, data: bytes) -> Iterator[Base]:
+        """Buffer the bytes of a flow until its protocol and a message boundary are known, and then decode them."""
         is_new = flow.connection.parser_state is None
         state, side = self._get_states(flow)
         if is_new and not flow.connection.syn_seen and data.startswith(TLS_APPLICATION_DATA):
@@ -223,8 +231,7 @@ class _CaptureParser:
         if side.seeks_boundary:
             yield from self._resynchronize(state, side, data)
             return
-        if state.protocol is not None:
-            yield from self._decode(state, side, data)
+        if state.protocol is not None:  # the flow ended at a decoding error
             return
         side.buffered += data
         reason = self._detect_protocol(state)
@@ -312,21 +319,22 @@ class _CaptureParser:
             messages = decoder.take_decoded()
         self.usage.messages += len(messages)
         for message in messages:
-            if isinstance(message, IgnoredMessage):
-                yield self._create_event(side, Unrecognised, what=message.reason)
-            elif isinstance(message, InitialMessage):
-                yield self._on_handshake(side, message)
+            if isinstance(message, QuorumPacket):
+                if state.has_quorum_packets or side.flow.connection.syn_seen or _identifies_sender(message):
+                    state.has_quorum_packets = True
+                    transaction = message.transaction
+                    yield self._on_quorum_packet(state, side, other, message, transaction)
+                    if transaction:
+                        yield from self._emit_new_configs(parse_reconfig_transaction(transaction))
+                    elif message.type == "NEWLEADER":
+                        yield from self._emit_new_configs(parse_config_text(message.data))
             elif isinstance(message, VoteMessage):
                 yield self._on_vote(side, other, message)
                 yield from self._emit_new_configs(parse_config_text(message.config.encode(), committed=True))
-            elif state.has_quorum_packets or side.flow.connection.syn_seen or _identifies_sender(message):
-                state.has_quorum_packets = True
-                yield self._on_quorum_packet(state, side, other, message)
-                yield from self._emit_new_configs(
-                    parse_config_text(message.data)
-                    if message.type == "NEWLEADER"
-                    else parse_reconfig_transaction(message.transaction)
-                )
+            elif isinstance(message, InitialMessage):
+                yield self._on_handshake(side, message)
+            else:
+                yield self._create_event(side, Unrecognised, what=message.reason)
         if damage:
             side.decoder, self.usage.obstacle = None, str(damage)
             endpoints = f"{_format_endpoint(side.flow.source)} - {_format_endpoint(side.flow.target)}"
@@ -362,23 +370,34 @@ class _CaptureParser:
         )
 
     def _on_quorum_packet(
-        self, state: _ConnectionState, side: _FlowState, other: _FlowState, packet: QuorumPacket
+        self,
+        state: _ConnectionState,
+        side: _FlowState,
+        other: _FlowState,
+        packet: QuorumPacket,
+        transaction: bytes | None,
     ) -> Base:
         """Return a `Sent` event, and record any server id or configuration in the packet."""
-        if packet.sid is not None:
-            side.sid = packet.sid
+        if (sid := packet.sid) is not None:
+            side.sid = sid
         if packet.type == "NEWLEADER" and packet.data:
             self.resolver.add_configuration(packet.data.decode(errors="replace"))
-        self._resolve_sids(side, other)
-        return self._create_event(
-            side,
-            Sent,
+        if side.sid is None or other.sid is None:
+            self._resolve_sids(side, other)
+        # Not `_create_event`, whose two layers of keyword arguments cost more than the event.
+        side.track.length += 1
+        return Sent(
+            track=side.track.name,
+            seq=side.track.length - 1,
+            server=side.sid,
+            wall=self.time,
+            at=self.location,
             connection=state.name,
             type=packet.type,
             to=other.sid,
             zxid=None if packet.type in PACKETS_WITHOUT_ZXID else Hex(packet.zxid),
             epoch=packet.epoch,
-            body=None if packet.transaction is None else Hex(fingerprint_txn(packet.transaction)),
+            body=None if transaction is None else Hex(fingerprint_txn(transaction)),
         )
 
     def _resolve_sids(self, *sides: _FlowState) -> None:

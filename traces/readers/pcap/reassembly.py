@@ -14,7 +14,9 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
+
+import msgspec
 
 from zabcheck.traces.readers.pcap.segments import ACK, FIN, RST, SYN
 
@@ -92,27 +94,27 @@ class TcpConnection:
         return self.client.is_finished and self.server.is_finished
 
 
-@dataclass(frozen=True, slots=True)
-class StreamData:
+class StreamData(msgspec.Struct, frozen=True):
     """The next in-order bytes of a flow."""
 
     flow: TcpFlow
     data: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class StreamLost:
+class StreamLost(msgspec.Struct, frozen=True):
     """A gap in the capture, after which a flow yields no more data."""
 
     flow: TcpFlow
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class StreamEnd:
+class StreamEnd(msgspec.Struct, frozen=True):
     """The end of a flow, by FIN or RST, with no data missing."""
 
     flow: TcpFlow
+
+
+StreamItem: TypeAlias = StreamData | StreamLost | StreamEnd
 
 
 class TcpReassembler:
@@ -122,38 +124,46 @@ class TcpReassembler:
         self._connections: OrderedDict[frozenset[Endpoint], TcpConnection] = OrderedDict()
         self._count = 0
 
-    def feed(self, segment: TcpSegment) -> Iterator[StreamData | StreamLost | StreamEnd]:
-        """Process one segment and yield the data, gaps and flow ends that result from it."""
-        connection, flow = self._find_or_open_connection(segment)
-        if connection is None or flow is None:
-            return
+    def feed(self, segment: TcpSegment) -> list[StreamItem]:
+        """Process one segment and return the data, gaps and flow ends that result from it."""
+        items: list[StreamItem] = []
+        if (connection := self._find_or_open_connection(segment)) is None:
+            return items
         connection.segment_count += 1
-        other = connection.server if flow is connection.client else connection.client
-        if segment.flags & SYN:
+        flow, other = connection.flows
+        if flow.source != segment.source:
+            flow, other = other, flow
+        flags = segment.flags
+        if flags & SYN:
             self._on_syn(flow, other, segment)
-        if not connection.syn_seen and not flow.is_synchronized and (segment.length or segment.flags & FIN):
+        if not flow.is_synchronized and not connection.syn_seen and (segment.length or flags & FIN):
             flow.is_synchronized, flow.next_sequence = True, segment.sequence
         if (
-            segment.flags & (ACK | RST) == ACK
-            and connection.syn_seen
-            and not other.is_synchronized
+            not other.is_synchronized
             and not other.is_finished
+            and connection.syn_seen
+            and flags & (ACK | RST) == ACK
         ):
             # The SYN-ACK was not captured, but the ACK for it gives that side's initial sequence number.
             other.is_synchronized, other.next_sequence = True, segment.acknowledged
         if flow.is_synchronized and not flow.is_finished:
-            yield from self._on_payload(flow, segment)
+            self._on_payload(flow, segment, items)
         elif segment.length and not flow.is_finished and connection.syn_seen:
-            yield self._abandon_flow(flow)
-        if segment.flags & RST:
+            items.append(self._abandon_flow(flow))
+        if flags & RST:
             for direction in connection.flows:
                 if not direction.is_finished:
                     missing = direction.gap_noticed_at is not None or direction.out_of_order
-                    yield self._abandon_flow(direction) if missing else StreamEnd(direction)
+                    items.append(self._abandon_flow(direction) if missing else StreamEnd(direction))
                     direction.is_finished = True
-                    direction.out_of_order.clear()
-        elif segment.flags & ACK and other.is_synchronized and not other.is_finished:
-            yield from self._on_ack(connection, other, segment)
+        elif (
+            flags & ACK
+            and other.is_synchronized
+            and not other.is_finished
+            and 0 < (segment.acknowledged - other.next_sequence) % SEQUENCE_SPACE < HALF_SEQUENCE_SPACE
+        ):
+            self._on_ack_of_missing_bytes(other, items)
+        return items
 
     def finish(self) -> Iterator[StreamLost]:
         """Yield a `StreamLost` for each flow that still has a gap at the end of the capture."""
@@ -162,24 +172,20 @@ class TcpReassembler:
                 if not flow.is_finished and (flow.gap_noticed_at is not None or flow.out_of_order):
                     yield StreamLost(flow, "some bytes of the connection were not captured")
 
-    def _find_or_open_connection(
-        self, segment: TcpSegment
-    ) -> tuple[TcpConnection, TcpFlow] | tuple[None, None]:
-        """Return the segment's connection and flow. A new SYN on the same ports starts a new connection.
+    def _find_or_open_connection(self, segment: TcpSegment) -> TcpConnection | None:
+        """Return the segment's connection. A new SYN on the same ports starts a new connection.
 
-        Returns ``(None, None)`` for an empty segment of an unknown connection.
+        Returns ``None`` for an empty segment of an unknown connection.
         """
         key = frozenset((segment.source, segment.target))
         connection = self._connections.get(key)
-        is_syn = bool(segment.flags & SYN)
+        is_syn = segment.flags & SYN
         if connection is not None:
-            flow = next(f for f in connection.flows if f.source == segment.source)
-            is_syn_reply = bool(segment.flags & ACK) and flow.syn_sequence is None and connection.syn_seen
-            if not is_syn or is_syn_reply or flow.syn_sequence == segment.sequence:
+            if not is_syn or self._is_own_syn(connection, segment):
                 self._connections.move_to_end(key)
-                return connection, flow
+                return connection
         elif not is_syn and not segment.length:
-            return None, None
+            return None
         self._count += 1
         connection = TcpConnection(self._count)
         endpoints = segment.source, segment.target
@@ -190,7 +196,14 @@ class TcpReassembler:
         self._connections.move_to_end(key)
         while len(self._connections) > MAX_CONNECTIONS:
             self._connections.popitem(last=False)
-        return connection, next(f for f in connection.flows if f.source == segment.source)
+        return connection
+
+    @staticmethod
+    def _is_own_syn(connection: TcpConnection, segment: TcpSegment) -> bool:
+        """Return whether a SYN is the connection's first SYN-ACK or a retransmission."""
+        flow = connection.client if connection.client.source == segment.source else connection.server
+        is_reply = bool(segment.flags & ACK) and flow.syn_sequence is None and connection.syn_seen
+        return is_reply or flow.syn_sequence == segment.sequence
 
     @staticmethod
     def _on_syn(flow: TcpFlow, other: TcpFlow, segment: TcpSegment) -> None:
@@ -202,26 +215,32 @@ class TcpReassembler:
             other.is_synchronized, other.next_sequence = True, segment.acknowledged
         flow.connection.syn_seen = True
 
-    def _on_payload(
-        self, flow: TcpFlow, segment: TcpSegment
-    ) -> Iterator[StreamData | StreamLost | StreamEnd]:
-        """Buffer the payload and yield the bytes now in order. End the flow at its FIN, or abandon it on overflow."""
-        start = flow.unwrap_sequence((segment.sequence + bool(segment.flags & SYN)) % SEQUENCE_SPACE)
+    def _on_payload(self, flow: TcpFlow, segment: TcpSegment, items: list[StreamItem]) -> None:
+        """Append the bytes that are now in order to ``items``. End the flow at its FIN, or abandon it on overflow."""
+        data = segment.data
+        start = flow.unwrap_sequence(segment.sequence + 1 if segment.flags & SYN else segment.sequence)
         if segment.flags & FIN and flow.fin_sequence is None:
             flow.fin_sequence = start + segment.length
-        if segment.data and start + len(segment.data) > flow.next_sequence:
-            self._buffer_payload(flow, start, segment.data)
-        if start <= flow.next_sequence or not flow.out_of_order:  # a later segment cannot fill the gap
-            yield from self._drain_in_order(flow)
-        if (
-            start > flow.next_sequence + MAX_BUFFERED_BYTES
-            or flow.buffered_bytes > MAX_BUFFERED_BYTES
-            or len(flow.out_of_order) > MAX_BUFFERED_SEGMENTS
-        ):
-            yield self._abandon_flow(flow)
-        elif flow.next_sequence == flow.fin_sequence:
+        if start == flow.next_sequence and not flow.out_of_order:
+            flow.gap_noticed_at = None
+            if data:
+                flow.next_sequence += len(data)
+                items.append(StreamData(flow, data))
+        else:
+            if data and start + len(data) > flow.next_sequence:
+                self._buffer_payload(flow, start, data)
+            if start <= flow.next_sequence or not flow.out_of_order:  # a later segment cannot fill the gap
+                items += self._drain_in_order(flow)
+            if (
+                start > flow.next_sequence + MAX_BUFFERED_BYTES
+                or flow.buffered_bytes > MAX_BUFFERED_BYTES
+                or len(flow.out_of_order) > MAX_BUFFERED_SEGMENTS
+            ):
+                items.append(self._abandon_flow(flow))
+                return
+        if flow.next_sequence == flow.fin_sequence:
             flow.is_finished = True
-            yield StreamEnd(flow)
+            items.append(StreamEnd(flow))
 
     @staticmethod
     def _buffer_payload(flow: TcpFlow, start: int, data: bytes) -> None:
@@ -247,14 +266,12 @@ class TcpReassembler:
                 yield StreamData(flow, fresh)
         flow.gap_noticed_at = None
 
-    def _on_ack(self, connection: TcpConnection, flow: TcpFlow, segment: TcpSegment) -> Iterator[StreamLost]:
-        """Abandon ``flow`` if the peer's ACK covers bytes that stay missing for `MAX_REORDER_SEGMENTS` segments."""
-        acknowledged = flow.unwrap_sequence(segment.acknowledged)
-        if acknowledged > flow.next_sequence:
-            if flow.gap_noticed_at is None:
-                flow.gap_noticed_at = connection.segment_count
-            elif connection.segment_count - flow.gap_noticed_at > MAX_REORDER_SEGMENTS:
-                yield self._abandon_flow(flow)
+    def _on_ack_of_missing_bytes(self, flow: TcpFlow, items: list[StreamItem]) -> None:
+        """Abandon ``flow`` if the bytes that its peer acknowledged stay missing for `MAX_REORDER_SEGMENTS` segments."""
+        if flow.gap_noticed_at is None:
+            flow.gap_noticed_at = flow.connection.segment_count
+        elif flow.connection.segment_count - flow.gap_noticed_at > MAX_REORDER_SEGMENTS:
+            items.append(self._abandon_flow(flow))
 
     @staticmethod
     def _abandon_flow(flow: TcpFlow) -> StreamLost:

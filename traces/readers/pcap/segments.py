@@ -4,6 +4,9 @@ Tunnels of container networks (VXLAN, Geneve, IP in IP, GRE) are unwrapped, and 
 frames, unknown link types and a truncated file are reported as `CaptureGap`, so that consumers know that bytes may be
 missing.
 
+dpkt decodes any frame, but builds an object for each layer. So the usual frames of a Linux capture are unpacked by
+`_unpack_plain_segment` instead, which gives the same segments several times faster.
+
 A file that is not a capture, or has invalid block lengths, raises `UnreadableError`.
 """
 
@@ -12,10 +15,13 @@ from __future__ import annotations
 import struct
 import zlib
 from dataclasses import dataclass
+from functools import lru_cache
 from ipaddress import IPv6Address, ip_address
+from itertools import chain
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeAlias
 
 import dpkt
+import msgspec
 
 from zabcheck.formats.errors import UnreadableError
 
@@ -24,6 +30,9 @@ if TYPE_CHECKING:
 
 # Far above libpcap's maximum frame size of 256 KiB.
 MAX_BLOCK_BYTES = 1 << 24
+# Bytes of the file per batch of segments. The interpreter is about a third faster if each stage of the validation
+# handles a hundred packets in a row than if each packet passes through all stages.
+BATCH_BYTES = 1 << 14
 # (IP address, port)
 Endpoint: TypeAlias = tuple[str, int]
 
@@ -36,6 +45,15 @@ VXLAN_PORTS = (4789, 8472)
 GENEVE_PORT = 6081
 # IPv4 and IPv6 as the payload of an IP packet.
 IP_IN_IP_PROTOCOLS = (4, 41)
+
+# The offsets of the EtherType and of the IP header, for the link types Ethernet, SLL and SLL2.
+_PLAIN_LINK_OFFSETS = {1: (12, 14), 113: (14, 16), 276: (0, 20)}
+# An IP header and the TCP header after it. Both end with: the addresses and ports, the sequence and acknowledgement
+# numbers, and the TCP header's length and flags.
+_IPV4_TCP = struct.Struct(
+    ">BxH2xHxB2x12sIIH6x"
+)  # version and header length, total length, fragment, protocol
+_IPV6_TCP = struct.Struct(">4xHBx36sIIH6x")  # payload length, next header
 
 # The exceptions that dpkt raises for a malformed frame.
 FRAME_DECODE_ERRORS = (
@@ -50,8 +68,7 @@ FRAME_DECODE_ERRORS = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class TcpSegment:
+class TcpSegment(msgspec.Struct, frozen=True, gc=False):
     """A captured TCP segment."""
 
     # Counted from 1, as in Wireshark.
@@ -78,29 +95,42 @@ class CaptureGap:
 
 def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | CaptureGap]:
     """Yield the TCP segments of the capture file ``name`` in file order, followed by any gaps."""
+    return chain.from_iterable(read_segment_batches(stream, name))
+
+
+def read_segment_batches(stream: BinaryIO, name: str) -> Iterator[list[TcpSegment | CaptureGap]]:
+    """Like `read_tcp_segments`, with one list for about every `BATCH_BYTES` of the file."""
     source = _CaptureStream(stream, name)
     magic = source.peek(4)
     frames = _read_pcapng_frames(source) if magic == b"\n\r\r\n" else _read_pcap_frames(source)
-    number = damaged = 0
+    number = damaged = batch_offset = 0
     unknown_links: set[int] = set()
+    batch: list[TcpSegment | CaptureGap] = []
     try:
         for number, (time, link, frame) in enumerate(frames, 1):
-            if (decode := LINK_DECODERS.get(link)) is None:
+            segment = _unpack_plain_segment(number, time, link, frame)
+            if link not in LINK_DECODERS:
                 unknown_links.add(link)
-                continue
-            try:
-                segment = _extract_tcp_segment(number, time, decode(frame))
-            except FRAME_DECODE_ERRORS:
-                damaged += 1
-                continue
+            elif segment is None:
+                try:
+                    segment = _extract_tcp_segment(number, time, LINK_DECODERS[link](frame))
+                except FRAME_DECODE_ERRORS:
+                    damaged += 1
             if segment is not None:
-                yield segment
+                batch.append(segment)
+            if source.offset - batch_offset >= BATCH_BYTES:
+                yield batch
+                batch, batch_offset = [], source.offset
     except EOFError:
-        yield CaptureGap(number, f"the file is truncated after frame {number}")
+        batch.append(CaptureGap(number, f"the file is truncated after frame {number}"))
+    except UnreadableError:
+        yield batch  # the segments before the error
+        raise
     for link in sorted(unknown_links):
-        yield CaptureGap(number, f"frames of the unsupported link type {link} were skipped")
+        batch.append(CaptureGap(number, f"frames of the unsupported link type {link} were skipped"))
     if damaged:
-        yield CaptureGap(number, f"damaged or fragmented frames were skipped ({damaged} in all)")
+        batch.append(CaptureGap(number, f"damaged or fragmented frames were skipped ({damaged} in all)"))
+    yield batch
 
 
 class _CaptureStream:
@@ -140,7 +170,9 @@ class _CaptureStream:
         return UnreadableError(self.name, self.offset, reason)
 
     def _read_up_to(self, size: int) -> bytes:
-        data, self._lookahead = self._lookahead[:size], self._lookahead[size:]
+        data = b""
+        if self._lookahead:
+            data, self._lookahead = self._lookahead[:size], self._lookahead[size:]
         try:
             while len(data) < size and (more := self.stream.read(size - len(data))):
                 data += more
@@ -155,12 +187,17 @@ class _CaptureStream:
 def _read_pcap_frames(source: _CaptureStream) -> Iterator[tuple[float, int, bytes]]:
     """Yield (time, link type, bytes) for each frame of a pcap file."""
     try:
-        reader = dpkt.pcap.Reader(source)
-        link = reader.datalink() & 0xFFFF
-        for time, frame in reader:
+        magic = int.from_bytes(source.peek(4))
+        link = dpkt.pcap.Reader(source).datalink() & 0xFFFF
+        layout = struct.Struct(dpkt.pcap.MAGIC_TO_PKT_HDR[magic].__hdr_fmt__)
+        has_nanoseconds = magic in (dpkt.pcap.TCPDUMP_MAGIC_NANO, dpkt.pcap.PMUDPCT_MAGIC_NANO)
+        while header := source.read(layout.size):
+            seconds, fraction, size = layout.unpack(header)[:3]
+            frame = source.read(size)
             if not frame and not source.peek(1):
                 raise EOFError
-            yield float(time), link, frame
+            time = (seconds * 10**9 + fraction) / 10**9 if has_nanoseconds else seconds + fraction / 1e6
+            yield time, link, frame
     except EOFError:
         if source.offset < dpkt.pcap.FileHdr.__hdr_len__:
             raise source.make_error("not a packet capture") from None
@@ -236,6 +273,40 @@ def _parse_interface(order: str, body: bytes) -> _CaptureInterface:
     return interface
 
 
+def _unpack_plain_segment(number: int, time: float, link: int, frame: bytes) -> TcpSegment | None:
+    """Return the segment in a complete frame that has no tag, tunnel or IP option, or ``None`` for any other frame."""
+    try:
+        type_at, ip_at = _PLAIN_LINK_OFFSETS[link]
+        ether_type = frame[type_at : type_at + 2]
+        if ether_type == b"\x08\x00":
+            first, size, fragment, protocol, ends, sequence, acked, bits = _IPV4_TCP.unpack_from(frame, ip_at)
+            if first != 0x45 or fragment & 0x1FFF:
+                return None
+            tcp_at, end = ip_at + 20, ip_at + size
+        elif ether_type == b"\x86\xdd":
+            size, protocol, ends, sequence, acked, bits = _IPV6_TCP.unpack_from(frame, ip_at)
+            tcp_at, end = ip_at + 40, ip_at + 40 + size
+        else:
+            return None
+    except (KeyError, struct.error):
+        return None
+    start = tcp_at + 4 * (bits >> 12)
+    if protocol != dpkt.ip.IP_PROTO_TCP or not tcp_at + 20 <= start <= end <= len(frame):
+        return None
+    source, target = _unpack_endpoints(ends)
+    return TcpSegment(
+        number, time, source, target, sequence, acked, bits & 0x1FF, frame[start:end], end - start
+    )
+
+
+@lru_cache(maxsize=1024)
+def _unpack_endpoints(packed: bytes) -> tuple[Endpoint, Endpoint]:
+    """Return the source and the target, given both IP addresses followed by both ports."""
+    size = len(packed) // 2 - 2
+    source, target, source_port, target_port = struct.unpack(f">{size}s{size}sHH", packed)
+    return (_format_ip_address(source), source_port), (_format_ip_address(target), target_port)
+
+
 def _decode_raw_ip(frame: bytes) -> Any:
     """Decode a frame without a link-layer header as an IPv4 or IPv6 packet."""
     return dpkt.ip6.IP6(frame) if frame[:1] and frame[0] >> 4 == 6 else dpkt.ip.IP(frame)
@@ -309,6 +380,7 @@ def _extract_tcp_segment(number: int, time: float, frame: Any) -> TcpSegment | N
     )
 
 
+@lru_cache(maxsize=1024)
 def _format_ip_address(raw: bytes) -> str:
     """Format a packed IP address. An IPv4-mapped IPv6 address is formatted as IPv4."""
     address = ip_address(raw)

@@ -133,7 +133,7 @@ def _parse_packets(keep_payloads: bool, packets: list[QuorumPacket]) -> Parser[N
             raise DecodeError(f"unknown packet type {type_code}")
         rest = yield max(_check_length(length), 0) + 4  # the data and the identity count
         data = rest[:-4] if length >= 0 else None
-        name = TYPE_NAMES.get(type_code, str(type_code))
+        name = TYPE_NAMES.get(type_code) or str(type_code)
         if rest.endswith(jute.NULL) and name != "SNAP":
             packets.append(QuorumPacket(name, zxid, data))
             continue

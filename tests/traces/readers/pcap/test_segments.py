@@ -6,12 +6,14 @@ import io
 import struct
 from contextlib import suppress
 
+import dpkt
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.traces.captures import Connection, ethernet, pcap, pcapng, segment
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.readers.pcap import segments
 from zabcheck.traces.readers.pcap.segments import CaptureGap, TcpSegment, normalize_host, read_tcp_segments
 
 A, B = ("10.0.0.1", 2888), ("10.0.0.2", 40000)
@@ -47,11 +49,18 @@ def test_reads_pcapng_with_several_interfaces(order: str) -> None:
     assert (first.data, first.time, second.data, second.time) == (b"data", 1000, b"data", 1001)
 
 
-@pytest.mark.parametrize("ends", [(A, B), SIX])
-@pytest.mark.parametrize("link", [0, 1, 12, 101, 108, 113, 276, 228])
-def test_decodes_each_link_type(link: int, ends: tuple[tuple[str, int], tuple[str, int]]) -> None:
-    packet = segment(*ends, 1, 1, 16, b"data")
-    six = ":" in ends[0][0]
+@pytest.mark.parametrize("magic", dpkt.pcap.MAGIC_TO_PKT_HDR, ids=hex)
+def test_reads_the_same_times_as_dpkt(magic: int) -> None:
+    header = dpkt.pcap.MAGIC_TO_PKT_HDR[magic]
+    frame = ethernet(segment(A, B, 7, 9, 16, b"data"))
+    raw = magic.to_bytes(4) + pcap([], order=header.__hdr_fmt__[0])[4:]
+    for fraction in range(0, 10**9, 9_999_991):
+        raw += bytes(header(tv_sec=1_800_000_000, tv_usec=fraction, caplen=len(frame))) + frame
+    assert [item.time for item in read(raw)] == [float(time) for time, _ in dpkt.pcap.Reader(io.BytesIO(raw))]
+
+
+def add_link_header(link: int, packet: dpkt.Packet) -> bytes:
+    six = isinstance(packet, dpkt.ip6.IP6)
     kind = struct.pack(">H", 0x86DD if six else 0x0800)
     before = {
         0: struct.pack("<I", 30 if six else 2),
@@ -60,8 +69,44 @@ def test_decodes_each_link_type(link: int, ends: tuple[tuple[str, int], tuple[st
         113: bytes(14) + kind,
         276: kind + bytes(18),
     }.get(link, b"")
-    parsed = read_single(pcap([before + bytes(packet)], link))
+    return before + bytes(packet)
+
+
+@pytest.mark.parametrize("ends", [(A, B), SIX])
+@pytest.mark.parametrize("link", [0, 1, 12, 101, 108, 113, 276, 228])
+def test_decodes_each_link_type(link: int, ends: tuple[tuple[str, int], tuple[str, int]]) -> None:
+    parsed = read_single(pcap([add_link_header(link, segment(*ends, 1, 1, 16, b"data"))], link))
     assert (parsed.source, parsed.target, parsed.data) == (*ends, b"data")
+
+
+@pytest.mark.parametrize("ends", [(A, B), SIX, (("::ffff:10.0.0.1", 2888), ("::ffff:10.0.0.2", 40000))])
+@pytest.mark.parametrize("link", [1, 113, 276])
+def test_unpacks_plain_frames_like_dpkt(link, ends, monkeypatch) -> None:
+    frame = add_link_header(link, segment(*ends, 2**31 + 7, 2**31 + 9, 24, b"sixteen bytes..."))
+    with monkeypatch.context() as patch:
+        patch.setitem(segments.LINK_DECODERS, link, lambda _: pytest.fail("dpkt decoded a plain frame"))
+        read_single(pcap([frame], link))
+    frames = [(frame + bytes(8))[:size] for size in range(1, len(frame) + 8)]
+    for offset, byte in enumerate(frame):
+        values = 0, 255, (byte - 1) % 256, *(byte ^ 1 << bit for bit in range(8))
+        frames += [frame[:offset] + bytes([value]) + frame[offset + 1 :] for value in values]
+    unpacked = read(pcap(frames, link))
+    monkeypatch.setattr(segments, "_unpack_plain_segment", lambda *_: None)
+    assert unpacked == read(pcap(frames, link))
+
+
+def test_yields_the_segments_before_an_error() -> None:
+    raw = pcap([ethernet(segment(A, B, 1, 1, 16, b"data"))] * 1000) + struct.pack("<4I", 0, 0, 1 << 31, 0)
+    numbers = []
+    with pytest.raises(UnreadableError, match=f"at byte {len(raw)}: invalid length"):
+        numbers.extend(item.frame_number for item in read_tcp_segments(io.BytesIO(raw), "x.pcap"))
+    assert numbers == list(range(1, 1001))
+
+
+def test_reads_only_one_batch_ahead() -> None:
+    stream = io.BytesIO(pcap([ethernet(segment(A, B, 1, 1, 16, b"data")), *[bytes(1000)] * 100]))
+    assert next(read_tcp_segments(stream, "x.pcap")).data == b"data"
+    assert stream.tell() < 2 * segments.BATCH_BYTES
 
 
 def test_strips_padding_and_vlan_tags() -> None:
