@@ -107,9 +107,7 @@ class CoverageTracker:
             PhaseEntered: self._on_phase_entered,
             SyncReceived: lambda event: self.transitions.add(TRANSITION_BY_SYNC_MODE[event.mode]),
             Left: self._on_role_left,
-            Sent: lambda event: self.transitions.update(
-                {TRANSITION_BY_PACKET[event.type]} if event.type in TRANSITION_BY_PACKET else ()
-            ),
+            Sent: self._on_packet,
             Step: lambda event: self.transitions.update({event.transition} if event.transition else ()),
         }
 
@@ -123,6 +121,10 @@ class CoverageTracker:
         elected = self.histories.get(event.server).find(RoleTaken) if self.histories else None
         if role := event.role or (elected and elected.role):
             self.phases.add((role, event.phase))
+
+    def _on_packet(self, event: Sent) -> None:
+        if transition := TRANSITION_BY_PACKET.get(event.type):
+            self.transitions.add(transition)
 
     def _on_role_left(self, event: Left) -> None:
         """Cover the transition that ends a role, and the election phase that follows."""

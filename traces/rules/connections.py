@@ -47,10 +47,12 @@ class LearnerConnection:
             ends = event.track, _reverse_track(event.track)
             self.learner_track, self.leader_track = ends if event.type in LEARNER_ONLY_TYPES else ends[::-1]
         by_leader = event.track == self.leader_track
-        leader, learner = (event.server, event.to) if by_leader else (event.to, event.server)
-        self.leader = self.leader if leader is None else leader
-        self.learner = self.learner if learner is None else learner
-        self.is_observer |= event.type == "OBSERVERINFO" or (self.is_midstream and event.type in INFORM_TYPES)
+        if (leader := event.server if by_leader else event.to) is not None:
+            self.leader = leader
+        if (learner := event.to if by_leader else event.server) is not None:
+            self.learner = learner
+        if event.type == "OBSERVERINFO" or (self.is_midstream and event.type in INFORM_TYPES):
+            self.is_observer = True
         return by_leader
 
     @property

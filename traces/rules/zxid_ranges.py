@@ -28,8 +28,8 @@ class EpochStartTracker:
     def accept_successor(self, previous: int, zxid: int) -> bool:
         """Return whether ``zxid`` is the next in its epoch or the first of a later epoch, and learn that start."""
         epoch = get_epoch(zxid)
-        if epoch == get_epoch(previous) or not is_successor(previous, zxid):
-            return is_successor(previous, zxid)
+        if epoch <= get_epoch(previous):
+            return zxid == previous + 1
         first = self._first_zxids.setdefault(epoch, zxid)
         if len(self._first_zxids) > MAX_RANGES:
             self._first_zxids.popitem(last=False)
@@ -70,7 +70,10 @@ class ZxidRanges:
             self._ranges.append([zxid, zxid])
 
     def __contains__(self, zxid: int) -> bool:
-        return any(first <= zxid <= last for first, last in reversed(self._ranges))
+        for first, last in reversed(self._ranges):  # noqa: SIM110 - any() takes three times as long
+            if first <= zxid <= last:
+                return True
+        return False
 
     @property
     def oldest(self) -> int | None:
@@ -80,10 +83,8 @@ class ZxidRanges:
     def remove_through(self, zxid: int) -> None:
         """Remove this zxid and all that were added before it. If it is absent, all are removed."""
         while self._ranges:
-            first, last = self._ranges[0]
+            first, last = self._ranges.popleft()
             if first <= zxid <= last:
-                self._ranges[0][0] = zxid + 1
-            if self._ranges[0][0] > last or not first <= zxid <= last:
-                self._ranges.popleft()
-            if first <= zxid <= last:
+                if zxid < last:
+                    self._ranges.appendleft([zxid + 1, last])
                 return

@@ -8,6 +8,7 @@ connections may be missing too, and all such findings in that capture are inconc
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.details.anomalies import AnomalyKind, FindingDropped
@@ -61,7 +62,8 @@ class DeferredFindings:
 
     def on_track_loss(self, track: str, cause: CaptureLossCause = CaptureLossCause.FRAMES_MISSING) -> None:
         """Drop the findings that wait for a track with a gap, and add one anomaly per affected property."""
-        self._loss_by_capture.setdefault(get_capture_name(track), CaptureLoss(track, cause))
+        if (capture := get_capture_name(track)) not in self._loss_by_capture:
+            self._loss_by_capture[capture] = CaptureLoss(track, cause)
         flagged: set[str] = set()
         for finding in self._waiting_by_track.pop(track, ()):
             del self._pending[finding]
@@ -91,6 +93,7 @@ class DeferredFindings:
             self._confirmed.append(finding)
 
 
+@lru_cache(maxsize=256)
 def get_capture_name(track: str) -> str:
     """Return the capture that a track belongs to: ``wire`` for ``wire/3/a-b``."""
     return track.split("/", 1)[0]

@@ -167,53 +167,45 @@ class PacketOrderRule(Rule):
         if connection.is_midstream and connection.last_packet is None:
             connection.leader_stage, connection.learner_stage = "midstream", "acknowledged"
             connection.ack_seen = True
-        if not self._check_and_advance_stage(connection, event, by_leader=by_leader):
+        if by_leader:
+            stage, transitions = connection.leader_stage, LEADER_TRANSITIONS[connection.leader_stage]
+        else:
+            stage, transitions = connection.learner_stage, LEARNER_TRANSITIONS[connection.learner_stage]
+        next_stage = transitions.get(event.type)
+        if next_stage is None:
+            unexpected = UnexpectedPacket(event.type, connection.ends, stage, frozenset(transitions))
+            violation = Violation(unexpected, events=_collect_events(connection.last_packet, event))
+            self.context.record_failure(PACKET_ORDER, violation)
             connection.is_broken = True
             return
-        handler = (self._LEADER_PACKET_HANDLERS if by_leader else self._LEARNER_PACKET_HANDLERS).get(
-            event.type
+        # One check is for the sender's stage, and one for its peer's.
+        is_peer_ready = not connection.is_midstream and (
+            event.type not in REQUIRED_PEER_STAGES
+            or self._check_peer_stage(connection, event, by_leader=by_leader)
         )
+        self.context.record_passes(PACKET_ORDER, 2 if is_peer_ready else 1)
+        if by_leader:
+            connection.leader_stage, handler = next_stage, self._LEADER_PACKET_HANDLERS.get(event.type)
+        else:
+            connection.learner_stage, handler = next_stage, self._LEARNER_PACKET_HANDLERS.get(event.type)
         if handler is not None:
             handler(self, connection, event)
         connection.last_packet = event
 
-    def _check_and_advance_stage(
-        self, connection: ConnectionProtocolState, event: Sent, *, by_leader: bool
-    ) -> bool:
-        """Advance the sender's stage, or report the packet and return false if that stage does not allow it."""
-        stage = connection.leader_stage if by_leader else connection.learner_stage
-        transitions = (LEADER_TRANSITIONS if by_leader else LEARNER_TRANSITIONS)[stage]
-        if not self.check(
-            PACKET_ORDER,
-            event.type in transitions,
-            lambda: Violation(
-                UnexpectedPacket(event.type, connection.ends, stage, frozenset(transitions)),
-                events=_collect_events(connection.last_packet, event),
-            ),
-        ):
-            return False
-        if not connection.is_midstream:
-            self._check_peer_stage(connection, event, by_leader=by_leader)
-        if by_leader:
-            connection.leader_stage = transitions[event.type]
-        else:
-            connection.learner_stage = transitions[event.type]
-        return True
-
-    def _check_peer_stage(self, connection: ConnectionProtocolState, event: Sent, *, by_leader: bool) -> None:
-        """Check that the peer has sent the packet which this one responds to. A failure is deferred."""
+    def _check_peer_stage(self, connection: ConnectionProtocolState, event: Sent, *, by_leader: bool) -> bool:
+        """Return whether the peer has sent the packet which this one responds to. If not, defer a finding."""
         peer_stage = connection.learner_stage if by_leader else connection.leader_stage
+        required = REQUIRED_PEER_STAGES[event.type]
         is_unconstrained = by_leader and event.type in ("PING", "REVALIDATE")  # both sides send these types
-        required = () if is_unconstrained else REQUIRED_PEER_STAGES.get(event.type, ())
-        if not required or peer_stage in required:
-            self.context.record_pass(PACKET_ORDER)
-            return
+        if is_unconstrained or peer_stage in required:
+            return True
         violation = Violation(
             PrematurePacket(event.type, connection.ends, peer_stage, required),
             events=_collect_events(connection.last_packet, event),
         )
         peer_track = connection.learner_track if by_leader else connection.leader_track
         self._deferred.defer(PACKET_ORDER, violation, [peer_track])
+        return False
 
     # Discovery
 
@@ -312,15 +304,15 @@ class PacketOrderRule(Rule):
             or self._epoch_starts.accept_successor(previous, zxid)
         )
         connection.may_overlap_snapshot = False
-        self.check(
-            PROPOSAL_CONSISTENT,
-            is_in_order,
-            lambda: Violation(
+        if is_in_order:
+            self.context.record_pass(PROPOSAL_CONSISTENT)
+        else:
+            violation = Violation(
                 ProposalPacketOutOfOrder(event.type, connection.learner, zxid, Hex(previous or 0)),
                 events=_collect_events(connection.sync_packet, connection.last_packet, event),
                 server=connection.leader,
-            ),
-        )
+            )
+            self.context.record_failure(PROPOSAL_CONSISTENT, violation)
         self._check_proposal_epoch(connection, event)
         if previous is not None and self._epoch_starts.is_unusual_epoch_start(previous, zxid):
             self.context.add_anomaly(
@@ -340,33 +332,30 @@ class PacketOrderRule(Rule):
         if epoch is None or zxid is None:
             return
         before_newleader = connection.leader_stage == "history"
-        self.check(
-            PROPOSAL_CONSISTENT,
-            get_epoch(zxid) <= epoch if before_newleader else get_epoch(zxid) == epoch,
-            lambda: Violation(
-                ProposalOfWrongEpoch(event.type, connection.learner, zxid, epoch, before_newleader),
-                events=(event,),
-                server=connection.leader,
-            ),
-        )
+        if get_epoch(zxid) <= epoch if before_newleader else get_epoch(zxid) == epoch:
+            self.context.record_pass(PROPOSAL_CONSISTENT)
+        else:
+            wrong_epoch = ProposalOfWrongEpoch(event.type, connection.learner, zxid, epoch, before_newleader)
+            violation = Violation(wrong_epoch, events=(event,), server=connection.leader)
+            self.context.record_failure(PROPOSAL_CONSISTENT, violation)
 
     def _on_commit(self, connection: ConnectionProtocolState, event: Sent) -> None:
         """Check that a COMMIT is for the oldest outstanding proposal, and that none is outstanding at an INFORM."""
         zxid, oldest = event.zxid, connection.outstanding.oldest
         if zxid is None or connection.may_predate_capture(zxid):
             return
-        self.check(
-            COMMIT_CONSISTENT,
-            oldest is None if event.type in INFORM_TYPES else zxid == oldest,
-            lambda: Violation(
+        if oldest is None if event.type in INFORM_TYPES else zxid == oldest:
+            self.context.record_pass(COMMIT_CONSISTENT)
+        else:
+            violation = Violation(
                 CommitPacketOutOfOrder(
                     event.type, connection.learner, zxid, None if oldest is None else Hex(oldest)
                 ),
                 events=_collect_events(connection.last_packet, event),
                 server=connection.leader,
-            ),
-        )
-        if zxid in connection.outstanding:
+            )
+            self.context.record_failure(COMMIT_CONSISTENT, violation)
+        if zxid == oldest or zxid in connection.outstanding:
             connection.outstanding.remove_through(zxid)
         connection.last_committed = max(zxid, connection.last_committed or 0)
 

@@ -85,7 +85,8 @@ class CaptureQuorumRule(Rule):
         self._deferred = DeferredFindings(context)
         # By capture and leader, then by connection name.
         self._awaiting_leaderinfo: dict[tuple[str, int], dict[str, LearnerSyncState]] = {}
-        self._captured_pairs: set[tuple[str, frozenset[int | None]]] = set()
+        # (capture, sid, sid), in both orders.
+        self._captured_pairs: set[tuple[str, int, int]] = set()
         # By capture and sid (None if unidentified): the position of the latest unreadable connection.
         self._unreadable_positions: dict[tuple[str, int | None], int] = {}
         self._position = 0  # the number of packets seen so far
@@ -97,8 +98,11 @@ class CaptureQuorumRule(Rule):
 
     def _record_server_pair(self, event: Ballot | Sent) -> None:
         """Record that the capture observes traffic between the sender and the receiver."""
-        if event.server is not None and event.to is not None and len(self._captured_pairs) < MAX_SERVER_PAIRS:
-            self._captured_pairs.add((get_capture_name(event.track), frozenset((event.server, event.to))))
+        capture, one, other = get_capture_name(event.track), event.server, event.to
+        if one is None or other is None or (capture, one, other) in self._captured_pairs:
+            return
+        if len(self._captured_pairs) < 2 * MAX_SERVER_PAIRS:
+            self._captured_pairs |= {(capture, one, other), (capture, other, one)}
 
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
         """Mark a connection as broken or, if it was never parsed, its server as having unreadable traffic."""
@@ -145,7 +149,7 @@ class CaptureQuorumRule(Rule):
 
     def _would_be_captured(self, capture: str, sid: int, leader: int) -> bool:
         """Return whether traffic between a server and the leader was captured before and none was unreadable."""
-        pair_captured = (capture, frozenset((sid, leader))) in self._captured_pairs
+        pair_captured = (capture, sid, leader) in self._captured_pairs
         return pair_captured and not any(
             (capture, sender) in self._unreadable_positions for sender in (sid, None)
         )
