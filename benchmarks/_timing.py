@@ -26,6 +26,13 @@ def _read_child_cpu_seconds() -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
+def time_command(arguments: list[str]) -> float:
+    """Run another program, discard its output, and return its CPU seconds."""
+    cpu_before = _read_child_cpu_seconds()
+    subprocess.run(arguments, capture_output=True, check=True)
+    return _read_child_cpu_seconds() - cpu_before
+
+
 def time_check(
     arguments: str, command: str = CURRENT_COMMAND, cache: str | None = None, verb: str = "check"
 ) -> TimedCheck:
