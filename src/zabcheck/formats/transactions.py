@@ -24,6 +24,9 @@ TXN_HEADER = Struct(">qiQqi")
 # Digest version, and the digest of the tree after the transaction.
 TXN_DIGEST = Struct(">iq")
 
+# The type of a multi's operation, and the length of its body.
+_OPERATION_PREFIX = Struct(">ii")
+
 TYPE_NAMES = {
     -11: "closeSession",
     -10: "createSession",
@@ -61,6 +64,7 @@ def may_differ_only_by_digest(one: int, other: int) -> bool:
 
 
 MULTI, RECONFIG, CREATE_CONTAINER = 14, 16, 19
+_ERROR = -1
 # create and create2.
 _TYPES_WITH_EPHEMERAL_FLAG = (1, 15)
 
@@ -82,6 +86,15 @@ def fingerprint_txn(payload: bytes) -> int:
 
 def _is_failed_multi(payload: bytes) -> bool:
     """Return whether ``payload`` is a valid multi transaction with at least one failed operation."""
+    # Most multis succeed, which their operations' types show without decoding paths, data and ACLs.
+    position = TXN_HEADER.size + 4
+    while position + _OPERATION_PREFIX.size <= len(payload):
+        txn_type, size = _OPERATION_PREFIX.unpack_from(payload, position)
+        if txn_type == _ERROR:
+            break
+        position += _OPERATION_PREFIX.size + max(size, 0)
+    else:
+        return False
     try:
         body = decode_txn(payload, "").body
     except UnreadableError:
