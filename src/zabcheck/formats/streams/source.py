@@ -11,6 +11,7 @@ import io
 import os
 import stat
 import tarfile
+import threading
 import zipfile
 import zlib
 from contextlib import ExitStack, closing, contextmanager
@@ -363,12 +364,18 @@ class _BoundedZipFile(zipfile.ZipFile):
         super().__setattr__(name, _BoundedMemberList(value) if name == "filelist" else value)
 
 
+class _Cursor(threading.local):
+    """A file position for each thread. Some releases of `zipfile` seek from the position of the latest read."""
+
+    offset = 0
+
+
 class _ReopenedFile(io.RawIOBase):
     """A seekable file that is opened for each read, so that a parsed archive holds no file descriptor."""
 
     def __init__(self, name: str, path: Path) -> None:
         self._open = partial(_open_unbuffered, name, path)
-        self._position = 0
+        self._cursor = _Cursor()
 
     def seekable(self) -> bool:
         return True
@@ -378,18 +385,20 @@ class _ReopenedFile(io.RawIOBase):
             with self._open() as file:
                 offset += file.seek(0, os.SEEK_END)
         elif whence == os.SEEK_CUR:
-            offset += self._position
+            offset += self._cursor.offset
         if offset < 0:
             raise OSError(errno.EINVAL, os.strerror(errno.EINVAL))
-        self._position = offset
+        self._cursor.offset = offset
         return offset
 
     def read(self, size: int = -1) -> bytes:
         with self._open() as file:
             # A corrupt archive may declare any size.
-            available = max(0, os.fstat(file.fileno()).st_size - self._position)
-            data = os.pread(file.fileno(), available if size < 0 else min(size, available), self._position)
-        self._position += len(data)
+            available = max(0, os.fstat(file.fileno()).st_size - self._cursor.offset)
+            data = os.pread(
+                file.fileno(), available if size < 0 else min(size, available), self._cursor.offset
+            )
+        self._cursor.offset += len(data)
         return data
 
 
