@@ -8,7 +8,8 @@ PIP := -m pip --disable-pip-version-check -q install
 LOCKED := $(PIP) --no-compile --no-deps --require-hashes -r
 DEV := .venv-dev/bin/python
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
-CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch]) pyproject.toml setup.py
+CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch]) pyproject.toml setup.py
+EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so
 
 # Without cached bytecode, each of the tests' subprocesses would compile zabcheck again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -98,7 +99,7 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 	rm -rf build .sanitize/$*
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py $(MORE_TESTS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py $(MORE_TESTS)
 
 # growth.py imports the tests' generators, which need the test packages.
 bench: .venv/installed .venv-dev/installed
@@ -108,7 +109,7 @@ bench: .venv/installed .venv-dev/installed
 
 clean:
 	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
-	rm -rf src/*.egg-info checker/_core*.so
+	rm -rf src/*.egg-info $(EXTENSIONS)
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
 # Fails before pip starts if the native engine cannot be built. setuptools chooses the compiler in the same way.
@@ -155,7 +156,7 @@ $(CLIENTS)/projects: requirements/projects.txt
 # Pinned packages. Those for `make test` are installed first, so that it starts sooner.
 .venv-dev/tests: requirements/test.txt $(CORE_SOURCES)
 	$(REQUIRE_TOOLS)
-	rm -f checker/_core*.so
+	rm -f $(EXTENSIONS)
 	$(PYTHON) -m venv .venv-dev
 	$(DEV) $(LOCKED) $<
 	ZABCHECK_CORE=required $(DEV) $(PIP) --no-build-isolation --no-deps -e .

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.event import Event
+    from zabcheck.traces.event import Base
 
 SERVERS = (1, 2, 3)
 FIRST = 0x1_0000_0001
@@ -59,7 +59,7 @@ def list_sources(folder: Path) -> dict[int, list[Source]]:
     return {sid: list(walk_sources(folder / f"s{sid}")) for sid in SERVERS}
 
 
-def open_tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Event]]:
+def open_tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Base]]:
     """Yield each server's event stream."""
     for sid, files in list_sources(folder).items():
         yield data_dir.read_data_dir(files, Track(f"s{sid}/disk", sid), detail=detail)

@@ -147,7 +147,7 @@ class Leader:
             elif choice == 1:
                 operation = self.set_acl(random.choice(self._list_paths()), random.randint(1, 31))
             elif choice == 2:
-                failed = [(2, text(random.choice(self._list_paths()))), (-1, pack(">i", -101))]
+                failed = [(2, text(random.choice(self._list_paths()) or "/")), (-1, pack(">i", -101))]
                 operation = encode_multi(failed)
             elif choice == 3:
                 operation = encode_multi([self._change_randomly(random, session) for _ in range(3)])

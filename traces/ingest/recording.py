@@ -30,7 +30,6 @@ from zabcheck.traces import jsonl
 from zabcheck.traces.event import (
     Configured,
     Lock,
-    Record,
     Recording,
 )
 from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
@@ -54,6 +53,7 @@ from zabcheck.traces.membership.config_events import (
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
+from zabcheck.traces.readers.record_runs import merge_disks
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -101,6 +101,10 @@ class OpenRecording:
     stored_log_ends: Mapping[int, float] = field(default_factory=dict)
     # Whether an archive or a folder could not be listed to its end.
     may_lack_files: bool = False
+    # The snapshots that have been read. They are large, and have few events.
+    snapshot_scans: dict[Source, data_dir.SnapshotScan] = field(
+        default_factory=dict, repr=False, compare=False
+    )
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -157,16 +161,21 @@ class OpenRecording:
             if parse_log_track(event.track) is not None and not self.is_track_in_view(view - 1, event.track):
                 yield event
 
-    def read_events(self, view: int = 0) -> Iterator[Base]:
-        """Return all events of one view, in validation order."""
+    def read_events(self, view: int = 0, *, has_runs: bool = False) -> Iterator[Base]:
+        """Return all events of one view, in validation order. With ``has_runs``, a `RunGroup` may replace records."""
         return chain(
             self.read_declared_events(),
             self.read_client_histories(),
             self.read_stored_events(view),
             merge_by_wall_clock(self.read_server_logs(view)),
             self.read_captures(),
-            _merge_tracks(self.read_disks(), lambda event: event.zxid if isinstance(event, Record) else 0),
+            self._merge_disks(self.read_disks(has_runs=has_runs)),
         )
+
+    def _merge_disks(self, tracks: list[Iterator[Base]]) -> Iterator[Base]:
+        folders = (sources for disk in self.files.disks.values() for sources in disk.values())
+        data_dir.scan_snapshots(chain.from_iterable(folders), self.snapshot_scans)
+        yield from merge_disks(tracks)
 
     def read_declared_events(self) -> Iterator[Base]:
         """Return the events for user-declared locks and for configuration files."""
@@ -226,15 +235,16 @@ class OpenRecording:
             for sid, folders in sorted(self.files.disks.items())
         }
 
-    def read_disks(self) -> list[Iterator[Base]]:
-        """Return one event stream for each server's disk and for each copy of a disk."""
+    def read_disks(self, *, has_runs: bool = False) -> list[Iterator[Base]]:
+        """Return one event stream for each server's disk and for each copy of a disk; see `read_data_dir`."""
+        detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
         streams: list[Iterator[Base]] = []
         for sid, folders in sorted(self.files.disks.items()):
             for number, (name, sources) in enumerate(_group_disk_images(self.files, sid, folders)):
                 track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)
                 streams.append(
                     data_dir.read_data_dir(
-                        sources, track, name, detail=bool(self.files.histories or self.lock_paths)
+                        sources, track, name, detail=detail, has_runs=has_runs, scans=scans
                     )
                 )
         return streams

@@ -8,16 +8,15 @@ from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
-from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.disk.transaction_log import RecordBlock, TxnLogReader
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import TXN_HEADER, decode_txn
+from zabcheck.formats.transactions import TXN_HEADER
 from zabcheck.formats.zxids import get_counter
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.formats.streams.source import Source
-    from zabcheck.formats.transactions import DecodedTxn
 
 # In records.
 PROGRESS_INTERVAL = 16_384
@@ -54,37 +53,51 @@ def index_logs(sources: Iterable[Source], report: Callable[[int], None]) -> list
     """
     runs: list[LogRun] = []
     for source in sources:
-        run = None
+        run, index = None, 0
         with suppress(UnreadableError):
-            for index, (_, _, payload) in enumerate(TxnLogReader(source)):
-                if index % PROGRESS_INTERVAL == 0:
+            for item in TxnLogReader(source).read(sums_crcs=True, checks_end=False):
+                if isinstance(item, RecordBlock) or index % PROGRESS_INTERVAL == 0:
                     report(index)
-                if len(payload) < TXN_HEADER.size:
+                if isinstance(item, RecordBlock):
+                    zxid, count, checksum = item.first_zxid, len(item), item.crc_sum
+                elif len(payload := item[2]) >= TXN_HEADER.size:
+                    zxid, count, checksum = _ZXID.unpack_from(payload)[0], 1, crc32(payload)
+                else:
                     break
-                zxid = _ZXID.unpack_from(payload)[0]
                 if run is None or zxid != run.last + 1 or not get_counter(zxid):
                     runs.append(run := LogRun(source, index, zxid, zxid))
-                run.last = zxid
-                run.checksum += crc32(payload)
+                run.last = zxid + count - 1
+                run.checksum += checksum
+                index += count
     return runs
 
 
-def read_segments(segments: Iterable[LogSegment]) -> Iterator[DecodedTxn]:
-    """Yield the transactions of the segments; raise `UnreadableError` if one is undecodable or no longer there."""
+def _read_payloads(source: Source, start: int) -> Iterator[tuple[int, bytes]]:
+    """Yield the records' payloads with their positions in the file, in records. May omit those before ``start``."""
+    index = 0
+    for item in TxnLogReader(source).read(block_limit=start):
+        if isinstance(item, RecordBlock):
+            index += len(item)
+        else:
+            yield index, item[2]
+            index += 1
+
+
+def read_segments(segments: Iterable[LogSegment]) -> Iterator[tuple[int, bytes]]:
+    """Yield (zxid, payload) for the transactions of the segments; raise `UnreadableError` if one is no longer there."""
     source, next_index = None, 0
-    records: Iterator[tuple[int, tuple[int, int, bytes]]] = iter(())
+    records: Iterator[tuple[int, bytes]] = iter(())
     for run, first, last in segments:
         start = run.index + first - run.first
         if run.source is not source or start < next_index:
-            source, records = run.source, enumerate(TxnLogReader(run.source))
+            source, records = run.source, _read_payloads(run.source, start)
         zxid = first
-        for index, (offset, _, payload) in records:
+        for index, payload in records:
             if index < start:
                 continue
-            txn = decode_txn(payload, run.source.name, offset)
-            if txn.zxid != zxid or txn.body is None:
+            if len(payload) < TXN_HEADER.size or _ZXID.unpack_from(payload)[0] != zxid:
                 break
-            yield txn
+            yield zxid, payload
             zxid, next_index = zxid + 1, index + 1
             if zxid > last:
                 break

@@ -32,6 +32,7 @@ from zabcheck.formats.transactions import (
     MultiTxn,
     SetAclTxn,
     SetDataTxn,
+    decode_txn,
 )
 
 if TYPE_CHECKING:
@@ -66,6 +67,14 @@ class UnpackedNode(NamedTuple):
 
 def unpack_node(packed: bytes) -> UnpackedNode:
     return UnpackedNode(StatPersisted(*STAT.unpack_from(packed)), packed[60:68], int.from_bytes(packed[68:]))
+
+
+def decode_known_txn(payload: bytes) -> DecodedTxn:
+    """Decode a transaction; raise `UnreadableError` if it is malformed or its type is unknown."""
+    txn = decode_txn(payload, "a transaction")
+    if txn.body is None:
+        raise UnreadableError(f"transaction {txn.zxid:#x}", None, f"unknown transaction type {txn.type}")
+    return txn
 
 
 class AclTable:
@@ -166,6 +175,12 @@ class ReplicaTree(BaseDataTree):
         """Return the index of an ACL. One that is missing from a fuzzy snapshot is empty until replay sets it."""
         key = int.from_bytes(encoded_key, signed=True)
         return self._acl_table.intern(OPEN_ACL_UNSAFE if key == OPEN_ACL_KEY else snapshot.acls.get(key, ()))
+
+    def replay(self, payload: bytes) -> int | None:
+        """Apply a serialized transaction and return the digest in it; see `decode_known_txn` for errors."""
+        txn = decode_known_txn(payload)
+        self.apply(txn)
+        return txn.digest
 
     def apply(self, txn: DecodedTxn) -> None:
         """Apply a transaction and update `digest`. The transaction may already be part of a fuzzy snapshot."""

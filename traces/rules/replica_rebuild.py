@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.log_index import LogSegment
+    from zabcheck.traces.readers.native_tree import NativeTree
     from zabcheck.traces.readers.replica_tree import AclTable
 
 # In transactions.
@@ -32,7 +33,7 @@ MAX_OUTSTANDING = 1000
 class LoadedSnapshot:
     """The tree from which replay starts."""
 
-    tree: ReplicaTree
+    tree: ReplicaTree | NativeTree
     # The zxid in the file name.
     file_zxid: int = 0
     # The last transaction before the snapshot began, and the last one that it is known to reflect. They differ if
@@ -46,12 +47,12 @@ class LoadedSnapshot:
 def load_snapshot(
     zxid: int,
     source: Source,
-    acl_table: AclTable,
+    tree: ReplicaTree | NativeTree,
     similar: Mapping[str, bytes],
     report: Callable[[int], None],
 ) -> LoadedSnapshot:
-    """Load the snapshot named after ``zxid``; raise `UnreadableError` if it is invalid. See `ReplicaTree.load`."""
-    reader, tree = open_snapshot(source), ReplicaTree(acl_table)
+    """Load the snapshot named after ``zxid`` with `ReplicaTree.load`; raise `UnreadableError` if it is invalid."""
+    reader = open_snapshot(source)
     highest_zxid = tree.load(reader, similar, report)
     digest_zxid, digest, last_zxid, _ = reader.trailer
     # A zxid with counter 0 marks the start of an epoch and is not a transaction; the digest names the last one.
@@ -82,7 +83,7 @@ class RebuiltTree:
     """A server's tree after replay, with the result of the digest checks."""
 
     server: int
-    tree: ReplicaTree
+    tree: ReplicaTree | NativeTree
     verified_digests: int = 0
     # Cleared by a later match: the tree was repaired, or the snapshot was fuzzy for longer than it shows.
     txn_mismatch: DigestMismatch | None = None
@@ -134,7 +135,7 @@ def rebuild_tree(
     segments: Iterable[LogSegment],
     report: Callable[[int], None],
 ) -> RebuiltTree:
-    """Apply the transactions in ``segments`` to ``snapshot.tree``; see `read_segments` for errors.
+    """Apply the transactions in ``segments`` to ``snapshot.tree``; raise `UnreadableError` if one is unreadable.
 
     ``start_digest`` is the digest in the transaction ``snapshot.start``, if known. ``report`` is called periodically
     with the number of transactions applied.
@@ -142,11 +143,11 @@ def rebuild_tree(
     rebuilt = RebuiltTree(server, snapshot.tree)
     if snapshot.start == snapshot.end:
         rebuilt.check_digests(snapshot, snapshot.start, start_digest)
-    for count, txn in enumerate(read_segments(segments)):
+    for count, (zxid, payload) in enumerate(read_segments(segments)):
         if count % PROGRESS_INTERVAL == 0:
             report(count)
-        snapshot.tree.apply(txn)
-        if txn.zxid >= snapshot.end:
-            rebuilt.check_digests(snapshot, txn.zxid, txn.digest)
+        digest = snapshot.tree.replay(payload)
+        if zxid >= snapshot.end:
+            rebuilt.check_digests(snapshot, zxid, digest)
     snapshot.tree.pack()
     return rebuilt

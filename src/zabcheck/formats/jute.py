@@ -15,7 +15,7 @@ from zlib import adler32
 from zabcheck.formats.errors import UnreadableError
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Callable, Collection, Iterable
     from typing import BinaryIO
 
 # Bytes read from a stream at a time.
@@ -44,18 +44,25 @@ class JuteReader:
     """A sequential reader of jute values from ``data``, continuing with ``stream`` if one is given.
 
     Malformed input raises `UnreadableError`. For error messages, ``file`` names the input and ``start`` is the file
-    offset of ``data``.
+    offset of ``data``. ``on_refill`` is called before the stream is read, and may raise an exception to stop.
     """
 
-    __slots__ = ("_discarded_checksum", "data", "file", "position", "start", "stream")
+    __slots__ = ("_discarded_checksum", "data", "file", "on_refill", "position", "start", "stream")
 
     def __init__(
-        self, file: str, data: bytes = b"", *, start: int = 0, stream: BinaryIO | None = None
+        self,
+        file: str,
+        data: bytes = b"",
+        *,
+        start: int = 0,
+        stream: BinaryIO | None = None,
+        on_refill: Callable[[], None] | None = None,
     ) -> None:
         self.file = file
         self.data = data
         self.start = start
         self.stream = stream
+        self.on_refill = on_refill
         self.position = 0
         # Adler-32 of the bytes already discarded from `data`.
         self._discarded_checksum = 1
@@ -79,6 +86,8 @@ class JuteReader:
         """Discard consumed bytes and read more from the stream; return whether any were read."""
         if self.stream is None:
             return False
+        if self.on_refill is not None:
+            self.on_refill()
         self._discarded_checksum = adler32(memoryview(self.data)[: self.position], self._discarded_checksum)
         chunks = [self.data[self.position :]]
         self.start += self.position

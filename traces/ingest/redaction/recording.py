@@ -41,7 +41,7 @@ class RedactedRecording(OpenRecording):
     def read_captures(self) -> Iterator[Base]:
         return self.redactor.redact_events(super().read_captures())
 
-    def read_disks(self) -> list[Iterator[Base]]:
+    def read_disks(self, *, has_runs: bool = False) -> list[Iterator[Base]]:  # noqa: ARG002 - each record is redacted
         return [self.redactor.redact_events(disk) for disk in super().read_disks()]
 
 

@@ -110,11 +110,23 @@ def read_nodes(reader: JuteReader) -> Iterator[SnapshotNode]:
         )
 
 
-def read_encoded_nodes(reader: JuteReader) -> Iterator[tuple[bytes, bytes | None, bytes]]:
-    """Like `read_nodes`, but faster: yield the encoded path, the data, and the encoded ACL key and Stat."""
+def read_encoded_nodes(
+    reader: JuteReader, consume: Callable[[bytes, int], int] | None = None
+) -> Iterator[tuple[bytes, bytes | None, bytes]]:
+    """Like `read_nodes`, but faster: yield the encoded path, the data, and the encoded ACL key and Stat.
+
+    After each node that is yielded, ``consume`` may take any number of the following ones, which are then not yielded.
+    It gets the buffer and the position in it, and returns the new position.
+    """
     unpack = _LENGTH.unpack_from
-    while True:
+    while (path := _read_path(reader)) != b"/":
+        data = reader.read_buffer()
+        start = reader.skip(_NODE_TAIL_SIZE)
         buffer, position = reader.data, reader.position
+        yield path, data, buffer[start:position]
+        if consume is not None:
+            reader.position = consume(buffer, position)
+            continue
         limit = len(buffer) - _NODE_TAIL_SIZE
         # Fast path: nodes that are wholly buffered. A path of one byte is the terminator.
         while position < limit and (length := unpack(buffer, position)[0]) > 1:
@@ -131,11 +143,6 @@ def read_encoded_nodes(reader: JuteReader) -> Iterator[tuple[bytes, bytes | None
                 buffer[tail_start : (position := tail_start + _NODE_TAIL_SIZE)],
             )
         reader.position = position
-        if (path := _read_path(reader)) == b"/":
-            return
-        data = reader.read_buffer()
-        start = reader.skip(_NODE_TAIL_SIZE)
-        yield path, data, reader.data[start : start + _NODE_TAIL_SIZE]
 
 
 def encode_sessions(timeouts: dict[int, int]) -> bytes:
@@ -249,13 +256,17 @@ class SnapshotReader:
         self.sessions: dict[int, int] = {}
         self.acls: dict[int, tuple[jute.Acl, ...]] = {}
         self.trailer = SnapshotTrailer()
+        # See `JuteReader`.
+        self.on_refill: Callable[[], None] | None = None
 
     def __iter__(self) -> Iterator[SnapshotNode]:
         return self._read(read_nodes)
 
-    def read_encoded(self) -> Iterator[tuple[bytes, bytes | None, bytes]]:
-        """Yield the nodes in the form of `read_encoded_nodes`."""
-        return self._read(read_encoded_nodes)
+    def read_encoded(
+        self, consume: Callable[[bytes, int], int] | None = None
+    ) -> Iterator[tuple[bytes, bytes | None, bytes]]:
+        """Yield the nodes as `read_encoded_nodes` does."""
+        return self._read(lambda reader: read_encoded_nodes(reader, consume))
 
     @contextmanager
     def open_body(self) -> Iterator[JuteReader]:
@@ -264,7 +275,7 @@ class SnapshotReader:
             # A buffer would read ahead, and fail at damage beyond the end that ZooKeeper never sees.
             is_compressed = self.source.basename.lower().endswith((".gz", ".snappy"))
             raw = getattr(stream, "raw", stream) if is_compressed else stream
-            reader = JuteReader(self.source.name, stream=raw)
+            reader = JuteReader(self.source.name, stream=raw, on_refill=self.on_refill)
             check_header(reader)
             yield reader
             self.trailer = read_trailer(reader, is_compressed=is_compressed)

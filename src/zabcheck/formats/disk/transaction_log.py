@@ -13,10 +13,13 @@ record or padding, ZooKeeper silently loses them. No server writes such a file, 
 from __future__ import annotations
 
 import re
+import sys
+from dataclasses import dataclass
 from struct import Struct
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 from zlib import adler32
 
+from zabcheck.formats.disk import native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import CHUNK_SIZE, MAX_BUFFER_SIZE
 from zabcheck.formats.transactions import TXN_HEADER
@@ -41,6 +44,8 @@ HEADER_BYTES = FILE_HEADER.pack(MAGIC, 2, 0)
 # How far past the end of the log to search for valid records.
 MAX_SCAN_BYTES = 2**24
 
+# The position of a record in a buffer, and its transaction's header.
+_BLOCK_HEADER = Struct(f">Q{TXN_HEADER.format[1:]}")
 _ZEROS = bytes(CHUNK_SIZE)
 _CHECKSUM_CANDIDATE = re.compile(rb"(?=\0{4}.{0,3}[^\0])", re.DOTALL)
 
@@ -60,6 +65,34 @@ class IgnoredRecordsError(UnreadableError):
     last_zxid: int
 
 
+@dataclass(frozen=True, slots=True)
+class RecordBlock:
+    """A summary of adjacent, intact records with consecutive zxids of one epoch. None of them is a reconfig."""
+
+    # The file offset of the buffer that the records were in.
+    buffer_offset: int
+    # For each record, its `fingerprint_txn` in 8 bytes, and a `_BLOCK_HEADER`.
+    fingerprints: bytes
+    headers: bytes
+    # The sum of the payloads' CRC-32 checksums, if requested.
+    crc_sum: int
+
+    def __len__(self) -> int:
+        return len(self.fingerprints) // 8
+
+    @property
+    def first_zxid(self) -> int:
+        return self.unpack_header(0)[3]
+
+    def get_fingerprint(self, index: int) -> int:
+        return int.from_bytes(self.fingerprints[8 * index : 8 * index + 8])
+
+    def unpack_header(self, index: int) -> tuple[int, ...]:
+        """Return a record's file offset, followed by the fields of `TXN_HEADER`."""
+        position, *fields = _BLOCK_HEADER.unpack_from(self.headers, index * _BLOCK_HEADER.size)
+        return self.buffer_offset + position, *fields
+
+
 class TxnLogReader:
     """An iterable that yields (offset, checksum, payload) for each record of a transaction log file.
 
@@ -75,6 +108,19 @@ class TxnLogReader:
         self.garbage_offset: int | None = None
 
     def __iter__(self) -> Iterator[tuple[int, int, bytes]]:
+        return cast("Iterator[tuple[int, int, bytes]]", self.read(block_limit=0))
+
+    def read(
+        self, *, block_limit: int = sys.maxsize, sums_crcs: bool = False, checks_end: bool = True
+    ) -> Iterator[tuple[int, int, bytes] | RecordBlock]:
+        """Yield the records, with a `RecordBlock` in place of those that the C extension accepts.
+
+        Args:
+            block_limit: the number of records at the start of the file that may be in blocks.
+            sums_crcs: whether the blocks have a ``crc_sum``.
+            checks_end: false to ignore what follows the last intact record, which may be 64 MiB of padding.
+        """
+        block_limit = block_limit if native.IS_AVAILABLE else 0
         with self.source.open() as stream:
             data = stream.read(CHUNK_SIZE)
             if not data:
@@ -85,6 +131,14 @@ class TxnLogReader:
             position, buffer_offset, available = FILE_HEADER.size, 0, len(data)
             unpack = RECORD_PREFIX.unpack_from
             while True:
+                if block_limit > 0:
+                    position, fingerprints, headers, crc_sum = native.scan_records(
+                        data, position, block_limit, sums_crcs
+                    )
+                    if block := RecordBlock(buffer_offset, fingerprints, headers, crc_sum):
+                        yield block
+                        block_limit -= len(block)
+                        continue
                 if position + 12 <= available:
                     checksum, length = unpack(data, position)
                     end = position + 12 + length
@@ -92,7 +146,7 @@ class TxnLogReader:
                         payload = data[position + 12 : end]
                         if data[end] == END_OF_RECORD and adler32(payload) == checksum:
                             yield buffer_offset + position, checksum, payload
-                            position = end + 1
+                            position, block_limit = end + 1, block_limit - 1
                             continue
                         break
                     if not 0 < length <= MAX_BUFFER_SIZE:
@@ -104,7 +158,8 @@ class TxnLogReader:
                 buffer_offset, position, available = buffer_offset + position, 0, len(data)
                 if available < min_size:
                     break
-            self._classify_end(stream, data[position:], buffer_offset + position)
+            if checks_end:
+                self._classify_end(stream, data[position:], buffer_offset + position)
 
     def _check_header(self, stream: BinaryIO, data: bytes) -> None:
         name = self.source.name
