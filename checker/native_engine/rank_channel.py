@@ -17,7 +17,7 @@ SEND_WINDOW = 8
 
 
 class Tag(IntEnum):
-    """What a message says about its sender."""
+    """The sender's status."""
 
     SEARCHING = 0  # more messages follow
     FINISHED = 1  # the last message: the sender has expanded its share of the level

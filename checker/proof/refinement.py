@@ -13,10 +13,8 @@ A complete search shows refinement only within the model's scope, and only relat
 
 from __future__ import annotations
 
-import gc
 from array import array
 from collections import Counter
-from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import starmap
@@ -28,6 +26,7 @@ from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
+from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.proof.finite_model import Structure
 from zabcheck.checker.proof.model_states import ModelStates
 from zabcheck.checker.proof.read_memo import ReadMemo
@@ -146,18 +145,6 @@ class _FailingPath:
     mismatches: tuple[RefinementMismatch, ...]
 
 
-@contextmanager
-def _pause_garbage_collector() -> Iterator[None]:
-    """Avoid repeated traversals of the search's tables, which stay alive until it ends."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
-
-
 class _RefinementChecker:
     """Runs a model and a theory in lockstep.
 
@@ -203,7 +190,7 @@ class _RefinementChecker:
     def run(self, explore: Callable[[], _FailingPath | StopReason | None]) -> RefinementResult:
         """Run one of the search methods under the problem's limits and build the result."""
         try:
-            with self._problem.enable_polling(self._measure_progress), _pause_garbage_collector():
+            with self._problem.enable_polling(self._measure_progress), collect_garbage_rarely():
                 outcome = explore()
                 self._edges_of.clear()  # most of the objects that the collector would traverse when it resumes
         except StopSearch as stop:
