@@ -4,15 +4,17 @@ import copy
 import dataclasses
 import inspect
 import re
+from collections.abc import Hashable
 from functools import partial
 
 import pytest
 
 from zabcheck import lazy_dataclass as module
-from zabcheck.lazy_dataclass import GENERATED, lazy_dataclass
+from zabcheck.lazy_dataclass import GENERATED, lazy_dataclass, lazy_mutable_dataclass
 from zabcheck.lazy_pattern import compile_lazily
 
-standard_dataclass = partial(dataclasses.dataclass, frozen=True)
+# By the value of ``frozen``.
+LAZY = {True: lazy_dataclass, False: lazy_mutable_dataclass}
 
 
 def define(decorate):
@@ -69,6 +71,7 @@ FIRST_USES = {
     "repr": lambda cls: repr(restore(cls)),
     "eq": lambda cls: (restore(cls) == restore(cls), restore(cls) != restore(cls), restore(cls) == 3),
     "hash": lambda cls: hash(restore(cls)),
+    "hashable": lambda cls: issubclass(cls, Hashable),
     "set field": lambda cls: setattr(restore(cls), "leader", 1),
     "set other": lambda cls: setattr(restore(cls), "other", 1),
     "delete other": lambda cls: delattr(restore(cls), "other"),
@@ -81,25 +84,27 @@ FIRST_USES = {
 
 
 @pytest.mark.parametrize("use", FIRST_USES)
-def test_first_use_matches_a_standard_dataclass(use):
+@pytest.mark.parametrize("frozen", LAZY)
+def test_first_use_matches_a_standard_dataclass(use, frozen):
     def observe(cls):
         try:
             return FIRST_USES[use](cls)
-        except (TypeError, dataclasses.FrozenInstanceError) as error:
+        except (TypeError, AttributeError) as error:
             return repr(error)
 
-    assert observe(define(lazy_dataclass)) == observe(define(standard_dataclass))
+    assert observe(define(LAZY[frozen])) == observe(define(partial(dataclasses.dataclass, frozen=frozen)))
 
 
-def test_methods_are_generated_once_and_on_first_use():
-    cls = define(lazy_dataclass)
+@pytest.mark.parametrize("frozen", LAZY)
+def test_methods_are_generated_once_and_on_first_use(frozen):
+    cls = define(LAZY[frozen])
     assert not inspect.isfunction(vars(cls)["__init__"])
     cls(3)
-    standard = vars(define(standard_dataclass))
+    standard = vars(define(partial(dataclasses.dataclass, frozen=frozen)))
     added = (
         standard.keys() - vars(define(lambda cls: cls)).keys() - {"__annotations_cache__"}
     )  # of Python 3.14
-    assert {name: type(vars(cls)[name]) for name in GENERATED} == {
+    assert {name: type(vars(cls)[name]) for name in GENERATED[frozen]} == {
         name: type(standard[name]) for name in added
     }
 

@@ -12,6 +12,7 @@ from zabcheck.checker.dsl.iterators import iterate_domain
 from zabcheck.checker.dsl.scope import find_unmet
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import locate_function
+from zabcheck.lazy_dataclass import lazy_dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -42,7 +43,7 @@ LIVENESS_KINDS = (PropertyKind.RECOVERY, PropertyKind.EVENTUALLY)
 SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
 
 
-@dataclass(frozen=True)
+@lazy_dataclass
 class Instance:
     """A transition or property with its arguments bound."""
 

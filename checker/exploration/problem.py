@@ -21,6 +21,7 @@ from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.available_memory import is_nearly_exhausted, read_available_memory
 from zabcheck.checker.exploration.checkpoint_log import CheckpointLog
+from zabcheck.lazy_dataclass import lazy_mutable_dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator, Mapping
@@ -105,7 +106,7 @@ class StopSearch(Exception):  # noqa: N818 - a request, not an error
         return str(self.stop_reason)
 
 
-@dataclass
+@lazy_mutable_dataclass
 class PropertyHit:
     """The state that violates a property or reaches a goal: the one with the least fingerprint on the lowest level."""
 
@@ -294,7 +295,7 @@ class Problem:
         return time.monotonic() - self.started
 
 
-@dataclass
+@lazy_mutable_dataclass
 class SearchStats:
     """The counters and hits that an engine collects during a search."""
 

@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from zabcheck.lazy_dataclass import lazy_mutable_dataclass
 from zabcheck.lazy_pattern import compile_lazily
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.java_exceptions import (
@@ -67,7 +68,7 @@ _LOGGER_PATTERN = compile_lazily(
 _HEADER_END_PATTERN = compile_lazily(r"(?:[@:]\d+|\.[\w$<>]+\([^()]*\))?[\])]*(?:\s+\[\S*\])?[\s:|-]*")
 
 
-@dataclass
+@lazy_mutable_dataclass
 class _Record:
     """A log line, a stack trace, or both."""
 

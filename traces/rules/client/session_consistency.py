@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import MULTI, fingerprint_bytes
+from zabcheck.lazy_dataclass import lazy_mutable_dataclass
 from zabcheck.traces.event import Hex, Missing, Operation, Record, SessionState
 from zabcheck.traces.results.details.clients import (
     NodeZxidDecreased,
@@ -31,7 +32,7 @@ READS_EXPLAINED = "ReadsExplained"
 DATA_WRITE_OPCODES = frozenset({1, 5, 15, 16, 19, 21})
 
 
-@dataclass
+@lazy_mutable_dataclass
 class SessionView:
     """The latest replies in a client's current session, which later replies must not precede."""
 
@@ -40,7 +41,7 @@ class SessionView:
     last_by_path: dict[str, Operation] = field(default_factory=dict)  # the last reply with the znode's mzxid
 
 
-@dataclass
+@lazy_mutable_dataclass
 class NodeOperations:
     """The client operations on one znode: writes by their zxid, and the first read of each mzxid."""
 
