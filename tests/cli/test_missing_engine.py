@@ -67,6 +67,13 @@ def test_warns_once_unless_the_engine_was_chosen(launch, command, warnings):
     assert err.count(WARNING) == err.count("python3-dev\n") == warnings
 
 
+@pytest.mark.slow
+def test_compares_replicas_with_the_python_readers(launch):
+    out, err = launch("validate lost-write --quiet --json -").communicate()
+    result = json.loads(out)
+    assert (result["status"], len(result["replicas"]["compared"])) == ("data loss", 3), err
+
+
 @pytest.mark.skipif(not shutil.which("make"), reason="needs make")
 @pytest.mark.parametrize(
     ("compiler", "customization", "error"),

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 needs_extension = pytest.mark.skipif(not native.IS_AVAILABLE, reason="the extension was not built")
 
 ZOO_CFG = "".join(f"server.{sid}=zk{sid}:2888:3888\n" for sid in (1, 2, 3))
-NAMES = (b"a", b"a", b"b", "é".encode(), "\u0800\ud7ff\uffff".encode(), b"")
+NAMES = (b"a", b"a", b"b", "é".encode(), "\x80\u0800\ud7ff\uffff".encode(), b"")
 SYSTEM_PATHS = (b"/zookeeper", b"/zookeeper/config", b"/zookeeper/quota", b"/zookeeper/", b"/zookeeper_")
 # Each is either not absolute, or not the encoding of its decoded form, or has a character that Java cannot write.
 UNUSUAL_TEXTS = (None, b"", b"a", b"/\x80", b"/\xc1\xbf", b"/\xc3", b"/\xc3a", b"/\xe0\x9f\xbf", b"/\xed\xa0\x80",

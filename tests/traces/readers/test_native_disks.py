@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import json
 from pathlib import Path
 from random import Random
@@ -24,6 +25,7 @@ from tests.traces.random_disks import (
 from tests.traces.replica_files import Leader, encode_multi
 from tests.traces.zookeeper_files import (
     ACL,
+    SESSION,
     log,
     log_of,
     node,
@@ -106,6 +108,36 @@ def test_tree_refuses_an_unusual_path(path):
     create = text(path) + text(b"") + vector(ACL) + b"\0" + pack(">i", 1)
     assert assert_trees_agree(None, [payload(1, 1, create)]) == 0
     assert assert_trees_agree(snapshot(node("", b""), node("/a", b""), node(path, b"")), []) == 0
+
+
+def test_tree_refuses_to_delete_the_root():
+    assert assert_trees_agree(None, [payload(1, 2, text("/"))]) == 0
+    owned_root = snapshot(node("", b"", owner=SESSION))
+    assert assert_trees_agree(owned_root, [payload(1, -11, vector())]) == 1
+
+
+def test_trees_free_their_memory():
+    class Usage(ctypes.Structure):
+        _fields_ = (
+            ("unused", ctypes.c_size_t * 7),
+            ("allocated", ctypes.c_size_t),
+            ("rest", ctypes.c_size_t * 2),
+        )
+
+    if not (measure := getattr(ctypes.CDLL(None), "mallinfo2", None)):
+        pytest.skip("needs glibc")
+    measure.restype, chaos = Usage, Chaos(Random(1))
+    nodes = b"".join(node(f"/{number}" if number else "", b"", owner=number % 50) for number in range(200))
+    payloads = [chaos.transaction(zxid) for zxid in range(200)]
+    before = measure().allocated
+    for _ in range(500):
+        tree = native.Tree()
+        tree.define_acl(bytes(8), vector(ACL))
+        tree.load_nodes(nodes, 0)
+        for each in payloads:
+            tree.replay(each)
+    del tree
+    assert measure().allocated - before < 16_000
 
 
 @pytest.mark.parametrize("paths", [(), ("/a",), ("", "/a/b"), ("", "/a", "/a")])
