@@ -23,6 +23,7 @@ from zabcheck.formats.disk.snapshot import SnapshotReader
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces import rule_engine, threads
+from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.readers import native_tree
@@ -244,7 +245,7 @@ def assert_trees_agree(snapshot: bytes | None, transactions: list[bytes]) -> int
     return len(steps)
 
 
-def expand_runs(events):
+def _expand_groups(events):
     return [each for event in events for each in (event.expand() if type(event) is RunGroup else [event])]
 
 
@@ -254,7 +255,7 @@ def assert_files_agree(files: dict[str, bytes]) -> None:
 
     def read():
         events = merge_disks([read_data_dir(sources, Track("s1/disk", 1), has_runs=True)])
-        return repr(expand_runs(events)), index_logs(sources, lambda _: None)
+        return repr(_expand_groups(events)), index_logs(sources, lambda _: None)
 
     with without_extension():
         expected = read()
@@ -280,13 +281,15 @@ def _observe_recording(path):
         return {"error": str(error)}
     validator = Validator(recording.members)
     validator.feed(events)
-    events, disk_events = expand_runs(events), _merge_by_sorting(recording.read_disks())
+    events, disk_events = _expand_groups(events), _merge_by_sorting(recording.read_disks())
     assert events[len(events) - len(disk_events) :] == disk_events
+    timeline = Timeline.from_recording(recording)
     rule = next(rule for rule in validator.rules if isinstance(rule, disk_consistency.DiskConsistencyRule))
     return {
         "outcome": outcome,
         "events": repr(events),
         "histories": repr(rule.get_final_histories()),
+        "timeline": (timeline.happens_before.utc_offset, list(timeline)),
         "last events": validator.context.gaps.last_events,
     }
 

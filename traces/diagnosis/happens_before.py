@@ -30,9 +30,10 @@ from zabcheck.traces.event import (
     SyncSent,
 )
 from zabcheck.traces.history.clocks import estimate_offset, propagate_offsets, round_to_zone
+from zabcheck.traces.readers.record_runs import RunGroup
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
 
 # Causes and effects beyond this number are ignored, so only the start of a long recording is used.
@@ -76,7 +77,7 @@ class HappensBefore:
         self._vote_triggers: dict[tuple[Any, ...], TimedEvent] = {}
         self._log_file_openings: dict[int, TimedEvent] = {}
         self._utc_offset_counts: Counter[int] = Counter()
-        for event in events:
+        for event in self._select_records(events):
             if event.wall is not None and len(self._causes) + len(self._effects) < MAX_TRACKED_EVENTS:
                 self._index_event(event, TimedEvent(event.track, event.seq, event.wall))
         pairs = [
@@ -110,6 +111,16 @@ class HappensBefore:
     def correct_time(self, timed: TimedEvent) -> float:
         """Return the event's timestamp corrected for clock skew."""
         return timed.time + self.skews.get(timed.clock, 0)
+
+    def _select_records(self, events: Iterable[Base]) -> Iterator[Base]:
+        """Replace each `RunGroup` by the records in it that `_index_event` uses."""
+        for event in events:
+            if isinstance(event, RunGroup):
+                run = event.runs[0]
+                zxids = sorted(zxid for zxid in self._log_file_openings if run.zxid <= zxid <= run.last_zxid)
+                yield from map(run.create_record, zxids)
+            else:
+                yield event
 
     def _estimate_utc_offset(self) -> int | None:
         """Estimate the logs' UTC offset from transaction records, which are in UTC, else from captures or clients."""

@@ -209,7 +209,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
     closed: set[int | None] = set()
     stops: list[tuple[int, float | None, int | None]] = []
     records: list[tuple[float | None, Record]] = []
-    for time, event in timeline:
+    for time, event in replace(timeline, record_zxids=range(0) if zxid is None else range(zxid, zxid + 1)):
         if is_disk_track(event.track):
             if isinstance(event, Record) and event.zxid == zxid:
                 records.append((time, event))

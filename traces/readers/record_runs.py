@@ -14,9 +14,11 @@ from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.traces.event import Base, Hex, Record
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.formats.disk.transaction_log import RecordBlock
+
+ALL_ZXIDS = range(2**64)
 
 
 class RecordRun(Base):
@@ -96,6 +98,17 @@ class RunGroup(Base):
 
 def _group_runs(runs: Sequence[RecordRun]) -> RunGroup:
     return RunGroup(track=runs[0].track, seq=runs[0].seq, runs=tuple(runs))
+
+
+def expand_runs(events: Iterable[Base], zxids: range) -> Iterator[Base]:
+    """Replace each `RecordRun` by those of its records that are in ``zxids``. Single records all remain."""
+    for event in events:
+        if isinstance(event, RecordRun):
+            yield from map(
+                event.create_record, range(max(zxids.start, event.zxid), min(zxids.stop, event.last_zxid + 1))
+            )
+        else:
+            yield event
 
 
 def merge_disks(tracks: Sequence[Iterator[Base]]) -> Iterator[Base]:

@@ -40,14 +40,17 @@ from zabcheck.formats.disk import native
 from zabcheck.formats.disk.snapshot import SnapshotReader
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.traces.event import Record
+from zabcheck.traces.diagnosis.happens_before import HappensBefore
+from zabcheck.traces.event import Hex, LogFileOpened, Record
 from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.readers.data_dir import read_data_dir
 from zabcheck.traces.readers.native_tree import NativeNodes
-from zabcheck.traces.readers.record_runs import RecordRun
+from zabcheck.traces.readers.record_runs import RecordRun, merge_disks
 from zabcheck.traces.readers.replica_tree import ReplicaTree
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.rules import replicas
 from zabcheck.traces.rules.tree_diff import diff_trees
+from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 
 pytestmark = needs_extension
@@ -214,6 +217,14 @@ def test_stored_client_operations_are_compared_with_each_record(tmp_path):
     lines = [header, write | {"path": "/a", "zxid": hex(ONE + 50)}]
     (tmp_path / "events.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     assert assert_recordings_agree(tmp_path).kinds["Operation"] == 1
+
+
+def test_log_file_opened_within_a_run_gives_the_time_zone():
+    log_file = source_from_bytes("log.1", log_of(*range(1, 100)))
+    events = list(merge_disks([read_data_dir([log_file], Track("s1/disk", 1), has_runs=True)]))
+    assert [event.zxid for event in events if isinstance(event, Record)] == [99]
+    opened = LogFileOpened(track="s2/log", seq=0, server=2, wall=1_700_003_600.0, zxid=Hex(50))
+    assert HappensBefore([opened, *events]).utc_offset == 3600
 
 
 def test_only_known_rules_subscribe_to_records():
