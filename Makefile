@@ -8,8 +8,8 @@ PIP := -m pip --disable-pip-version-check -q install
 LOCKED := $(PIP) --no-compile --no-deps --require-hashes -r
 DEV := .venv-dev/bin/python
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
-CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch]) pyproject.toml setup.py
-EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so
+CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch] traces/readers/logs/csrc/*.c) pyproject.toml setup.py
+EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so traces/readers/logs/_templates*.so
 
 # Without cached bytecode, each of the tests' subprocesses would compile zabcheck again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -99,7 +99,7 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 	rm -rf build .sanitize/$*
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py $(MORE_TESTS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS)
 
 # growth.py imports the tests' generators, which need the test packages.
 bench: .venv/installed .venv-dev/installed

@@ -33,6 +33,7 @@ def declare_extension(name: str, csrc: Path) -> Extension:
 extensions = [
     declare_extension("zabcheck.checker._core", Path("checker/csrc")),
     declare_extension("zabcheck.formats.disk._native", Path("src/zabcheck/formats/disk/csrc")),
+    declare_extension("zabcheck.traces.readers.logs._templates", Path("traces/readers/logs/csrc")),
 ]
 
 # One wheel for each platform, from the oldest supported Python on.

@@ -182,11 +182,13 @@ class Warned(Base, tag="warned"):
     milliseconds: int | None = None
     """The duration of a pause or an fsync, which ended when the line was logged."""
     count: int = 1
-    """The number of occurrences that a rate-limited line reports."""
+    """The number of occurrences that a rate-limited line reports, or the number of merged lines."""
     zxid: Hex | None = None
     """The zxid that a refused client has seen, or that of a transaction that is out of order."""
     last: Hex | None = None
     """The server's last zxid before ``zxid``."""
+    since: float | None = None
+    """If routine lines were merged, the time of the first. ``text`` is then that of a similar, earlier line."""
 
 
 class Loaded(Base, tag="loaded"):

@@ -10,6 +10,7 @@ import time
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,7 +26,6 @@ from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.parser import ServerLogParser
-from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
 from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN, sort_rotated_files
 from zabcheck.traces.readers.logs.tail import LINES_PER_POLL, LogTailer
@@ -85,7 +85,7 @@ class _LiveLog:
         self._detect_write()
         while self._rotated_files:
             try:
-                for line in self._repeats.filter(self._rotated_files.pop(0).read_lines(LOGGER_CLASSES)):
+                for line in self._repeats.filter(self._rotated_files.pop(0).read_relevant_lines()):
                     yield from self._parser.parse_line(line)
             except UnreadableError as error:
                 yield from self._parser.report_gap(error)
@@ -193,6 +193,10 @@ class LiveValidator:
         for log in self._logs.values():
             self._validator.feed(redact_stream(self.recording, log.close()))
         outcome = add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
+        for groups in self.recording.files.logs.values():
+            for file in chain.from_iterable(groups.values()):
+                if file.scan:
+                    file.scan.clear()
         return run_within_limits(lambda: add_resync_advice(outcome, self.recording), lambda _: outcome)
 
     def compute_outcome(self) -> Outcome:

@@ -17,6 +17,7 @@ from zabcheck.traces.event import (
     SyncReceived,
     SyncSent,
     VoteTimeout,
+    Warned,
 )
 from zabcheck.traces.history.errors import ErrorKey, ErrorOccurrences, identify_error
 
@@ -75,11 +76,14 @@ class Journal:
             return
         runs = self._runs[key] = self._runs.pop(key, [])
         time = max(event.wall or 0.0, runs[-1].end if runs else -math.inf)  # the clock may have been set back
-        if runs and time - runs[-1].end <= RUN_GAP_SECONDS:
+        start, times = time, 1
+        if isinstance(event, Warned) and event.since is not None:
+            start, times = min(event.since, time), event.count
+        if runs and start - runs[-1].end <= RUN_GAP_SECONDS:
             run = runs[-1]
-            run.last, run.end, run.times = event, time, run.times + 1
+            run.last, run.end, run.times = event, time, run.times + times
             return
-        runs.append(_Run(event, event, time, time))
+        runs.append(_Run(event, event, start, time, times))
         if len(runs) > MAX_RUNS:
             del runs[: MAX_RUNS // 2]
             self._forget_before(runs[0].start, key)

@@ -41,11 +41,15 @@ class _Tally:
         if event.milliseconds is not None:
             self.max_milliseconds = max(self.max_milliseconds or 0, event.milliseconds)
 
+    @property
+    def first_time(self) -> float | None:
+        return self.first.wall if self.first.since is None else self.first.since
+
     def is_continued_at(self, time: float) -> bool:
         """Return whether a line at this time belongs to the same burst."""
         return (
             abs(time - (self.last_time or 0)) <= BURST_GAP_SECONDS
-            and time - (self.first.wall or 0) <= MAX_BURST_SECONDS
+            and time - (self.first_time or 0) <= MAX_BURST_SECONDS
         )
 
 
@@ -95,7 +99,7 @@ class WarningHistory:
         """Yield the totals, with ``offset`` seconds subtracted from their times."""
         for (symptom, cause), total in self._totals.items():
             first, last = (
-                None if time is None else time - offset for time in (total.first.wall, total.last_time)
+                None if time is None else time - offset for time in (total.first_time, total.last_time)
             )
             text = "" if cause is None else total.first.text or ""
             yield SymptomSummary(
@@ -107,7 +111,7 @@ class WarningHistory:
         """Yield the bursts, with ``offset`` seconds subtracted from their times."""
         for symptom, bursts in self._bursts.items():
             for burst in bursts:
-                start = (burst.first.wall or 0) - max(burst.first.milliseconds or 0, 0) / 1000 - offset
+                start = (burst.first_time or 0) - max(burst.first.milliseconds or 0, 0) / 1000 - offset
                 end = (burst.last_time or 0) - offset
                 yield WarningBurst(
                     self.server, symptom, start, end, burst.count, burst.max_milliseconds, burst.first.at

@@ -18,7 +18,6 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES, MYID
 from zabcheck.formats.disk.transaction_log import HEADER_BYTES, MAGIC
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.bundled import SYNTHETIC_MARKER
 from zabcheck.traces.ingest.duplicate_ids import (
@@ -29,10 +28,11 @@ from zabcheck.traces.ingest.duplicate_ids import (
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, FolderOwners, get_basename, get_dirname
 from zabcheck.traces.readers.client_history import is_client_history
 from zabcheck.traces.readers.four_letter_words import is_server_report
+from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.excerpts import find_excerpt
-from zabcheck.traces.readers.logs.export_rows import split_export
+from zabcheck.traces.readers.logs.export_rows import ExportedLog, split_export
 from zabcheck.traces.readers.logs.exports import is_export
-from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, split_server_logs
+from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, open_log_file, split_log_file
 from zabcheck.traces.readers.logs.java_exceptions import OUT_OF_MEMORY_ERROR
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import (
@@ -41,6 +41,9 @@ from zabcheck.traces.readers.logs.lines import (
     LayoutCache,
 )
 from zabcheck.traces.readers.logs.patterns import KNOWN_MESSAGE_PATTERN
+from zabcheck.traces.readers.logs.scan_workers import start_workers
+from zabcheck.traces.readers.logs.scanner import select_lines_with_keywords
+from zabcheck.traces.readers.supervision import get_supervision, report_progress
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -148,6 +151,9 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
                 _classify_file(files, source, disks, logs, reports)
         except UnreadableError as error:
             _record_error(files, read_errors, error)
+    if supervision := get_supervision():
+        supervision.track((*logs, *disks, *files.captures, *files.histories, *files.event_files))
+    logs = _split_log_files(files, logs, read_errors)
     # Beside other evidence, an unknown error may be from an application or from an earlier incident.
     if len(unique) == len(files.unrecognized) == 1 and (excerpt := find_excerpt(*unique)):
         logs, files.unrecognized = [excerpt], []
@@ -164,6 +170,20 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     others = (*files.unrecognized, *(source.name for source in files.configurations))
     files.named_servers = {owner for owner in map(owners.find_owner, others) if owner is not None}
     return files
+
+
+def _split_log_files(
+    files: DiscoveredFiles, logs: list[ServerLog], read_errors: list[str]
+) -> list[ServerLog]:
+    """Start scanning the files, and return one log for each server in each. Exports are already split."""
+    start_workers([log.scan for log in logs if log.scan and not isinstance(log, ExportedLog)])
+    split: list[ServerLog] = []
+    for log in logs:
+        try:
+            split += [log] if isinstance(log, ExportedLog) else split_log_file(log)
+        except UnreadableError as error:
+            _record_error(files, read_errors, error)
+    return split
 
 
 def _assign_disks(
@@ -366,7 +386,7 @@ def _classify_file(
         files.unrecognized += [] if exported else [source.name]
     elif not _classify_json_file(files, source, head):
         if _has_log_lines(source, head):
-            logs += split_server_logs(source)
+            logs.append(open_log_file(source))
         else:
             files.unrecognized.append(source.name)
             if CONFIG_FILE_PATTERN.search(base) and DATA_DIR_PATTERN.search(head):
@@ -403,18 +423,15 @@ def _has_log_lines(source: Source, head: bytes) -> bool:
         return True
     if b"\0" in head and not head.startswith(UTF_16_BOMS):
         return False
-    layouts, buffer = LayoutCache(), b""
+    layouts = LayoutCache()
     with ServerLog.from_source(source).open() as stream:
-        while chunk := stream.read(CHUNK_SIZE):
-            buffer += chunk
-            end = 0
-            while end >= 0 and (message := KNOWN_MESSAGE_PATTERN.search(buffer, end)):
-                start = buffer.rfind(b"\n", 0, message.start()) + 1
-                end = buffer.find(b"\n", message.end())
-                line = buffer[start : end if end > 0 else None][:MAX_LINE_BYTES]
-                if layouts.match_other_layout(ANSI_ESCAPE_PATTERN.sub(b"", line)):
+        for chunk in read_chunks(stream):
+            report_progress()
+            for line in select_lines_with_keywords(chunk):
+                if KNOWN_MESSAGE_PATTERN.search(line) and layouts.match_other_layout(
+                    ANSI_ESCAPE_PATTERN.sub(b"", line[:MAX_LINE_BYTES].rstrip(b"\n"))
+                ):
                     return True
-            buffer = buffer[max(buffer.rfind(b"\n") + 1, len(buffer) - MAX_LINE_BYTES) :]
     return False
 
 

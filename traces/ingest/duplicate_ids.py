@@ -36,7 +36,7 @@ def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
     """Return the combined time span of the logs."""
     first, last, starts = inf, -inf, set()
     for log in logs:
-        for line in log.read_lines():
+        for line in log.read_outline():
             if line.wall is not None:
                 first, last = min(first, line.wall), max(last, line.wall)
                 if line.text.startswith(STARTING_PEER_MESSAGE):

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections import deque
 from contextlib import suppress
-from dataclasses import replace
-from functools import cache, partial
-from io import BytesIO
+from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
 from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.readers.logs.rotation import sort_rotated_files
@@ -26,7 +23,6 @@ if TYPE_CHECKING:
 
 # The name of PrepRequestProcessor's thread. On a leader, the port is -1.
 STANDALONE_THREAD_PATTERN = re.compile(rb"ProcessThread\(sid:0 cport:\d")
-TAIL_BYTES = 1 << 14
 
 
 def build_inventory(recording: OpenRecording) -> ServerInventory:
@@ -65,23 +61,7 @@ def _read_last_line_time(logs: list[ServerLog]) -> float | None:
     """Return the last timestamp in the newest of a log's rotated files."""
     newest = sort_rotated_files({log.name for log in logs})[-1]
     log = [log for log in logs if log.name == newest][-1]
-    with suppress(UnreadableError):  # reported when the events are read
-        if not log.newest_first and (time := _find_last_time(_cut_to_tail(log))) is not None:
-            return time
-    with suppress(UnreadableError):
-        return _find_last_time(log)
+    # A read error is reported with the events. A validation that was stopped needs no end of the log.
+    with suppress(UnreadableError, StopSearch):
+        return log.find_last_time()
     return None
-
-
-def _find_last_time(log: ServerLog) -> float | None:
-    times = deque((line.wall for line in log.read_lines() if line.wall is not None), maxlen=1)
-    return times[0] if times else None
-
-
-def _cut_to_tail(log: ServerLog) -> ServerLog:
-    """Return the last `TAIL_BYTES` of a log, which saves parsing the rest."""
-    tail = b""
-    with log.open() as stream:
-        while chunk := stream.read(CHUNK_SIZE):
-            tail = (tail + chunk[-TAIL_BYTES:])[-TAIL_BYTES:]
-    return replace(log, size=len(tail), open=partial(BytesIO, tail))

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.readers.logs import parser
-from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
 from zabcheck.traces.readers.logs.rotation import list_missing_files
 
@@ -31,7 +30,7 @@ def _read_lines_and_gaps(sources: list[ServerLog]) -> Iterator[LogLine | Unreada
         if index and (missing := list_missing_files(sources[index - 1].name, source.name)):
             yield UnreadableError(missing[0], None, "the file is missing")
         try:
-            yield from repeats.filter(source.read_lines(LOGGER_CLASSES))
+            yield from repeats.filter(source.read_relevant_lines())
         except UnreadableError as error:
             yield error
         if source.cut:

@@ -87,6 +87,9 @@ class ExcerptLog(ServerLog):
     def can_be_tailed(self) -> bool:
         return False
 
+    def _read_scan(self) -> Iterator[LogLine]:
+        return self.read_lines()
+
     def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:  # noqa: ARG002 - few lines
         with self.open() as stream:
             text = ANSI_ESCAPE_PATTERN.sub(b"", stream.read(MAX_BYTES)).decode(errors="replace")

@@ -21,7 +21,7 @@ from zabcheck.traces.readers.logs.layout import TIMESTAMP_PATTERN
 from zabcheck.traces.readers.logs.lines import parse_wall_time
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.lines import LogLine
@@ -68,10 +68,8 @@ class ExportedLog(ServerLog):
     def can_be_tailed(self) -> bool:
         return False
 
-    def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:
-        return (
-            line._replace(number=self.row_numbers[line.number - 1]) for line in super().read_lines(classes)
-        )
+    def _select(self, lines: Iterable[LogLine]) -> Iterator[LogLine]:
+        return (line._replace(number=self.row_numbers[line.number - 1]) for line in super()._select(lines))
 
 
 def split_export(source: Source) -> list[ServerLog]:
@@ -93,7 +91,7 @@ def split_export(source: Source) -> list[ServerLog]:
         text = source_from_bytes(source.name, b"".join(_encode_row(*timed) for timed in ordered))
         numbers = [row.number for _, row in ordered]
         for log in split_server_logs(text):
-            if next(log.read_lines(), None):
+            if next(log.read_outline(), None):
                 values = {each.name: getattr(log, each.name) for each in fields(log)}
                 logs.append(replace(ExportedLog(**values), cut=cut, row_numbers=numbers, row_origin=origin))
     return logs

@@ -4,28 +4,32 @@ from __future__ import annotations
 
 import codecs
 import io
-import os
-import tempfile
-from collections import defaultdict
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice, pairwise
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, BinaryIO, Literal
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE, Source
+from zabcheck.traces.readers.logs.chunks import open_reversed, read_chunks
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
-from zabcheck.traces.readers.logs.lines import MAX_LINE_BYTES, LayoutCache, LogLine, read_log_lines
+from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, LogLine, parse_lines, read_log_lines
 from zabcheck.traces.readers.logs.parser import STARTUP_MESSAGES, extract_server_id
-from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES, READING_CONFIG_MESSAGE, match_message
+from zabcheck.traces.readers.logs.patterns import READING_CONFIG_MESSAGE, match_message
+from zabcheck.traces.readers.logs.scanner import scan_chunks
+from zabcheck.traces.readers.logs.scans import LogScan
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
+    from collections.abc import Callable, Container, Iterable, Iterator
 
     from zabcheck.traces.readers.logs.layout import LogLayout
 
 # A file's order and origins are detected from this many leading lines.
 SAMPLE_LINES = 1000
+# A log with more relevant lines names its server soon. It is validated while the rest is scanned.
+MAX_ID_SEARCH_LINES = 20_000
 # Startup lines are buffered up to this limit until one of them names its server.
 MAX_STARTUP_LINES = 20
 # Timestamp decreases needed to treat a file as newest-first. Two suffice if there is no increase.
@@ -48,6 +52,11 @@ class ServerLog(Source):
     cut: UnreadableError | None = None
     # The layouts known in advance, so that the lines before the first known message are read too.
     layouts: tuple[LogLayout, ...] = field(default=(DEFAULT_LAYOUT,), compare=False)
+    # The origins and server ids of the file's first lines. `origins` is empty if no line has one.
+    origins: frozenset[str] = field(default=frozenset(), compare=False)
+    leading_ids: frozenset[int] = field(default=frozenset(), compare=False)
+    # Shared by the logs of one file. Without it, each read scans the file.
+    scan: LogScan | None = field(default=None, compare=False, repr=False)
 
     @property
     def can_be_tailed(self) -> bool:
@@ -62,13 +71,54 @@ class ServerLog(Source):
     @classmethod
     def from_source(cls, source: Source) -> ServerLog:
         """Wrap a whole file as one log, transcoded to UTF-8 if necessary."""
-        return cls(source.name, source.size, partial(_open_as_utf8, source))
+        return cls(source.name, source.size, partial(_open_as_utf8, source), progress=source.progress)
 
     def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:
-        """Yield this server's lines, oldest first, optionally only those logged by ``classes``."""
-        lines = self._read_oldest_first(classes)
+        """Parse every line, and yield this server's, oldest first, optionally only those logged by ``classes``."""
+        return self._select(self._parse_file(classes))
+
+    def read_relevant_lines(self) -> Iterator[LogLine]:
+        """Yield this server's lines that can yield an event, with its `routine_lines` merged."""
+        return self._select(line for line in self._read_scan() if line.times)
+
+    def read_outline(self) -> Iterator[LogLine]:
+        """Yield this server's relevant lines and its `boundaries`, which include its first and its last line."""
+        return self._select(self._read_scan())
+
+    def find_last_time(self) -> float | None:
+        """Return the timestamp of this server's last line that has one."""
+        timed = (line for line in ServerLog._select(self, self._read_scan()) if line.wall is not None)
+        last = (min if self.newest_first else max)(timed, key=attrgetter("number"), default=None)
+        return last.wall if last else None
+
+    def _read_scan(self) -> Iterator[LogLine]:
+        return self.scan.read() if self.scan else chain.from_iterable(self.scan_file())
+
+    def _parse_file(self, classes: Container[bytes] | None) -> Iterator[LogLine]:
+        parser = LineParser(self.name, LayoutCache(self.layouts), classes, self.origins)
+        with ExitStack() as resources:
+            chunks, renumber = self._open_chunks(resources)
+            yield from map(renumber, parse_lines(parser, chain.from_iterable(map(io.BytesIO, chunks))))
+
+    def scan_file(self) -> Iterator[list[LogLine]]:
+        """Yield the result of `scan_chunks` for the whole file, with the lines of all its servers."""
+        with ExitStack() as resources:
+            chunks, renumber = self._open_chunks(resources)
+            for lines in scan_chunks(chunks, self.name, LayoutCache(self.layouts), self.origins):
+                yield list(map(renumber, lines))
+
+    def _open_chunks(self, resources: ExitStack) -> tuple[Iterator[bytes], Callable[[LogLine], LogLine]]:
+        """Return the chunks in chronological order, and a function that gives a line its number in the file."""
+        stream = resources.enter_context(self.open())
+        if not self.newest_first:
+            return read_chunks(stream), lambda line: line
+        count, chunks = resources.enter_context(open_reversed(stream))
+        return chunks, lambda line: line._replace(number=count + 1 - line.number)
+
+    def _select(self, lines: Iterable[LogLine]) -> Iterator[LogLine]:
+        """Yield this server's lines among those of the file."""
         if self.interleaving is None:
-            yield from lines
+            yield from (line for line in lines if self.origin in (None, line.origin))
             return
         current, startup_lines = None, list[LogLine]()
         for line in lines:
@@ -83,45 +133,37 @@ class ServerLog(Source):
             if current == self.sid:
                 yield line
 
-    def _read_oldest_first(self, classes: Container[bytes] | None) -> Iterator[LogLine]:
-        """Yield the lines of this origin in chronological order. Reversing a file needs a seekable temporary copy."""
-        read = partial(
-            read_log_lines,
-            file=self.name,
-            classes=classes,
-            origin=self.origin,
-            layouts=LayoutCache(self.layouts),
-        )
-        with self.open() as stream:
-            if not self.newest_first:
-                yield from read(stream)
-                return
-            with tempfile.TemporaryFile() as copy:
-                while chunk := stream.read(CHUNK_SIZE):
-                    copy.write(chunk)
-                reversed_lines = _ReverseLineReader(copy)
-                yield from read(reversed_lines, last=reversed_lines.count_lines())
-
 
 def split_server_logs(source: Source) -> list[ServerLog]:
     """Split a file into one log per server, and detect its line order."""
+    return split_log_file(open_log_file(source))
+
+
+def open_log_file(source: Source) -> ServerLog:
+    """Return a whole file as one log, with the format that its first lines show and a scan that has not started."""
     log, layouts = ServerLog.from_source(source), LayoutCache()
     with log.open() as stream:
         sample = list(islice(read_log_lines(stream, layouts=layouts), SAMPLE_LINES))
-    # A layout without a level matches almost any text.
-    if all(line.level for line in sample):
-        log = replace(log, layouts=tuple(layouts.recent))
-    if _is_newest_first(sample):
-        log = replace(log, newest_first=True)
-    if not any(line.origin for line in sample):
-        named_ids = {extract_server_id(line) for line in chain(sample, _read_last_lines(log))} - {None}
-        if len(named_ids) > 1:
-            return _split_by_server_id(log)
-        ids = (sid for line in log.read_lines() if (sid := extract_server_id(line)) is not None)
-        return [replace(log, sid=next(iter(named_ids), None) if named_ids else next(ids, None))]
-    sids_by_origin: dict[str, int | None] = defaultdict(lambda: None)
-    for line in log.read_lines():
-        if sids_by_origin[line.origin] is None:
+    origins = frozenset(line.origin for line in sample)
+    log = replace(
+        log,
+        # A layout without a level matches almost any text.
+        layouts=tuple(layouts.recent) if all(line.level for line in sample) else log.layouts,
+        newest_first=_is_newest_first(sample),
+        origins=origins if any(origins) else frozenset(),
+        leading_ids=_collect_ids(sample),
+    )
+    return replace(log, scan=LogScan(log.scan_file, log.progress))
+
+
+def split_log_file(log: ServerLog) -> list[ServerLog]:
+    """Split the result of `open_log_file` into one log per server."""
+    if not log.origins:
+        ids = _find_server_ids(log)
+        return _split_by_server_id(log) if len(ids) > 1 else [replace(log, sid=min(ids, default=None))]
+    sids_by_origin: dict[str, int | None] = {}
+    for line in log.read_outline():
+        if sids_by_origin.get(line.origin) is None:
             sids_by_origin[line.origin] = extract_server_id(line)
     # Lines without a prefix or an id, such as the JVM's own, belong to the only origin.
     if len(sids_by_origin) == 2 and sids_by_origin.get("", 0) is None:
@@ -131,12 +173,30 @@ def split_server_logs(source: Source) -> list[ServerLog]:
     return [replace(log, sid=sid, origin=origin) for origin, sid in sids_by_origin.items()]
 
 
+def _find_server_ids(log: ServerLog) -> set[int]:
+    """Return the ids that a file without origins names. A read error after the first is reported with the events."""
+    ids = set(log.leading_ids)
+    try:
+        for index, line in enumerate(log.read_outline()):
+            ids |= _collect_ids([line])
+            if ids and index >= MAX_ID_SEARCH_LINES:
+                return ids | _collect_ids(_read_last_lines(log))
+    except UnreadableError:
+        if not ids:
+            raise
+    return ids
+
+
+def _collect_ids(lines: Iterable[LogLine]) -> frozenset[int]:
+    return frozenset(sid for line in lines if (sid := extract_server_id(line)) is not None)
+
+
 def _read_last_lines(log: ServerLog) -> Iterator[LogLine]:
     """Yield the lines of the file's last chunk, if the file is seekable and longer than one chunk."""
     with log.open() as stream:
         if log.size is not None and log.size > CHUNK_SIZE and stream.seekable():
             stream.seek(log.size - CHUNK_SIZE)
-            yield from read_log_lines(stream)
+            yield from read_log_lines(stream, layouts=LayoutCache(log.layouts))
 
 
 def _split_by_server_id(log: ServerLog) -> list[ServerLog]:
@@ -147,11 +207,12 @@ def _split_by_server_id(log: ServerLog) -> list[ServerLog]:
     """
     ids: set[int] = set()
     switches, current, unnamed = 0, None, 0
-    for line in log.read_lines(LOGGER_CLASSES):
+    for line in log.read_outline():
         if (sid := extract_server_id(line)) is not None:
             ids.add(sid)
-            switches += sid != current
-            current = sid
+            if line.times:
+                switches += sid != current
+                current = sid
         elif (match := match_message(line.outer_class, line.text)) and match[0].kind not in STARTUP_MESSAGES:
             unnamed += 1
     if switches < 2 * len(ids):
@@ -199,36 +260,3 @@ class _Utf16Transcoder(io.RawIOBase):
     def close(self) -> None:
         self.inner.close()
         super().close()
-
-
-class _ReverseLineReader:
-    """Reads a seekable file's lines from last to first, truncating overlong lines."""
-
-    def __init__(self, stream: Any) -> None:
-        self.stream = stream
-        self.offset = stream.seek(0, os.SEEK_END)
-        if self.offset and stream.seek(self.offset - 1) and stream.read(1) == b"\n":
-            self.offset -= 1
-        self.lines: list[bytes] = []
-        self.partial_line = b""
-
-    def count_lines(self) -> int:
-        self.stream.seek(0)
-        newlines, remaining = 0, self.offset
-        while chunk := self.stream.read(min(CHUNK_SIZE, remaining)):
-            newlines, remaining = newlines + chunk.count(b"\n"), remaining - len(chunk)
-        return newlines + 1
-
-    def readline(self, _limit: int) -> bytes:
-        """Return the preceding line, or empty bytes at the start of the file."""
-        while not self.lines and self.offset:
-            size = min(self.offset, MAX_LINE_BYTES)
-            self.offset -= size
-            self.stream.seek(self.offset)
-            first, *others = (self.stream.read(size) + self.partial_line).split(b"\n")
-            self.partial_line = first[: MAX_LINE_BYTES - 1]
-            self.lines = others
-        if self.lines:
-            return self.lines.pop()[: MAX_LINE_BYTES - 2] + b"\n"
-        line, self.partial_line = self.partial_line, b""
-        return line and line + b"\n"

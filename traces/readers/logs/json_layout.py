@@ -65,6 +65,10 @@ class JsonLayout:
 
     groups = tuple(range(len(LineFields._fields)))
 
+    @property
+    def has_level(self) -> bool:
+        return self.level is not None or self.inner.has_level
+
     def match(self, raw: bytes) -> JsonMatch | None:
         """Return the line's fields, or ``None`` if it has another layout. A stack trace is appended to the message."""
         document = _parse_json_object(raw)

@@ -59,6 +59,10 @@ class LogLayout(Protocol):
     def match(self) -> Callable[[bytes], Any]:
         """A function that returns an `re.Match`-like object for a line, or ``None`` if it has another layout."""
 
+    @property
+    def has_level(self) -> bool:
+        """Whether the lines state their level."""
+
     def strip_prefix(self, raw: bytes) -> tuple[bytes | None, bytes]:
         """Return the collector's prefix, if any, and the rest of a line without a header, such as a stack frame."""
 
@@ -132,6 +136,10 @@ class RegexLayout:
     def match(self) -> Callable[[bytes], Any]:
         """The compiled pattern's ``match`` method."""
         return self.pattern.match
+
+    @property
+    def has_level(self) -> bool:
+        return self.groups[LineFields._fields.index("level")] != self.pattern.groups
 
     def strip_prefix(self, raw: bytes) -> tuple[bytes | None, bytes]:
         """Split a line into the collector's prefix, if any, and the rest."""
@@ -335,6 +343,18 @@ def _generalize_prefix(sample: bytes) -> bytes:
 def compile_prefix_pattern(sample: bytes) -> re.Pattern[bytes] | None:
     """Return a pattern for collector prefixes shaped like ``sample``, or ``None`` if it is empty."""
     return re.compile(_generalize_prefix(sample)) if sample else None
+
+
+def generalize_origin(prefix: bytes) -> bytes:
+    """Return a regular expression for the prefixes that differ from this one only in timestamps and process ids."""
+    fragments, end = [], 0
+    for noise in _PREFIX_NOISE.finditer(prefix):
+        # Skipping a timestamp is several times faster than matching its digits.
+        text = noise[0]
+        pattern = b".{%d}" % len(text) if b":" in text else re.sub(rb"\d", rb"\\d", re.escape(text))
+        fragments += [re.escape(prefix[end : noise.start()]), pattern]
+        end = noise.end()
+    return b"".join(fragments) + re.escape(prefix[end:])
 
 
 @lru_cache(maxsize=1024)

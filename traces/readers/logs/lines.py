@@ -8,7 +8,7 @@ typically a stack trace.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
@@ -21,7 +21,7 @@ from zabcheck.traces.readers.logs.java_exceptions import (
     keep_continuation,
 )
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
-from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, LineFields, extract_origin, infer_layout
+from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, infer_layout
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS
 
 if TYPE_CHECKING:
@@ -47,7 +47,13 @@ _LOGGED_OUT_OF_MEMORY = (OUT_OF_MEMORY_ERROR, CAUSED_BY.encode() + OUT_OF_MEMORY
 
 # Layouts remembered per file.
 MAX_LAYOUTS = 8
+# In a file of several origins, a record ends after this many lines that do not continue it.
+MAX_INTERLEAVED_LINES = 200
 
+# Stands for the origins that a reader of one origin does not know.
+_OTHER_ORIGIN = " "
+
+ESCAPE = 0x1B
 ANSI_ESCAPE_PATTERN = re.compile(rb"\x1b\[[\d;]{0,20}[mK]")
 
 
@@ -70,6 +76,10 @@ class LogLine(NamedTuple):
     origin: str = ""
     # The first continuation lines, usually a stack trace, followed by its innermost cause.
     continuation: tuple[str, ...] = ()
+    # The number of lines that this one stands for. See `routine_lines`.
+    times: int = 1
+    # If it stands for merged lines, the time of the first. `number` and `wall` are then those of the last.
+    since: float | None = None
 
     @property
     def outer_class(self) -> str:
@@ -108,11 +118,17 @@ class LayoutCache:
 
     def __init__(self, known: Iterable[LogLayout] = (DEFAULT_LAYOUT,)) -> None:
         self.recent = list(known)
+        # Whether every layout that was seen has a level.
+        self.have_levels = all(layout.has_level for layout in self.recent)
 
     @property
     def current(self) -> LogLayout:
         """The layout that matched last."""
         return self.recent[0]
+
+    def match_known_layout(self, raw: bytes) -> Any:
+        """Return the match of the first layout that has one, without changing their order."""
+        return next(filter(None, (layout.match(raw) for layout in self.recent)), None)
 
     def match_other_layout(self, raw: bytes) -> Any:
         """Match a line that the current layout rejected, using a cached layout or a newly inferred one.
@@ -125,11 +141,178 @@ class LayoutCache:
             if match := layout.match(raw):
                 self.recent.insert(0, self.recent.pop(index))
                 return match
+        if b"\tat " in raw:  # a stack frame after a collector's prefix
+            return None
         inferred: LogLayout | None = (infer_json_layout(raw) if b'{"' in raw else None) or infer_layout(raw)
         match = inferred.match(raw) if inferred else None
         if inferred and match:
             self.recent = [inferred, *self.recent[: MAX_LAYOUTS - 1]]
+            self.have_levels &= inferred.has_level
         return match
+
+
+@dataclass(slots=True)
+class _Record:
+    """A log line that is held back until its continuation lines have been read."""
+
+    line: LogLine
+    last_number: int
+    continuation: list[str] = field(default_factory=list)
+
+
+class LineParser:
+    """Parses the lines of one file in order, and appends each complete record to `output`.
+
+    A final line without a newline may be truncated, and would then be misread. It is ignored unless it is a warning
+    or part of a stack trace, with which a paste often ends. These lose any number at their end, other than a port.
+
+    Args:
+        file: the file name for source locations.
+        layouts: the layouts already inferred from the file.
+        classes: if given, keep only the lines of these top-level classes (without package), and the warnings and
+            errors of ZooKeeper's other classes. Unknown messages at DEBUG or TRACE level, or about clients, are
+            skipped too. This is much faster.
+        origins: those at the start of the file. If there is one, the records of several may be interleaved.
+    """
+
+    def __init__(
+        self,
+        file: str,
+        layouts: LayoutCache,
+        classes: Container[bytes] | None = None,
+        origins: Iterable[str] = (),
+    ) -> None:
+        self.file, self.layouts, self.stats = file, layouts, ParseStats()
+        self.output: list[LogLine] = []
+        # That of the latest line. A caller that skips lines adds their count.
+        self.number = 0
+        # By origin. Lines may be skipped only while this is empty.
+        self.open_records: dict[str, _Record] = {}
+        self._classes = classes
+        self._class_filters: dict[bytes | None, _ClassFilter] = {}
+        # Later origins are added at their first warning, since no warning is skipped.
+        self._origins = set(origins)
+        # The origin and the time of the latest header. The time is parsed only if it is needed.
+        self._origin = ""
+        self._time: float | tuple[Any, ...] = (None, None, None)
+
+    def feed(self, raw: bytes) -> None:
+        """Parse the next line, which includes its newline."""
+        self.number += 1
+        self.stats.lines += 1
+        if len(raw) > MAX_LINE_BYTES or raw[-1:] != b"\n":
+            if len(raw) >= MAX_LINE_BYTES:
+                raw = raw[:MAX_LINE_BYTES]
+                self.stats.truncated += 1
+            elif _VERBOSE_LEVEL_PATTERN.search(raw):
+                self.stats.without_header += 1
+                return
+            else:
+                raw = _TRAILING_NUMBER_PATTERN.sub(b"...", raw) + b"\n"
+        if ESCAPE in raw:
+            raw = ANSI_ESCAPE_PATTERN.sub(b"", raw)
+        layouts = self.layouts
+        if match := layouts.recent[0].match(raw) or layouts.match_other_layout(raw):
+            self._parse_header(raw, match)
+        else:
+            self._parse_continuation(raw)
+
+    def note_header(self, origin: str, time: float | tuple[Any, ...]) -> None:
+        """Remember the latest header, for the lines without one."""
+        self._origin, self._time = origin if self._origins else "", time
+
+    def finish(self) -> None:
+        """Complete all records."""
+        self.close_records("", self.number)
+
+    def take_output(self) -> list[LogLine]:
+        """Remove and return the complete records."""
+        output, self.output = self.output, []
+        return output
+
+    def close_records(self, origin: str, number: int) -> None:
+        """Complete the records that a header of ``origin`` in line ``number`` ends."""
+        for key, record in list(self.open_records.items()):
+            if may_share_log(key, origin) or number - record.last_number > MAX_INTERLEAVED_LINES:
+                line, continuation = record.line, tuple(record.continuation)
+                self.output.append(line._replace(continuation=continuation) if continuation else line)
+                del self.open_records[key]
+
+    def _parse_header(self, raw: bytes, match: Any) -> None:
+        self.stats.with_header += 1
+        fields = match.group(*self.layouts.recent[0].groups)
+        minute, second, fraction, level, thread, logger, myid, prefix, text = fields
+        origin = extract_origin(prefix) if prefix else ""
+        self.note_header(origin, (minute, second, fraction))
+        if self.open_records:
+            self.close_records(origin, self.number)
+        if self._origins and level in _RAW_WARNING_LEVELS:
+            self._origins.add(origin)
+        if logger not in self._class_filters:
+            if len(self._class_filters) == MAX_CACHED_CLASSES:
+                self._class_filters.clear()
+            self._class_filters[logger] = _create_class_filter(logger, self._classes)
+        name, prefixes, levels = self._class_filters[logger]
+        if text is None:
+            text, following = raw[match.end() :], b""
+        else:
+            text, _, following = text.partition(b"\n")
+        if name is None or not (prefixes is None or level in levels or text.startswith(prefixes)):
+            return
+        line = LogLine(
+            self.file,
+            self.number,
+            parse_wall_time(minute, second, fraction),
+            level.decode() if level else "",
+            thread.decode(errors="replace") if thread else "",
+            name,
+            _decode_text(text),
+            myid.decode(errors="replace") if myid else "",
+            origin,
+        )
+        record = self.open_records[self._origin] = _Record(line, self.number)
+        if following:
+            for part in following.split(b"\n"):
+                keep_continuation(record.continuation, part)
+
+    def _parse_continuation(self, raw: bytes) -> None:
+        prefix, raw = self.layouts.current.strip_prefix(raw)
+        origin = self._origin if prefix is None else extract_origin(prefix)
+        # With one origin, a prefix that seems to name another is part of the line.
+        key = origin if len(self._origins) > 1 else self._origin
+        record = self.open_records.get(key)
+        if (error_offset := _find_uncaught_exception(raw)) >= 0:
+            self.stats.with_header += 1
+            # The error is also the exception of the preceding line, unless the JVM printed it.
+            if record and record.line.level in WARNING_LEVELS and raw.startswith(_LOGGED_OUT_OF_MEMORY):
+                keep_continuation(record.continuation, raw)
+            self.close_records(key, self.number)
+            wall = parse_wall_time(*self._time) if isinstance(self._time, tuple) else self._time
+            text = _decode_text(raw[error_offset:])
+            line = LogLine(self.file, self.number, wall, "", "", "", text, "", origin)
+            self.open_records[key] = _Record(line, self.number)
+            return
+        self.stats.without_header += 1
+        if record:
+            # A collector's prefix absorbs the tab that marks the cause of a suppressed exception.
+            is_indented = prefix is not None and prefix.endswith((b" \t", b"\t\t"))
+            keep_continuation(record.continuation, b"\t" + raw if is_indented else raw)
+            record.last_number = self.number
+
+
+def may_share_log(origin: str, other: str) -> bool:
+    """Return whether lines of these origins may be one server's. A line without an origin may be any server's."""
+    return origin == other or not (origin and other)
+
+
+def parse_lines(parser: LineParser, lines: Iterable[bytes]) -> Iterator[LogLine]:
+    """Feed the lines to the parser, and yield all its records."""
+    for raw in lines:
+        parser.feed(raw)
+        if parser.output:
+            yield from parser.take_output()
+    parser.finish()
+    yield from parser.take_output()
 
 
 def read_log_lines(
@@ -144,121 +327,31 @@ def read_log_lines(
 ) -> Iterator[LogLine]:
     """Yield the log lines of a stream, each with its continuation lines.
 
-    A final line without a newline may be truncated, and would then be misread. It is ignored unless it is a warning
-    or part of a stack trace, with which a paste often ends. These lose any number at their end, other than a port.
-
     Args:
         stream: the raw lines.
         file: the file name for source locations.
         stats: updated with line counts.
-        classes: if given, yield only the lines of these top-level classes (without package), and the warnings and
-            errors of ZooKeeper's other classes. Unknown messages at DEBUG or TRACE level, or about clients, are
-            skipped too. This is much faster.
+        classes: as for `LineParser`.
         origin: if given, yield only the lines of this container, pod or host.
         last: for a reversed file, its line count; lines are then numbered downwards.
         before: when resuming a file, the number of lines already read.
         layouts: the layouts already inferred from the file.
     """
-    stats = ParseStats() if stats is None else stats
-    # The latest log line, held back until its continuation lines have been read.
-    pending: tuple[str, int, float | None, str, str, str, str, str, str] | None = None
-    continuation: list[str] = []
-    number, step = (before, 1) if last is None else (last + 1, -1)
-    layouts, last_header = layouts or LayoutCache(), None
-    layout = layouts.current
-    match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-    level_group, text_group = layout.groups[LineFields._fields.index("level")], layout.groups[-1]
-    class_cache: dict[bytes | None, _ClassFilter] = {}
-    has_colors = False
+    parser = LineParser(
+        file, layouts or LayoutCache(), classes, () if origin is None else (origin, _OTHER_ORIGIN)
+    )
+    parser.number, parser.stats = before, stats or parser.stats
+    for line in parse_lines(parser, _read_truncated_lines(stream)):
+        if origin is None or line.origin == origin:
+            yield line if last is None else line._replace(number=last + 1 - line.number)
+
+
+def _read_truncated_lines(stream: LineReader) -> Iterator[bytes]:
     while raw := stream.readline(MAX_LINE_BYTES):
-        number += step
-        stats.lines += 1
-        is_complete = raw[-1:] == b"\n"
-        if not is_complete and len(raw) == MAX_LINE_BYTES:
-            _skip_rest_of_line(stream)
-            stats.truncated += 1
-            is_complete = True
-        elif not is_complete and not _VERBOSE_LEVEL_PATTERN.search(raw):
-            raw, is_complete = _TRAILING_NUMBER_PATTERN.sub(b"...", raw) + b"\n", True
-        if has_colors:
-            raw = ANSI_ESCAPE_PATTERN.sub(b"", raw)
-        fields = match(raw) if is_complete else None
-        if fields is None and is_complete and not has_colors and b"\x1b" in raw:
-            has_colors, raw = True, ANSI_ESCAPE_PATTERN.sub(b"", raw)
-            fields = match(raw)
-        if fields is None and is_complete and (fields := layouts.match_other_layout(raw)):
-            layout = layouts.current
-            match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-            level_group, text_group = layout.groups[LineFields._fields.index("level")], layout.groups[-1]
-        if fields is None:
-            prefix, raw = layout.strip_prefix(raw)
-            line_origin = (origin or "") if prefix is None else extract_origin(prefix)
-            is_selected = origin is None or line_origin == origin
-            if is_complete and (error_offset := _find_uncaught_exception(raw)) >= 0:
-                stats.with_header += 1
-                if is_selected:
-                    if pending:
-                        # The error is also the exception of the preceding line, unless the JVM printed it.
-                        if pending[3] in WARNING_LEVELS and raw.startswith(_LOGGED_OUT_OF_MEMORY):
-                            keep_continuation(continuation, raw)
-                        yield LogLine(*pending, tuple(continuation))
-                    wall = parse_wall_time(*last_header.group(*layout.groups)[:3]) if last_header else None
-                    pending, continuation = (
-                        (file, number, wall, "", "", "", _decode_text(raw[error_offset:]), "", line_origin),
-                        [],
-                    )
-                continue
-            stats.without_header += 1
-            if pending and is_complete and is_selected:
-                # A collector's prefix absorbs the tab that marks the cause of a suppressed exception.
-                is_indented = prefix is not None and prefix.endswith((b" \t", b"\t\t"))
-                keep_continuation(continuation, b"\t" + raw if is_indented else raw)
-            continue
-        stats.with_header += 1
-        last_header = fields
-        if (
-            origin is not None
-            and extract_origin(fields[layout.groups[LineFields._fields.index("origin")]] or b"") != origin
-        ):
-            continue
-        if pending:
-            yield LogLine(*pending, tuple(continuation))
-            pending = None
-        logger = fields[class_name]
-        if logger not in class_cache:
-            if len(class_cache) == MAX_CACHED_CLASSES:
-                class_cache.clear()
-            class_cache[logger] = _create_class_filter(logger, classes)
-        name, prefixes, levels = class_cache[logger]
-        if name is None:
-            continue
-        if prefixes is not None and fields[level_group] not in levels:
-            if not prefixes:
-                continue
-            text = fields[text_group]
-            if not (raw.startswith(prefixes, fields.end()) if text is None else text.startswith(prefixes)):
-                continue
-        minute, second, fraction, level, thread, _, myid, prefix, text = fields.group(*layout.groups)
-        continuation = []
-        if text is None:
-            text = raw[fields.end() :]
-        elif b"\n" in text:
-            text, *following = text.split(b"\n")
-            for line in following:
-                keep_continuation(continuation, line)
-        pending = (
-            file,
-            number,
-            parse_wall_time(minute, second, fraction),
-            level.decode() if level else "",
-            thread.decode(errors="replace") if thread else "",
-            name,
-            _decode_text(text),
-            myid.decode(errors="replace") if myid else "",
-            extract_origin(prefix) if prefix else "",
-        )
-    if pending:
-        yield LogLine(*pending, tuple(continuation))
+        part = raw
+        while len(part) == MAX_LINE_BYTES and part[-1:] != b"\n":
+            part = stream.readline(MAX_LINE_BYTES)
+        yield raw
 
 
 def _find_uncaught_exception(raw: bytes) -> int:
@@ -290,24 +383,19 @@ def _create_class_filter(logger: bytes | None, classes: Container[bytes] | None)
     return _ClassFilter(name if ZOOKEEPER_CLASS_PATTERN.match(logger) else None, ())
 
 
-def _skip_rest_of_line(stream: LineReader) -> None:
-    while part := stream.readline(MAX_LINE_BYTES):
-        if part[-1:] == b"\n":
-            break
-
-
 def _decode_text(raw: bytes) -> str:
     return raw.rstrip().decode(errors="replace")
 
 
 def parse_wall_time(minute: bytes | None, second: bytes, fraction: bytes | None) -> float | None:
     """Convert timestamp fields to seconds since 1970, or ``None`` if they are absent or invalid."""
-    if minute is None or (start := _parse_minute(minute)) is None:
+    if minute is None or (start := parse_minute(minute)) is None:
         return None
     return start + int(second) + (int(fraction) / _POWERS_OF_TEN[len(fraction)] if fraction else 0)
 
 
 _POWERS_OF_TEN = tuple(10**digits for digits in range(10))
+
 
 TIMESTAMP_FORMATS = (
     "%Y %m %d %H %M", "%y %m %d %H %M", "%m %d %Y %H %M", "%d %m %Y %H %M", "%d %b %Y %H %M", "%b %d %Y %H %M"
@@ -315,11 +403,15 @@ TIMESTAMP_FORMATS = (
 
 
 @lru_cache(maxsize=256)
-def _parse_minute(raw: bytes) -> float | None:
-    """Convert a date and minute to seconds since 1970. Cached, because consecutive lines usually share a minute.
+def parse_minute(raw: bytes) -> float | None:
+    """Convert a date and minute to seconds since 1970. Cached, because consecutive lines usually share a minute."""
+    start, minute = _parse_hour(raw[:-2] + b"00"), int(raw[-2:])
+    return None if start is None or minute >= 60 else start + 60 * minute
 
-    A missing date defaults to 1970-01-01, and a missing year to 2000, which is a leap year.
-    """
+
+@lru_cache(maxsize=256)
+def _parse_hour(raw: bytes) -> float | None:
+    """A missing date defaults to 1970-01-01, and a missing year to 2000, which is a leap year."""
     words = re.sub(r"(?<=\d)T|\W+", " ", raw.decode())
     if words.count(" ") == 1:
         words = f"1970 1 1 {words}"

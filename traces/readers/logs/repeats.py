@@ -8,30 +8,13 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Hashable, Iterable, Iterator
 
     from zabcheck.traces.readers.logs.lines import LogLine
 
 # A window remembers between this many lines and twice as many.
 WINDOW_LINES = 20_000
 VERBOSE_LEVELS = frozenset({"DEBUG", "TRACE"})
-
-
-class _Window:
-    """A bounded set of hashes, which forgets the older half when it is full."""
-
-    def __init__(self) -> None:
-        self._newer: set[int] = set()
-        self._older: set[int] = set()
-
-    def add(self, key: int) -> bool:
-        """Add a hash, and return whether it was already present."""
-        if key in self._newer or key in self._older:
-            return True
-        if len(self._newer) == WINDOW_LINES:
-            self._older, self._newer = self._newer, set()
-        self._newer.add(key)
-        return False
 
 
 class RepeatFilter:
@@ -44,8 +27,9 @@ class RepeatFilter:
     """
 
     def __init__(self) -> None:
-        # Separate, so that the lines about transactions do not displace the few about elections.
-        self._verbose, self._other = _Window(), _Window()
+        # The newer and the older half of each window of hashes. The second is for verbose lines, so that the lines
+        # about transactions do not displace the few about elections.
+        self._windows: list[tuple[set[int], set[int]]] = [(set(), set()), (set(), set())]
         self._has_fractions = False
         self._latest_time = -math.inf
         self._previous_key = 0
@@ -56,7 +40,9 @@ class RepeatFilter:
         held: LogLine | None = None
         try:
             for line in lines:
-                if not self._is_repeat(line):
+                if line.wall is None or not self.is_repeat(
+                    line.wall, (line.thread, line.text, line.since), is_verbose=line.level in VERBOSE_LEVELS
+                ):
                     if held:
                         yield held
                     held = line
@@ -67,13 +53,15 @@ class RepeatFilter:
             raise
         yield from [held] if held else []
 
-    def _is_repeat(self, line: LogLine) -> bool:
-        """Return whether the line is a repeat, and remember it."""
-        wall = line.wall
-        if wall is None:
-            return False
-        key = hash((wall, line.thread, line.text))
-        is_known = (self._verbose if line.level in VERBOSE_LEVELS else self._other).add(key)
+    def is_repeat(self, wall: float, content: Hashable, *, is_verbose: bool = False) -> bool:
+        """Return whether the line with this time and content is a repeat, and remember it."""
+        key = hash((wall, content))
+        newer, older = self._windows[is_verbose]
+        is_known = key in newer or key in older
+        if not is_known:
+            if len(newer) == WINDOW_LINES:
+                newer, _ = self._windows[is_verbose] = set(), newer
+            newer.add(key)
         if self._has_fractions:
             return is_known
         self._follows_repeat = is_known and (

@@ -90,7 +90,7 @@ def chain_successive_logs(groups: Mapping[str, list[ServerLog]]) -> dict[str, li
 
 
 def _read_times(files: list[ServerLog]) -> Iterator[float]:
-    """Yield the timestamps of the files' lines. A read error is reported when the log is parsed."""
+    """Yield the timestamps of the files' outlines. A read error is reported when the log is parsed."""
     for file in files:
         with suppress(UnreadableError):
-            yield from (line.wall for line in file.read_lines() if line.wall is not None)
+            yield from (line.wall for line in file.read_outline() if line.wall is not None)

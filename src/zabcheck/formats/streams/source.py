@@ -52,6 +52,14 @@ CORRUPTION_ERRORS = (OSError, EOFError, ValueError, OverflowError, RuntimeError,
 ARCHIVE_SUFFIXES = (".tar", ".tar.gz", ".tgz", ".zip")
 
 
+@dataclass(slots=True)
+class ReadProgress:
+    """How far a source has been read from its start, in bytes before decompression."""
+
+    total: int = 0
+    done: int = 0
+
+
 @dataclass(frozen=True)
 class Source:
     """A named byte sequence that can be opened any number of times."""
@@ -62,6 +70,7 @@ class Source:
     size: int | None
     # Returns a stream, which the caller must close. Read errors are raised as UnreadableError.
     open: Callable[[], BinaryIO] = field(repr=False)
+    progress: ReadProgress = field(default_factory=ReadProgress, compare=False, repr=False, kw_only=True)
 
     @property
     def basename(self) -> str:
@@ -80,7 +89,8 @@ def source_from_file(path: Path) -> Source:
         size = path.stat().st_size
     except OSError as error:
         raise _make_unreadable_error(str(path), None, error) from error
-    return _make_file_source(escape_unprintable(str(path)), path, size)
+    name = escape_unprintable(str(path))
+    return _make_source(name, size, partial(_open_regular_file, name, path))
 
 
 def read_whole(source: Source, limit: InputLimit) -> bytes:
@@ -152,18 +162,19 @@ def _iter_file_sources(name: str, path: Path, size: int) -> Iterator[Source]:
     elif lower.endswith(ARCHIVE_SUFFIXES):
         yield from _iter_tar_sources(name, path, size)
     else:
-        yield _make_file_source(name, path, size)
+        yield _make_source(name, size, partial(_open_regular_file, name, path))
 
 
-def _make_file_source(name: str, path: Path, size: int) -> Source:
-    """Return a source for a file that is not an archive, decompressing it if its name ends in ``.gz``."""
+def _make_source(name: str, size: int, open_stored: Callable[[ReadProgress], BinaryIO]) -> Source:
+    """Return a source for ``size`` stored bytes, which are decompressed if the name ends in ``.gz``."""
+    progress = ReadProgress(size)
     if name.lower().endswith(".gz"):
-        return Source(name, None, lambda: _open_gzip(name, _open_regular_file(name, path), size))
-    return Source(name, size, lambda: _open_regular_file(name, path))
+        return Source(name, None, lambda: _open_gzip(name, open_stored(progress), size), progress=progress)
+    return Source(name, size, partial(open_stored, progress), progress=progress)
 
 
-def _open_regular_file(name: str, path: Path) -> BinaryIO:
-    return _guard_stream(name, _open_unbuffered(name, path), None)
+def _open_regular_file(name: str, path: Path, progress: ReadProgress | None = None) -> BinaryIO:
+    return _guard_stream(name, _open_unbuffered(name, path), None, progress=progress)
 
 
 def _open_unbuffered(name: str, path: Path) -> BinaryIO:
@@ -207,18 +218,18 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
     """Yield a source for each regular file in a tar archive. The members of a gzipped archive share one index."""
     index = None if name.lower().endswith(".tar") else GzipIndex()
 
-    def open_member(member: str, info: tarfile.TarInfo) -> BinaryIO:
+    def open_member(member: str, info: tarfile.TarInfo, progress: ReadProgress) -> BinaryIO:
         if info.issparse():
             tar = _open_tar(name, path, size, index)
-            stream = _guard_stream(member, cast("BinaryIO", tar.extractfile(info)), size, tar)
-        else:
-            file = archive = _open_regular_file(name, path)
-            if index is not None:  # unbuffered, because reading ahead would decompress the next members too
-                archive = cast(
-                    "BinaryIO", SeekableGzipReader(name, file, compute_decompression_limit(size), index)
-                )
-            stream = _guard_stream(member, _TarMember(archive, info), size, file)
-        return _open_gzip(member, stream, info.size) if member.lower().endswith(".gz") else stream
+            return _guard_stream(
+                member, cast("BinaryIO", tar.extractfile(info)), size, tar, progress=progress
+            )
+        file = archive = _open_regular_file(name, path)
+        if index is not None:  # unbuffered, because reading ahead would decompress the next members too
+            archive = cast(
+                "BinaryIO", SeekableGzipReader(name, file, compute_decompression_limit(size), index)
+            )
+        return _guard_stream(member, _TarMember(archive, info), size, file, progress=progress)
 
     sources = []
     try:
@@ -228,8 +239,7 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
                     raise _ArchiveLimitError(name, ARCHIVE_MEMBERS)
                 if info.isreg():
                     member = _make_member_name(name, info.name)
-                    member_size = None if member.lower().endswith(".gz") else info.size
-                    sources.append(Source(member, member_size, partial(open_member, member, info)))
+                    sources.append(_make_source(member, info.size, partial(open_member, member, info)))
     except UnreadableError as error:
         if not isinstance(error, _ArchiveLimitError):
             yield from sources  # the members before the damage
@@ -315,17 +325,16 @@ def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInf
 def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
     """Yield a source for each regular file in a zip archive, whose directory is parsed only once."""
 
-    def open_member(member: str, info: zipfile.ZipInfo) -> BinaryIO:
+    def open_member(member: str, info: zipfile.ZipInfo, progress: ReadProgress) -> BinaryIO:
         if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             reason = f"unsupported zip compression method {info.compress_type}; use deflate"
             raise UnreadableError(member, None, reason)
         if info.file_size > (limit := compute_decompression_limit(info.compress_size)):
             raise UnreadableError(member, None, describe_excess_expansion(limit))
         try:
-            stream = _guard_stream(member, archive.open(info), info.compress_size)
+            return _guard_stream(member, archive.open(info), info.compress_size, progress=progress)
         except (zipfile.BadZipFile, *CORRUPTION_ERRORS) as error:
             raise _make_unreadable_error(member, None, error) from error
-        return _open_gzip(member, stream, info.file_size) if member.lower().endswith(".gz") else stream
 
     try:
         archive = _BoundedZipFile(cast("BinaryIO", _ReopenedFile(name, path)))
@@ -341,8 +350,7 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
         mode = info.external_attr >> 16
         if not info.filename.endswith("/") and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode)):
             member = _make_member_name(name, info.filename)
-            size = None if member.lower().endswith(".gz") else info.file_size
-            sources.append(Source(member, size, partial(open_member, member, info)))
+            sources.append(_make_source(member, info.file_size, partial(open_member, member, info)))
     yield from sources
 
 
@@ -414,11 +422,17 @@ class _GuardedReader(io.RawIOBase):
     """A stream wrapper that raises read errors as `UnreadableError` and enforces the decompression limit."""
 
     def __init__(
-        self, name: str, inner: _Readable, compressed_size: int | None, resources: ExitStack
+        self,
+        name: str,
+        inner: _Readable,
+        compressed_size: int | None,
+        resources: ExitStack,
+        progress: ReadProgress,
     ) -> None:
         self.name = name
         self.inner = inner
         self.resources = resources
+        self.progress = progress
         self.position = 0
         self.limit = None if compressed_size is None else compute_decompression_limit(compressed_size)
 
@@ -437,6 +451,8 @@ class _GuardedReader(io.RawIOBase):
         target = memoryview(buffer).cast("B")[:CHUNK_SIZE]
         with self._translate_errors():
             data = self.inner.read(len(target)) or b""
+        if self.position <= self.progress.done:
+            self.progress.done = max(self.progress.done, self.position + len(data))
         self.position += len(data)
         if self.limit is not None and self.position > self.limit:
             raise UnreadableError(self.name, None, describe_excess_expansion(self.limit))
@@ -460,7 +476,11 @@ class _GuardedReader(io.RawIOBase):
 
 
 def _guard_stream(
-    name: str, inner: _Readable, compressed_size: int | None, *resources: _Closable
+    name: str,
+    inner: _Readable,
+    compressed_size: int | None,
+    *resources: _Closable,
+    progress: ReadProgress | None = None,
 ) -> BinaryIO:
     """Wrap ``inner`` in a buffered `_GuardedReader`, which closes ``inner`` and ``resources`` when closed.
 
@@ -469,7 +489,8 @@ def _guard_stream(
     stack = ExitStack()
     for item in reversed((inner, *resources)):
         stack.callback(item.close)
-    return io.BufferedReader(_GuardedReader(name, inner, compressed_size, stack), CHUNK_SIZE // 4)
+    reader = _GuardedReader(name, inner, compressed_size, stack, progress or ReadProgress())
+    return io.BufferedReader(reader, CHUNK_SIZE // 4)
 
 
 def escape_unprintable(name: str) -> str:

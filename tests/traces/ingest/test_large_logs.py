@@ -1,0 +1,195 @@
+"""Large logs are decoded once and in parallel, within the limits, and with the result of small ones."""
+
+import gzip
+import os
+import signal
+import sys
+import tempfile
+from collections import Counter
+from random import Random
+from unittest.mock import Mock
+
+import pytest
+
+import zabcheck
+from tests.traces.client_traffic import generate_traffic, get_time
+from tests.traces.layouts import entries, relaid
+from zabcheck import api
+from zabcheck.checker.exploration.problem import Limits, StopSearch
+from zabcheck.cli.validation.validate import describe_progress
+from zabcheck.traces.ingest.bundled import read_bundled
+from zabcheck.traces.readers import supervision
+from zabcheck.traces.readers.logs import chunks, files, routine_lines, scan_workers, scanner, scans
+
+forks = pytest.mark.skipif(sys.platform != "linux", reason="workers are forked only on Linux")
+
+
+@pytest.fixture(autouse=True)
+def small_thresholds(monkeypatch):
+    monkeypatch.setattr(chunks, "CHUNK_SIZE", 50_000)
+    monkeypatch.setattr(scanner, "MIN_SEARCHED_BYTES", 0)
+    monkeypatch.setattr(routine_lines, "UNMERGED_LINES", 5)
+
+
+@pytest.fixture
+def workers(monkeypatch):
+    """Allow workers for small files, and return their process ids."""
+    pids, fork = [], os.fork
+    monkeypatch.setattr(scan_workers, "MIN_TOTAL_BYTES", 0)
+    monkeypatch.setattr(supervision, "count_usable_cpus", lambda: 2)
+    monkeypatch.setattr(os, "fork", lambda: pids.append(fork()) or pids[-1])
+    yield pids
+    for pid in pids:
+        with pytest.raises(ChildProcessError):
+            os.waitpid(pid, os.WNOHANG)
+
+
+@pytest.fixture
+def scanned(monkeypatch):
+    """Count the scans of each file in this process."""
+    counts, scan = Counter(), files.scan_chunks
+    monkeypatch.setattr(files, "scan_chunks", lambda *given: counts.update([given[1]]) or scan(*given))
+    return counts
+
+
+def write_incident(folder, *, is_merged=False, records=2000):
+    """Write a violation, with traffic after each log and without a zoo.cfg."""
+    for source in read_bundled("lost-write"):
+        if source.basename == "zookeeper.log":
+            sid = int(source.name.split("/")[-2][1:])
+            with source.open() as stream:
+                log = list(entries(stream.read().decode()))
+            log += generate_traffic(Random(sid), sid, get_time(log[-1]), records)
+            lines = relaid(log, "upstream", "docker compose" if is_merged else "nothing", sid)
+            with (folder / ("all.log" if is_merged else f"{'abcde'[sid]}.log")).open("a") as file:
+                file.writelines(f"{line}\n" for line in lines)
+        elif source.basename not in ("zoo.cfg", "zookeeper_trace.log"):
+            path = folder / "other" / source.name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with source.open() as stream:
+                path.write_bytes(stream.read())
+    return folder
+
+
+def describe(outcome):
+    symptoms = {
+        (each.server, each.symptom, each.count, each.first, each.last) for each in outcome.timeline.symptoms
+    }
+    findings = [
+        (each.property, each.observed, [event.at for event in each.events]) for each in outcome.findings
+    ]
+    return outcome.status, outcome.incident, findings, symptoms
+
+
+@pytest.mark.parametrize("is_merged", [False, True])
+def test_each_file_is_scanned_once_for_a_violation_with_its_root_cause(tmp_path, scanned, is_merged):
+    outcome = zabcheck.validate(write_incident(tmp_path, is_merged=is_merged))
+    assert outcome.verdict == "violates"
+    assert outcome.followed
+    assert scanned == Counter(map(str, tmp_path.glob("*.log")))
+
+
+def test_merging_changes_only_the_number_of_events(tmp_path, monkeypatch):
+    merged = zabcheck.validate(write_incident(tmp_path))
+    monkeypatch.setattr(routine_lines, "UNMERGED_LINES", 10**6)
+    unmerged = zabcheck.validate(tmp_path)
+    assert describe(merged) == describe(unmerged)
+    assert merged.events < unmerged.events - 500
+
+
+@forks
+def test_workers_scan_the_files(tmp_path, scanned, workers, monkeypatch):
+    parallel = zabcheck.validate(write_incident(tmp_path))
+    assert (len(workers), scanned) == (3, Counter())
+    monkeypatch.setattr(scan_workers, "MIN_TOTAL_BYTES", 10**9)
+    serial = zabcheck.validate(tmp_path)
+    assert (describe(parallel), parallel.events) == (describe(serial), serial.events)
+
+
+@forks
+@pytest.mark.usefixtures("workers")
+def test_scan_of_a_killed_worker_is_completed(tmp_path, monkeypatch):
+    expected, main, produce = (
+        zabcheck.validate(write_incident(tmp_path)),
+        os.getpid(),
+        scans.LogScan.produce_frames,
+    )
+
+    def produce_and_die(scan):
+        for number, frame in enumerate(produce(scan)):
+            if number == 2 and os.getpid() != main:
+                os.kill(os.getpid(), signal.SIGKILL)
+            yield frame
+
+    monkeypatch.setattr(scans.LogScan, "produce_frames", produce_and_die)
+    outcome = zabcheck.validate(tmp_path)
+    assert (describe(outcome), outcome.events) == (describe(expected), expected.events)
+
+
+@forks
+def test_truncated_file_gives_the_same_error_with_workers(tmp_path, workers, monkeypatch):
+    log = write_incident(tmp_path, records=8000) / "b.log"
+    log.with_suffix(".log.gz").write_bytes(gzip.compress(log.read_bytes())[:-2000])
+    log.unlink()
+    parallel = zabcheck.validate(tmp_path)
+    assert workers
+    assert any("b.log.gz at byte" in note and "truncated" in note for note in parallel.notes)
+    monkeypatch.setattr(scan_workers, "MIN_TOTAL_BYTES", 10**9)
+    serial = zabcheck.validate(tmp_path)
+    assert (describe(parallel), parallel.notes) == (describe(serial), serial.notes)
+
+
+@forks
+def test_memory_limit_leaves_no_room_for_workers(tmp_path, workers):
+    limit = supervision.read_current_memory() + 3 * scan_workers.WORKER_MEMORY
+    assert zabcheck.validate(write_incident(tmp_path), limits=Limits(memory=limit)).verdict == "violates"
+    assert not workers
+
+
+@pytest.mark.parametrize("is_parallel", [False, pytest.param(True, marks=forks)])
+def test_stop_during_a_scan_is_inconclusive(tmp_path, request, is_parallel):
+    if is_parallel:
+        request.getfixturevalue("workers")
+
+    def stop(progress):
+        if progress.bytes_read > progress.total_bytes / 4:
+            raise StopSearch
+
+    outcome, _ = api.run_validation([str(write_incident(tmp_path))], Limits(), stop)
+    assert (outcome.verdict, outcome.reason) == ("inconclusive", "interrupted")
+
+
+@pytest.mark.parametrize("has_space", [True, False])
+def test_frames_beyond_the_memory_budget(tmp_path, monkeypatch, has_space):
+    expected = zabcheck.validate(write_incident(tmp_path))
+    monkeypatch.setattr(scans, "MAX_MEMORY_BYTES", 0)
+    temporary_file = Mock(side_effect=tempfile.TemporaryFile if has_space else OSError)
+    monkeypatch.setattr(scans, "tempfile", Mock(TemporaryFile=temporary_file))
+    monkeypatch.setattr("zabcheck.traces.readers.logs.scans._FrameStore._current", lambda: None)
+    assert describe(zabcheck.validate(tmp_path)) == describe(expected)
+    assert temporary_file.called
+
+
+def test_progress_counts_stored_bytes(tmp_path):
+    log = write_incident(tmp_path, records=6000) / "b.log"
+    log.with_suffix(".log.gz").write_bytes(gzip.compress(log.read_bytes()))
+    log.unlink()
+    reports = []
+    api.run_validation(list(map(str, tmp_path.glob("*.log*"))), Limits(), reports.append)
+    done = [report.bytes_read for report in reports if report.total_bytes]
+    assert done == sorted(done)
+    assert len(set(done)) > 5
+    assert (
+        {done[-1]}
+        == {report.total_bytes for report in reports} - {0}
+        == {sum(path.stat().st_size for path in tmp_path.glob("*.log*"))}
+    )
+
+
+def test_status_line():
+    progress = api.ValidationProgress("reading logs", 1234, 1 << 30, 3 << 30)
+    assert (
+        describe_progress(progress, 10) == "1.00 GiB of 3.00 GiB, about 20 s left, 1,234 events, reading logs"
+    )
+    assert describe_progress(progress._replace(events=0), 0.5) == "1.00 GiB of 3.00 GiB, reading logs"
+    assert describe_progress(api.ValidationProgress("matching steps"), 10) == "matching steps"

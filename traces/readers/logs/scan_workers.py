@@ -1,0 +1,123 @@
+"""Scans large log files in parallel, in forked processes.
+
+Threads would not help, because most of a scan holds the interpreter lock. A worker is only an accelerator: if it
+fails in any way, such as on an unreadable file, the main process repeats what is missing and reports the error.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import warnings
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NoReturn
+
+from zabcheck.traces.readers.logs.keywords import compile_keywords
+from zabcheck.traces.readers.supervision import get_supervision
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from multiprocessing.connection import Connection
+
+    from zabcheck.traces.readers.logs.scans import LogScan
+
+# Less is scanned sooner than processes are started.
+MIN_TOTAL_BYTES = 4 << 20
+# The memory that a worker adds, in bytes: its buffers, and the shared pages that it modifies.
+WORKER_MEMORY = 64 << 20
+# Seconds between checks of the limits while no worker has a result.
+WAIT_SECONDS = 0.1
+
+
+@dataclass
+class _Worker:
+    pid: int
+    # Those not yet complete, in the order in which it runs them.
+    scans: list[LogScan]
+
+
+def start_workers(scans: Sequence[LogScan]) -> None:
+    """Run the scans in worker processes until the current supervision ends, if it allows and they are worth it."""
+    supervision = get_supervision()
+    # The system libraries of macOS are not safe after a fork.
+    if supervision is None or sys.platform != "linux" or sum(scan.size for scan in scans) < MIN_TOTAL_BYTES:
+        return
+    count = min(len(scans), supervision.count_workers(WORKER_MEMORY))
+    if count < 2:
+        return
+    shares: list[list[LogScan]] = [[] for _ in range(count)]
+    for scan in scans:
+        min(shares, key=lambda share: sum(each.size for each in share)).append(scan)
+    compile_keywords()  # once for all processes
+    pool = _Pool()
+    supervision.resources.callback(pool.stop)
+    with suppress(OSError):  # the system has no further process or descriptor
+        for share in filter(None, shares):
+            pool.start(share)
+
+
+class _Pool:
+    def __init__(self) -> None:
+        self._workers: dict[Connection, _Worker] = {}
+
+    def start(self, scans: list[LogScan]) -> None:
+        from multiprocessing.connection import Pipe  # noqa: PLC0415 - slow to load
+
+        receiver, sender = Pipe(duplex=False)
+        with sender, warnings.catch_warnings():
+            # Python warns if the process has other threads. A worker needs none of their locks.
+            warnings.simplefilter("ignore", DeprecationWarning)
+            if not (pid := os.fork()):
+                _work(scans, sender, [receiver, *self._workers])
+        self._workers[receiver] = _Worker(pid, scans)
+        for scan in scans:
+            scan.wait_for_worker = self._receive
+
+    def stop(self) -> None:
+        for receiver in list(self._workers):
+            self._remove(receiver)
+
+    def _receive(self) -> None:
+        """Take a message from each worker that has one, so that none waits while another's file is needed."""
+        from multiprocessing.connection import wait  # noqa: PLC0415 - as above
+
+        ready = wait(list(self._workers), WAIT_SECONDS)
+        for receiver in [each for each in self._workers if each in ready]:
+            scans = self._workers[receiver].scans
+            try:
+                if frame := receiver.recv_bytes():
+                    scans[0].add_frame(frame)
+                else:
+                    scans.pop(0).is_complete = True
+            except (EOFError, OSError):
+                self._remove(receiver)
+            except BaseException:  # an interrupt may have left part of a message
+                self._remove(receiver)
+                raise
+
+    def _remove(self, receiver: Connection) -> None:
+        worker = self._workers.pop(receiver)
+        for scan in worker.scans:
+            scan.wait_for_worker = None
+        receiver.close()
+        with suppress(OSError):  # the program may reap its children itself
+            if not os.waitpid(worker.pid, os.WNOHANG)[0]:
+                os.kill(worker.pid, signal.SIGKILL)
+                os.waitpid(worker.pid, 0)
+
+
+def _work(scans: Sequence[LogScan], sender: Connection, receivers: Sequence[Connection]) -> NoReturn:
+    """Send each scan's frames, followed by an empty message. Sending fails once the main process has ended."""
+    try:
+        for receiver in receivers:
+            receiver.close()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, signal.SIG_DFL)
+        for scan in scans:
+            for frame in scan.produce_frames():
+                sender.send_bytes(frame)
+            sender.send_bytes(b"")
+    finally:
+        os._exit(0)
