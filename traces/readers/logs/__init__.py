@@ -12,5 +12,9 @@ messages in the form that `message_pattern` defines, and `symptoms` classifies t
 both into events; `incarnation` holds its state, and `emitter` orders its output. `excerpts` reads a text that has no
 known message.
 
-May import `formats`, msgspec and, within `traces`, the event schema.
+`scanner` extracts the relevant lines from the `chunks` of a file. It uses `keywords` to skip the others,
+`routine_lines` and `templates` to merge those about clients, and `boundaries` to find each server's first and last.
+`scans` stores the result, and `scan_workers` runs several scans at once.
+
+May import `formats`, msgspec, hyperscan and, within `traces`, the event schema, `results` and `supervision`.
 """
