@@ -14,12 +14,12 @@ import zlib
 from contextlib import suppress
 from functools import partial
 from itertools import count, islice
-from typing import IO, TYPE_CHECKING, ClassVar, NamedTuple
+from typing import IO, TYPE_CHECKING, ClassVar
 
 import msgspec
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.traces.readers.logs.lines import LogLine  # noqa: TC001 - msgspec reads the annotation
+from zabcheck.traces.readers.logs.lines import LogLine
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
@@ -29,11 +29,8 @@ if TYPE_CHECKING:
 
 # Further frames go to a temporary file.
 MAX_MEMORY_BYTES = 16 << 20
-
-
-class _Frame(NamedTuple):
-    lines: list[LogLine]
-    bytes_read: int
+# A frame starts with the number of bytes read from the file, and continues with the lines.
+POSITION_BYTES = 8
 
 
 class _FrameStore:
@@ -92,11 +89,13 @@ class LogScan:
         """Scan the file from its start. The frames do not depend on the process that does this."""
         progress = self._progress
         return (
-            zlib.compress(msgspec.msgpack.encode(_Frame(lines, progress.done)), 1) for lines in self._scan()
+            progress.done.to_bytes(POSITION_BYTES) + zlib.compress(msgspec.msgpack.encode(lines), 1)
+            for lines in self._scan()
         )
 
     def add_frame(self, frame: bytes) -> None:
-        self._frames.append(self._store.add(frame))
+        self._progress.done = max(self._progress.done, int.from_bytes(frame[:POSITION_BYTES]))
+        self._frames.append(self._store.add(frame[POSITION_BYTES:]))
 
     def read(self) -> Iterator[LogLine]:
         """Yield the lines, and then raise the error that ended the scan, if any."""
@@ -109,9 +108,7 @@ class LogScan:
                 if self._error:
                     raise self._error
                 return
-            frame = msgspec.msgpack.decode(zlib.decompress(self._frames[index]()), type=_Frame)
-            self._progress.done = max(self._progress.done, frame.bytes_read)
-            yield from frame.lines
+            yield from msgspec.msgpack.decode(zlib.decompress(self._frames[index]()), type=list[LogLine])
 
     def _scan_next_chunk(self) -> None:
         # An interrupt ends the producer, and the next reader starts another.
