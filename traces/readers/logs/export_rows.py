@@ -7,7 +7,7 @@ import re
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass, field, fields, replace
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -51,6 +51,8 @@ ORDERED_PAIRS = tuple(
         (r"environment:java\.version", r"environment:java\.vendor"),
     )
 )
+# This many such pairs suffice to decide the order.
+MAX_ORDERED_PAIRS = 1000
 
 
 @dataclass(frozen=True)
@@ -137,7 +139,8 @@ def _select_origin_column(rows: list[Row]) -> str:
 def _sort_rows(rows: list[tuple[float, Row]], *, is_newest_first: bool) -> list[tuple[float, Row]]:
     """Sort rows by time. The tools differ in the order of rows with equal times, so the messages decide that."""
     ordered = sorted(rows, key=lambda timed: timed[0])
-    score = sum(_compare_rows(a, b) for (time, a), (other, b) in pairwise(ordered) if time == other)
+    scores = (_compare_rows(a, b) for (time, a), (other, b) in pairwise(ordered) if time == other)
+    score = sum(islice(filter(None, scores), MAX_ORDERED_PAIRS))
     is_reversed = score < 0 if score else is_newest_first
     return sorted(reversed(rows), key=lambda timed: timed[0]) if is_reversed else ordered  # noqa: C414 - for ties
 
