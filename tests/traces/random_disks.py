@@ -206,9 +206,7 @@ def without_extension():
 def _describe_tree(tree):
     tree.pack()
     names = ("digest", "znode_count", "non_ascii_path_count", "root_write_zxid", "has_repeated_change")
-    description = dict(tree.packed), *(getattr(tree, name) for name in names)
-    tree.has_repeated_change = False
-    return description
+    return dict(tree.packed), *(getattr(tree, name) for name in names)
 
 
 def _attempt(function, *arguments):
@@ -241,6 +239,8 @@ def assert_trees_agree(snapshot: bytes | None, transactions: list[bytes]) -> int
         assert (views[1] == views[2], views[2] == views[1]) == (copies[1] == copies[2],) * 2
         if count % 4 == 0:
             assert diff_trees(views, lambda _: None) == diff_trees(copies, lambda _: None)
+        if count % 3:
+            fast.has_repeated_change = reference.has_repeated_change = False
         step(behind)
     return len(steps)
 

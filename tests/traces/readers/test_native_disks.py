@@ -119,6 +119,17 @@ def test_tree_refuses_to_delete_the_root():
     assert assert_trees_agree(owned_root, [payload(1, -11, vector())]) == 1
 
 
+def test_tree_refuses_keys_that_were_chosen_to_collide():
+    tree = native.Tree()
+    tree.load_nodes(node("", b""), 0)
+    assert tree.finish_loading() == 3
+    for word in range(100):
+        state = (16 ^ word) * 0x9E3779B97F4A7C15 % 2**64  # in `hash_key`, which the second word resets
+        tree.define_acl(pack("=QQ", word, state ^ state >> 32), b"")
+    with pytest.raises(native.UnusualInputError):
+        tree.finish_loading()
+
+
 def test_trees_free_their_memory():
     class Usage(ctypes.Structure):
         _fields_ = (
