@@ -187,8 +187,16 @@ class Warned(Base, tag="warned"):
     """The zxid that a refused client has seen, or that of a transaction that is out of order."""
     last: Hex | None = None
     """The server's last zxid before ``zxid``."""
-    since: float | None = None
-    """If routine lines were merged, the time of the first. ``text`` is then that of a similar, earlier line."""
+    occurrences: tuple[tuple[float, int], ...] = ()
+    """The time and line number of each merged line. ``text`` is then that of a similar, earlier line."""
+
+    def select_occurrence(self, index: int) -> Warned:
+        """Return the event of one of the merged lines, or this event if it has none."""
+        if not self.occurrences:
+            return self
+        wall, number = self.occurrences[index]
+        at = f"{self.at.rpartition(':')[0]}:{number}"
+        return msgspec.structs.replace(self, wall=wall, at=at, count=1, occurrences=())
 
 
 class Loaded(Base, tag="loaded"):

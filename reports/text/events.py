@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
 
-_COMMON_FIELDS = frozenset({"track", "seq", "server", "wall", "at", "kind"})
+_COMMON_FIELDS = frozenset({"track", "seq", "server", "wall", "at", "kind", "occurrences"})
 _MAX_VALUE_CHARS = 60
 
 

@@ -18,6 +18,7 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.history.server import State
 from zabcheck.traces.history.warnings import VARIABLE_PART_PATTERN
+from zabcheck.traces.readers.logs.symptoms import SIGNIFICANT_CHARS
 from zabcheck.traces.results.incident import (
     TIMEOUT_MESSAGE,
     ErrorCause,
@@ -40,7 +41,6 @@ UNIFORM_SYMPTOMS = (
     *("jvm pause", "slow fsync", "client zxid ahead", "connection limit", "not serving"),
     *("session expired", "client disconnected"),
 )
-SIGNIFICANT_CHARS = 60
 INVALID_SNAPSHOT = "Invalid snapshot"
 # The reasons for which a role that was established ends.
 LOST_SERVICE_PATTERN = re.compile(

@@ -75,15 +75,32 @@ class Journal:
         if key is None:
             return
         runs = self._runs[key] = self._runs.pop(key, [])
-        time = max(event.wall or 0.0, runs[-1].end if runs else -math.inf)  # the clock may have been set back
-        start, times = time, 1
-        if isinstance(event, Warned) and event.since is not None:
-            start, times = min(event.since, time), event.count
-        if runs and start - runs[-1].end <= RUN_GAP_SECONDS:
-            run = runs[-1]
-            run.last, run.end, run.times = event, time, run.times + times
+        if not (isinstance(event, Warned) and event.occurrences):
+            self._extend(key, event, event, event.wall or 0.0, 1)
             return
-        runs.append(_Run(event, event, start, time, times))
+        first, end = 0, runs[-1].end if runs else -math.inf
+        for index, (time, _) in enumerate([*event.occurrences, (math.inf, 0)]):
+            if time - end > RUN_GAP_SECONDS and index:
+                self._extend(
+                    key,
+                    event.select_occurrence(first),
+                    event.select_occurrence(index - 1),
+                    end,
+                    index - first,
+                )
+                first = index
+            end = time if time > end else end  # noqa: FURB136 - `max` is slower
+
+    def _extend(self, key: ErrorKey | ContactKey, first: Base, last: Base, end: float, times: int) -> None:
+        """Record occurrences that have no gap between them. ``end`` is the latest of their times."""
+        runs = self._runs[key]
+        previous_end = runs[-1].end if runs else -math.inf  # the clock may have been set back
+        start, end = max(first.wall or 0.0, previous_end), max(end, previous_end)
+        if start - previous_end <= RUN_GAP_SECONDS:
+            run = runs[-1]
+            run.last, run.end, run.times = last, end, run.times + times
+            return
+        runs.append(_Run(first, last, start, end, times))
         if len(runs) > MAX_RUNS:
             del runs[: MAX_RUNS // 2]
             self._forget_before(runs[0].start, key)

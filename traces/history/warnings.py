@@ -41,17 +41,6 @@ class _Tally:
         if event.milliseconds is not None:
             self.max_milliseconds = max(self.max_milliseconds or 0, event.milliseconds)
 
-    @property
-    def first_time(self) -> float | None:
-        return self.first.wall if self.first.since is None else self.first.since
-
-    def is_continued_at(self, time: float) -> bool:
-        """Return whether a line at this time belongs to the same burst."""
-        return (
-            abs(time - (self.last_time or 0)) <= BURST_GAP_SECONDS
-            and time - (self.first_time or 0) <= MAX_BURST_SECONDS
-        )
-
 
 class WarningHistory:
     """The totals and the latest bursts of one server's warnings."""
@@ -83,23 +72,34 @@ class WarningHistory:
             cause = None
         total = self._totals.get((event.symptom, cause))
         if total is None:
-            total = self._totals[event.symptom, cause] = _Tally(event)
+            total = self._totals[event.symptom, cause] = _Tally(event.select_occurrence(0))
         total.add(event)
         if event.wall is None:
             total.largest_burst = total.count
             return
         bursts = self._bursts[event.symptom]
-        if not (bursts and bursts[-1].is_continued_at(event.wall)):
-            self.is_truncated |= len(bursts) == MAX_BURSTS
-            bursts.append(_Tally(event))
-        bursts[-1].add(event)
-        total.largest_burst = max(total.largest_burst, min(bursts[-1].count, total.count))
+        burst, largest = bursts[-1] if bursts else None, 0
+        for index, (time, _) in enumerate(event.occurrences or [(event.wall, 0)]):
+            if not (
+                burst
+                and -BURST_GAP_SECONDS <= time - (burst.last_time or 0) <= BURST_GAP_SECONDS
+                and time - (burst.first.wall or 0) <= MAX_BURST_SECONDS
+            ):
+                largest = max(largest, burst.count) if burst and index else largest
+                self.is_truncated |= len(bursts) == MAX_BURSTS
+                bursts.append(burst := _Tally(event.select_occurrence(index)))
+            if event.occurrences:
+                burst.last_time = time
+                burst.count += 1
+            else:
+                burst.add(event)
+        total.largest_burst = max(total.largest_burst, min(max(largest, bursts[-1].count), total.count))
 
     def summarize(self, offset: float) -> Iterator[SymptomSummary]:
         """Yield the totals, with ``offset`` seconds subtracted from their times."""
         for (symptom, cause), total in self._totals.items():
             first, last = (
-                None if time is None else time - offset for time in (total.first_time, total.last_time)
+                None if time is None else time - offset for time in (total.first.wall, total.last_time)
             )
             text = "" if cause is None else total.first.text or ""
             yield SymptomSummary(
@@ -111,7 +111,7 @@ class WarningHistory:
         """Yield the bursts, with ``offset`` seconds subtracted from their times."""
         for symptom, bursts in self._bursts.items():
             for burst in bursts:
-                start = (burst.first_time or 0) - max(burst.first.milliseconds or 0, 0) / 1000 - offset
+                start = (burst.first.wall or 0) - max(burst.first.milliseconds or 0, 0) / 1000 - offset
                 end = (burst.last_time or 0) - offset
                 yield WarningBurst(
                     self.server, symptom, start, end, burst.count, burst.max_milliseconds, burst.first.at

@@ -6,17 +6,26 @@ import signal
 import sys
 import tempfile
 from collections import Counter
+from dataclasses import replace
+from itertools import accumulate, pairwise
 from random import Random
 from unittest.mock import Mock
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 import zabcheck
 from tests.traces.client_traffic import generate_traffic, get_time
 from tests.traces.layouts import entries, relaid
 from zabcheck import api
 from zabcheck.checker.exploration.problem import Limits, StopSearch
+from zabcheck.cli.main import main
 from zabcheck.cli.validation.validate import describe_progress
+from zabcheck.traces.event import Warned
+from zabcheck.traces.history.journal import Journal
+from zabcheck.traces.history.server import ServerHistory
+from zabcheck.traces.history.warnings import WarningHistory
 from zabcheck.traces.ingest.bundled import read_bundled
 from zabcheck.traces.readers import supervision
 from zabcheck.traces.readers.logs import chunks, files, routine_lines, scan_workers, scanner, scans
@@ -48,7 +57,7 @@ def workers(monkeypatch):
 def scanned(monkeypatch):
     """Count the scans of each file in this process."""
     counts, scan = Counter(), files.scan_chunks
-    monkeypatch.setattr(files, "scan_chunks", lambda *given: counts.update([given[1]]) or scan(*given))
+    monkeypatch.setattr(files, "scan_chunks", lambda *values: counts.update([values[1]]) or scan(*values))
     return counts
 
 
@@ -72,13 +81,12 @@ def write_incident(folder, *, is_merged=False, records=2000):
 
 
 def describe(outcome):
-    symptoms = {
-        (each.server, each.symptom, each.count, each.first, each.last) for each in outcome.timeline.symptoms
-    }
+    """Return the parts of a result that merging must not change. Quoted lines and sequence numbers may differ."""
+    symptoms = [replace(each, text="") for each in outcome.timeline.symptoms]
     findings = [
         (each.property, each.observed, [event.at for event in each.events]) for each in outcome.findings
     ]
-    return outcome.status, outcome.incident, findings, symptoms
+    return outcome.status, outcome.incident, findings, replace(outcome.timeline, symptoms=symptoms)
 
 
 @pytest.mark.parametrize("is_merged", [False, True])
@@ -97,6 +105,40 @@ def test_merging_changes_only_the_number_of_events(tmp_path, monkeypatch):
     assert merged.events < unmerged.events - 500
 
 
+@given(st.lists(st.sampled_from([-40, 0, 0.5, 1, 1.5, 5, 6, 29]), min_size=2, max_size=30), st.data())
+def test_histories_of_merged_and_single_warnings_are_equal(steps, data):
+    occurrences = [(1000 + time, number) for number, time in enumerate(accumulate(steps), 1)]
+    cuts = sorted({0, len(steps), *data.draw(st.lists(st.integers(0, len(steps)), max_size=3))})
+    merged = [
+        Warned("session expired", count=end - start, occurrences=tuple(occurrences[start:end]), track="log", seq=0,
+               wall=occurrences[end - 1][0], at=f"a:b.log:{end}")
+        for start, end in pairwise(cuts)
+    ]  # fmt: skip
+    singles = [
+        Warned("session expired", track="log", seq=0, wall=wall, at=f"a:b.log:{number}")
+        for wall, number in occurrences
+    ]
+
+    def observe(events):
+        journal, warnings = Journal(), WarningHistory(1)
+        for event in events:
+            journal.add(ServerHistory(1), event)
+            warnings.add(event)
+        times = [wall + offset for wall, _ in occurrences for offset in (0, 0.25)]
+        queries = [(journal.find_first_time(time), journal.count_errors(time, time + 3)) for time in times]
+        return queries, list(warnings.summarize(0)), list(warnings.list_bursts(0))
+
+    assert observe(merged) == observe(singles)
+
+
+def test_export_of_merged_warnings_gives_the_same_result(tmp_path):
+    (logs := tmp_path / "logs").mkdir()
+    expected = zabcheck.validate(write_incident(logs))
+    assert main(["trace", str(logs), "-o", str(tmp_path / "events.jsonl")]) == 0
+    assert '"occurrences"' in (tmp_path / "events.jsonl").read_text()
+    assert zabcheck.validate(tmp_path / "events.jsonl").timeline.symptoms == expected.timeline.symptoms
+
+
 @forks
 def test_workers_scan_the_files(tmp_path, scanned, workers, monkeypatch):
     parallel = zabcheck.validate(write_incident(tmp_path))
@@ -109,7 +151,7 @@ def test_workers_scan_the_files(tmp_path, scanned, workers, monkeypatch):
 @forks
 @pytest.mark.usefixtures("workers")
 def test_scan_of_a_killed_worker_is_completed(tmp_path, monkeypatch):
-    expected, main, produce = (
+    expected, parent, produce = (
         zabcheck.validate(write_incident(tmp_path)),
         os.getpid(),
         scans.LogScan.produce_frames,
@@ -117,13 +159,17 @@ def test_scan_of_a_killed_worker_is_completed(tmp_path, monkeypatch):
 
     def produce_and_die(scan):
         for number, frame in enumerate(produce(scan)):
-            if number == 2 and os.getpid() != main:
+            if number == 2 and os.getpid() != parent:
                 os.kill(os.getpid(), signal.SIGKILL)
             yield frame
 
     monkeypatch.setattr(scans.LogScan, "produce_frames", produce_and_die)
-    outcome = zabcheck.validate(tmp_path)
+    outcome, recording = api.run_validation([str(tmp_path)], Limits())
     assert (describe(outcome), outcome.events) == (describe(expected), expected.events)
+    frames = [
+        list(log.read_outline()) for groups in recording.files.logs.values() for (log,) in groups.values()
+    ]
+    assert all(len(lines) == len(set(lines)) for lines in frames)
 
 
 @forks

@@ -256,10 +256,10 @@ FIELD_REDACTORS: dict[type[Base], dict[str, FieldRedactor]] = {
 }
 # The numeric fields that are kept: ids of servers, zxids, epochs, times, counts and checksums of transactions.
 PROTOCOL_NUMBERS = frozenset(
-    """seq server wall since schema voters observers groups weights logs last code milliseconds count zxid digest sender
+    """seq server wall schema voters observers groups weights logs last code milliseconds count zxid digest sender
     leader epoch round version to peer learner max_committed min_committed last_processed peer_last supporters body
     log_ends digest_zxid type cxid accepted current pending start end seen mzxid czxid token
-    position model_version""".split()  # noqa: SIM905
+    position model_version occurrences""".split()  # noqa: SIM905
 )
 SENSITIVE_NUMERIC_FIELDS = ("session", "value")
 

@@ -50,7 +50,7 @@ class BoundaryFinder:
         self._prefixes: set[bytes] = set()
 
     def find(self, chunk: bytes, numbers: range, relevant: Sequence[LogLine]) -> list[LogLine]:
-        """Return the boundary lines, with `LogLine.times` 0, given the chunk's line numbers and relevant lines."""
+        """Return the boundary lines, given the chunk's line numbers and relevant lines."""
         chunk = chunk[: chunk.rfind(b"\n") + 1]
         searches = [iter_lines_before(chunk, len(chunk))]
         if not self._has_first_line:
@@ -63,7 +63,8 @@ class BoundaryFinder:
         if not self._has_origins:
             found |= filter(None, map(self._find_header, self._search_concatenated_logs(chunk, relevant)))
         return [
-            line._replace(number=_count_line(chunk, start, numbers), times=0) for start, line in found.items()
+            line._replace(number=_count_line(chunk, start, numbers), is_boundary=True)
+            for start, line in found.items()
         ]
 
     def _find_header(self, lines: Iterable[tuple[int, bytes]]) -> tuple[int, LogLine] | None:

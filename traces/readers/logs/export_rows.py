@@ -71,7 +71,7 @@ class ExportedLog(ServerLog):
         return False
 
     def _select(self, lines: Iterable[LogLine]) -> Iterator[LogLine]:
-        return (line._replace(number=self.row_numbers[line.number - 1]) for line in super()._select(lines))
+        return (line.renumber(lambda number: self.row_numbers[number - 1]) for line in super()._select(lines))
 
 
 def split_export(source: Source) -> list[ServerLog]:

@@ -79,7 +79,7 @@ class ServerLog(Source):
 
     def read_relevant_lines(self) -> Iterator[LogLine]:
         """Yield this server's lines that can yield an event, with its `routine_lines` merged."""
-        return self._select(line for line in self._read_scan() if line.times)
+        return self._select(line for line in self._read_scan() if not line.is_boundary)
 
     def read_outline(self) -> Iterator[LogLine]:
         """Yield this server's relevant lines and its `boundaries`, which include its first and its last line."""
@@ -113,7 +113,7 @@ class ServerLog(Source):
         if not self.newest_first:
             return read_chunks(stream), lambda line: line
         count, chunks = resources.enter_context(open_reversed(stream))
-        return chunks, lambda line: line._replace(number=count + 1 - line.number)
+        return chunks, lambda line: line.renumber(lambda number: count + 1 - number)
 
     def _select(self, lines: Iterable[LogLine]) -> Iterator[LogLine]:
         """Yield this server's lines among those of the file."""
@@ -210,7 +210,7 @@ def _split_by_server_id(log: ServerLog) -> list[ServerLog]:
     for line in log.read_outline():
         if (sid := extract_server_id(line)) is not None:
             ids.add(sid)
-            if line.times:
+            if not line.is_boundary:
                 switches += sid != current
                 current = sid
         elif (match := match_message(line.outer_class, line.text)) and match[0].kind not in STARTUP_MESSAGES:

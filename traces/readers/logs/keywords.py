@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.readers.logs.java_exceptions import OUT_OF_MEMORY_ERROR, UNCAUGHT_PREFIX
 from zabcheck.traces.readers.logs.lines import WARNING_LEVELS
-from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, OWN_ID_PATTERN, THREAD_ID_PREFIX
+from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, OWN_ID_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -30,7 +30,7 @@ _UNICODE_ESCAPE = rb"\\u00[2-7]"
 
 def list_keywords() -> set[str]:
     """Return strings of which every relevant line contains at least one, if its layout has a level."""
-    literals = {*WARNING_LEVELS, THREAD_ID_PREFIX, UNCAUGHT_PREFIX, OUT_OF_MEMORY_ERROR.decode()}
+    literals = {*WARNING_LEVELS, UNCAUGHT_PREFIX, OUT_OF_MEMORY_ERROR.decode()}
     literals |= find_required_literals(OWN_ID_PATTERN.pattern)
     for message in MESSAGE_PATTERNS:
         if len(message.prefix) >= MIN_PREFIX_CHARS:

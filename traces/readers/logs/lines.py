@@ -25,7 +25,7 @@ from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, 
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator
+    from collections.abc import Callable, Container, Iterable, Iterator
 
     from zabcheck.traces.readers.logs.layout import LogLayout
 
@@ -76,10 +76,10 @@ class LogLine(NamedTuple):
     origin: str = ""
     # The first continuation lines, usually a stack trace, followed by its innermost cause.
     continuation: tuple[str, ...] = ()
-    # The number of lines that this one stands for. See `routine_lines`.
-    times: int = 1
-    # If it stands for merged lines, the time of the first. `number` and `wall` are then those of the last.
-    since: float | None = None
+    # The time and number of each of the `routine_lines` that this one stands for. The last are its own.
+    occurrences: tuple[tuple[float, int], ...] = ()
+    # Whether this is one of the `boundaries`, which yield no event.
+    is_boundary: bool = False
 
     @property
     def outer_class(self) -> str:
@@ -90,6 +90,11 @@ class LogLine(NamedTuple):
     def location(self) -> str:
         """``file:line``, the form used in an event's ``at`` field."""
         return f"{self.file}:{self.number}"
+
+    def renumber(self, convert: Callable[[int], int]) -> LogLine:
+        """Return the line with its line numbers converted."""
+        occurrences = tuple((wall, convert(number)) for wall, number in self.occurrences)
+        return self._replace(number=convert(self.number), occurrences=occurrences)
 
 
 @dataclass(slots=True)

@@ -438,9 +438,6 @@ OWN_ID_PATTERN = re.compile(
     r"(\d{1,19})(?!\d)"
 )
 
-# The names of the election's threads contain the server's id after this.
-THREAD_ID_PREFIX = "[myid="
-
 # The names of ZooKeeper's server threads.
 KNOWN_THREAD_PATTERN = compile_lazily(
     rb"main\b|QuorumPeer|Worker(?:Receiver|Sender)\b|LearnerHandler-|Listener(?:Thread|Handler)|SyncThread:|ProcessThread\("

@@ -41,7 +41,9 @@ class RepeatFilter:
         try:
             for line in lines:
                 if line.wall is None or not self.is_repeat(
-                    line.wall, (line.thread, line.text, line.since), is_verbose=line.level in VERBOSE_LEVELS
+                    line.wall,
+                    (line.thread, line.text, line.occurrences[:1]),
+                    is_verbose=line.level in VERBOSE_LEVELS,
                 ):
                     if held:
                         yield held

@@ -15,7 +15,13 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.readers.logs.boundaries import BoundaryFinder, iter_lines_before
 from zabcheck.traces.readers.logs.chunks import count_lines
 from zabcheck.traces.readers.logs.keywords import find_keywords
-from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, ESCAPE, LineParser, parse_minute
+from zabcheck.traces.readers.logs.lines import (
+    ANSI_ESCAPE_PATTERN,
+    ESCAPE,
+    MAX_LINE_BYTES,
+    LineParser,
+    parse_minute,
+)
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.routine_lines import RunMerger
 from zabcheck.traces.readers.logs.templates import learn_template
@@ -99,8 +105,8 @@ class _Scanner:
                 start = chunk.rfind(b"\n", 0, keyword_ends[index]) + 1
                 position = self._complete_records(chunk, position, start)
                 if (end := self._merge_known_records(chunk, position, keyword_ends, index)) is None:
-                    self._learn_template(chunk, start)
                     end = chunk.find(b"\n", start) + 1 or len(chunk)
+                    self._learn_template(chunk, start, end)
                     self._feed(chunk, self._skip(chunk, position, start), end)
                 position = end
             position = self._skip(chunk, self._complete_records(chunk, position, len(chunk)), len(chunk))
@@ -145,10 +151,14 @@ class _Scanner:
         layouts = self.parser.layouts
         return self._templates if layouts.have_levels and layouts.current is self._template_layout else ()
 
-    def _learn_template(self, chunk: bytes, start: int) -> None:
-        """Try to learn from the line at ``start``. Attempts become rarer, because some records never repeat."""
+    def _learn_template(self, chunk: bytes, start: int, end: int) -> None:
+        """Try to learn from this line, if it has a header. Attempts become rarer, because some records never repeat."""
         count, layout = self._merger.parsed_count, self.parser.layouts.current
-        if CAN_MATCH_TEMPLATES and count >= self._learn_at:
+        if (
+            CAN_MATCH_TEMPLATES
+            and count >= self._learn_at
+            and layout.match(chunk[start:end][:MAX_LINE_BYTES])
+        ):
             self._learn_at = count + 1 + count // 16
             template, known = learn_template(chunk, start, layout, self._merger), self._get_templates()
             if template and template not in known:

@@ -58,6 +58,9 @@ _SYMPTOM_BY_CAUSE = {cause: symptom for symptom, causes in CAUSES.items() for ca
 # A fast filter: most warnings contain no known cause.
 _ANY_CAUSE_PATTERN = compile_lazily("|".join(map(re.escape, _SYMPTOM_BY_CAUSE)))
 
+# Warnings with the same symptom may differ in cause. This many leading characters, without numbers, identify it.
+SIGNIFICANT_CHARS = 60
+
 # A healthy ensemble logs these during a restart or an election.
 ROUTINE_MESSAGES = (
     "Unhandled scenario for peer sid",

@@ -14,6 +14,7 @@ from zabcheck.lazy_pattern import compile_lazily
 from zabcheck.traces.readers.logs.layout import TIMESTAMP_PATTERN, extract_origin
 from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, parse_lines, parse_wall_time
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
+from zabcheck.traces.readers.logs.routine_lines import NUMBER_PATTERN
 
 if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.layout import LogLayout
@@ -68,8 +69,8 @@ def _build(layout: LogLayout, first: bytes, second: bytes, line: LogLine, run: R
         (start := first.find(field), start + len(field))
         for field in (line.thread.encode(), line.text.encode())
     )
-    names = [rb"myid\D{1,6}\d+", *(re.escape(word) for word in line.origin.encode().split())]
-    tokens = re.compile(rb"%b|(0x[0-9a-f]+)|(\d+)" % b"|".join(names))
+    names = [r"myid\D{1,6}\d+", *(re.escape(word) for word in line.origin.split())]
+    tokens = re.compile(f"(?P<name>{'|'.join(names)})|{NUMBER_PATTERN.pattern}".encode())
     code, position = b"", 0
     for field, (start, end) in sorted(enumerate(spans), key=itemgetter(1)):
         if start < position:
@@ -85,10 +86,12 @@ def _generalize(text: bytes, tokens: re.Pattern[bytes], *, keeps_widths: bool) -
     """Replace the numbers with instructions. A layout may require a certain number of digits."""
 
     def convert(token: re.Match[bytes]) -> bytes:
-        hexadecimal, decimal = token.groups()
-        if decimal:
-            return _DIGIT * len(decimal) if keeps_widths or len(decimal) > 9 else _DECIMAL
-        return b"0x" + _HEXADECIMAL if hexadecimal else token[0]
+        text = token[0]
+        if token["name"]:
+            return text
+        if token["hexadecimal"] and (not keeps_widths or token.string.endswith(b"0x", 0, token.start())):
+            return _HEXADECIMAL if len(text) <= 16 else text
+        return re.sub(rb"\d", _DIGIT, text) if keeps_widths or len(text) > 9 else _DECIMAL
 
     return tokens.sub(convert, text)
 

@@ -1,7 +1,7 @@
 """Compares the scan of a log file with two slower readers."""
 
 import math
-from collections import Counter
+from collections import defaultdict
 from contextlib import ExitStack, contextmanager
 from unittest.mock import patch
 
@@ -15,7 +15,6 @@ from zabcheck.traces.readers.logs.files import split_server_logs
 from zabcheck.traces.readers.logs.parser import parse_server_log
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
-from zabcheck.traces.results.timeline import ROUTINE_SYMPTOMS
 from zabcheck.traces.track import Track
 
 needs_extension = pytest.mark.skipif(not scanner.CAN_MATCH_TEMPLATES, reason="the C extension is not built")
@@ -42,7 +41,7 @@ def split(text):
 
 
 def _describe(log):
-    boundaries = [line for line in log.read_outline() if not line.times]
+    boundaries = [line for line in log.read_outline() if line.is_boundary]
     return log.sid, log.origin, list(log.read_relevant_lines()), boundaries
 
 
@@ -59,17 +58,24 @@ def assert_skipping_changes_nothing(text, chunk_size=20_000):
 
 
 def summarize(lines):
-    """Return a log's events in a form that merging does not change: routine ones by count and period."""
-    events, counts, periods = [], Counter(), {}
+    """Return a log's events in a form that merging does not change. The routine ones are listed by kind."""
+    events, warnings, sessions = [], defaultdict(list), []
     for event in parse_server_log(RepeatFilter().filter(lines), Track("log", 1)):
-        if isinstance(event, Warned) and event.symptom in ROUTINE_SYMPTOMS:
-            counts[event.symptom] += event.count
-            periods[event.symptom] = periods.get(event.symptom, [event.wall])[0], event.wall, event.at
+        if isinstance(event, Warned) and event.symptom in routine_lines.MERGED_SYMPTOMS:
+            words = (
+                routine_lines.NUMBER_PATTERN.sub("", event.text)[:30]
+                if event.symptom == "client warning"
+                else ""
+            )
+            singles = map(event.select_occurrence, range(len(event.occurrences) or 1))
+            warnings[event.symptom, words] += [
+                (each.wall, each.at, each.count, len(events)) for each in singles
+            ]
         elif isinstance(event, SessionEstablished):
-            periods["session"] = periods.get("session", [event.wall])[0], int(event.wall or 0)
+            sessions.append(int(event.wall or 0))
         else:
             events.append([getattr(event, name) for name in event.__struct_fields__ if name != "seq"])
-    return events, counts, periods
+    return events, warnings, sessions[:1], sessions[-1:]
 
 
 def assert_scan_matches_plain_reader(log):

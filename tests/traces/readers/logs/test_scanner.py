@@ -15,7 +15,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.traces.client_traffic import generate_traffic, get_time
-from tests.traces.layouts import FRONTS, LAYOUTS, NAMING, relaid
+from tests.traces.layouts import FRONTS, LAYOUTS, NAMING, entries, relaid
 from tests.traces.readers.logs.scan_oracles import (
     assert_scan_matches_plain_reader,
     assert_skipping_changes_nothing,
@@ -199,23 +199,116 @@ def test_few_lines_are_parsed(layout, front):
     )
 
 
-def test_runs_end_at_a_relevant_line_a_pause_and_a_length():
+@needs_extension
+def test_back_to_back_routine_records_are_not_parsed():
+    short, long = (count_parsed_lines(disconnections(count).encode()) for count in (1000, 3000))
+    assert long - short < 2000 * 3 / 10
+
+
+def test_runs_end_at_a_relevant_line_and_at_their_length():
     looking = HEAD.format("00:10,000", "INFO", "t:QuorumPeer", "LOOKING")
-    text = disconnections(10) + looking + disconnections(3, start=11) + disconnections(60, start=100)
     with scaled_down():
-        (log,) = split(text.encode())
-        runs = [
-            (line.times, line.since and line.since % 3600, line.wall % 3600)
-            for line in log.read_relevant_lines()
-        ]
-    assert runs == [
-        *[(1, None, 0), (1, None, 1), (8, 2, 9), (1, None, 10)],
-        *[(1, None, 11), (2, 12, 13), (1, None, 100), (50, 101, 150), (1, None, 151), (8, 152, 159)],
+        (log,) = split((disconnections(10) + looking + disconnections(60, start=11)).encode())
+        runs = [(len(line.occurrences), line.wall % 3600) for line in log.read_relevant_lines()]
+    assert runs == [(0, 0), (0, 1), (8, 9), (0, 10), (0, 11), (50, 61), (0, 62), (8, 70)]
+
+
+def generate_lines(count, level, logger, text, start=0):
+    return [
+        HEAD.format(f"{time // 60:02}:{time % 60:02},500", level, f"t:{logger}", text.format(time))
+        for time in range(start, start + count)
     ]
 
 
+def alternate(*logs):
+    return "".join(chain(*zip(*logs, strict=True)))
+
+
+NOISE = generate_lines(40, "INFO", "Other", "noise {}")
+QUOTAS = generate_lines(40, "WARN", "DataTree", "Quota exceeded: /a count={}")
+REJECTIONS = generate_lines(40, "WARN", "ZooKeeperServer", "Authentication failed for scheme: digest")
+DISCONNECTIONS = [disconnections(1, start=time) for time in range(40)]
+UNCAUGHT = 'Exception in thread "main" java.lang.Error\n'
+ODD_LOGS = {
+    "two kinds of client warning": alternate(QUOTAS, REJECTIONS),
+    "rate-limited counts": "".join(
+        generate_lines(40, "WARN", "RateLogger", "[{} times] Error accepting new connection: Too many connections")
+    ),
+    "routine messages as errors": disconnections(40).replace("WARN ", "ERROR"),
+    "uncaught exception among noise": "".join([*NOISE[:30], UNCAUGHT, *NOISE[30:]]),
+    "uncaught exception after merged records": disconnections(30) + UNCAUGHT + "".join(NOISE[35:]),
+    "clock set back": disconnections(20, start=2000) + disconnections(20),
+    "many color codes": "".join(
+        re.sub("(?<=W)|(?<=Q)", f"\x1b[{index}m", line) for index, line in enumerate(QUOTAS)
+    ),
+    "no levels": "".join(
+        ["New election. My id = 1, proposed zxid=0x0\n"]
+        + [f"2026-01-01 00:00:{second:02},000 New election. My id = 1, proposed zxid=0x0\n" for second in (1, 2)]
+        + [f"2026-01-01 00:00:{n:02},000 {'No space left on device' * (n == 9)}.\n" for n in range(3, 40)]
+    ),
+    "collector's time equal at first": "".join(
+        f"2026-01-01 00:00:{min(second, 10):02},000 zk-1 {line}"
+        for second, record in enumerate(DISCONNECTIONS)
+        for line in record.splitlines(keepends=True)
+    ),
+    "layout changes": "".join(
+        f"{line}\n"
+        for start, layout in ((0, "upstream"), (20, "HBase"), (40, "upstream"))
+        for line in relaid(entries(disconnections(20, start=start)), layout)
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", ODD_LOGS)
+def test_odd_log(name):
+    text = ODD_LOGS[name].encode()
+    for chunk_size in (500, 20_000):
+        assert_skipping_changes_nothing(text, chunk_size)
+    with scaled_down():
+        (log,) = split(text)
+        assert list(log.read_relevant_lines())
+        assert_scan_matches_plain_reader(log)
+
+
+def test_errors_are_not_merged_and_runs_are_in_order():
+    with scaled_down():
+        (errors,) = split(ODD_LOGS["routine messages as errors"].encode())
+        assert len(list(errors.read_relevant_lines())) == 40
+        (log,) = split(
+            (
+                alternate(QUOTAS, REJECTIONS)
+                + generate_lines(1, "WARN", "DataTree", "Quota exceeded: /a count=1", 50)[0]
+            ).encode()
+        )
+        numbers = [line.number for line in log.read_relevant_lines()]
+    assert numbers == [1, 2, 3, 4, 80, 81]
+
+
+def test_servers_that_log_the_same_lines_are_counted_separately():
+    logs = [[record.replace("myid:1", f"myid:{sid}") for record in DISCONNECTIONS] for sid in (1, 2, 3)]
+    check(alternate(*logs).encode(), [1, 2, 3])
+
+
+def test_record_ends_after_many_lines_of_other_origins():
+    others = [f"zk2 | {line}" for line in generate_lines(300, "INFO", "Other", "noise")]
+    error = generate_lines(1, "ERROR", "QuorumPeer", "Unexpected exception")[0]
+    with scaled_down():
+        first, _ = split(
+            "".join([f"zk1 | {error}", *others, "zk1 | java.io.IOException: Disk quota exceeded\n"]).encode()
+        )
+        assert [line.continuation for line in first.read_relevant_lines()] == [()]
+
+
+@pytest.mark.parametrize("end", [b"", b"\n"])
+def test_line_numbers_of_a_reversed_file(end):
+    lines = generate_lines(40, "INFO", "QuorumPeer", "LOOKING")
+    with scaled_down(chunk_size=500):
+        (log,) = split("".join(reversed(lines)).encode()[:-1] + end)
+        assert [line.number for line in log.read_relevant_lines()] == list(range(40, 0, -1))
+
+
 def test_lines_before_a_read_error_are_kept(tmp_path):
-    text = encode(relaid(add_traffic(5), "upstream") * 3)
+    text = encode(relaid(add_traffic(5, count=3000), "upstream"))
     path = tmp_path / "zookeeper.log.gz"
     path.write_bytes(gzip.compress(text)[:-4])
     (log,) = split_server_logs(source_from_file(path))
