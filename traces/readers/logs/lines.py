@@ -22,7 +22,7 @@ from zabcheck.traces.readers.logs.java_exceptions import (
 )
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, infer_layout
-from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS
+from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS, match_message
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator
@@ -119,7 +119,7 @@ class LineReader(Protocol):
 
 
 class LayoutCache:
-    """The layouts seen in one file, most recently used first."""
+    """The layouts seen in one file. A line that fits several belongs to the first."""
 
     def __init__(self, known: Iterable[LogLayout] = (DEFAULT_LAYOUT,)) -> None:
         self.recent = list(known)
@@ -128,32 +128,31 @@ class LayoutCache:
 
     @property
     def current(self) -> LogLayout:
-        """The layout that matched last."""
+        """The layout of the latest warning or known message."""
         return self.recent[0]
 
     def match_known_layout(self, raw: bytes) -> Any:
-        """Return the match of the first layout that has one, without changing their order."""
+        """Return the match of the first layout that has one."""
         return next(filter(None, (layout.match(raw) for layout in self.recent)), None)
 
-    def match_other_layout(self, raw: bytes) -> Any:
-        """Match a line that the current layout rejected, using a cached layout or a newly inferred one.
-
-        A matching layout becomes the current one. Returns its match, or ``None``.
-        """
+    def match_other_layout(self, raw: bytes) -> tuple[LogLayout, Any] | None:
+        """Return a cached or newly inferred layout, and its match, for a line that the current layout rejected."""
         if raw[:1] in b"\t\n" or OUT_OF_MEMORY_ERROR in raw:
             return None
-        for index, layout in enumerate(self.recent[1:], 1):
+        for layout in self.recent[1:]:
             if match := layout.match(raw):
-                self.recent.insert(0, self.recent.pop(index))
-                return match
+                return layout, match
         if b"\tat " in raw:  # a stack frame after a collector's prefix
             return None
         inferred: LogLayout | None = (infer_json_layout(raw) if b'{"' in raw else None) or infer_layout(raw)
-        match = inferred.match(raw) if inferred else None
-        if inferred and match:
-            self.recent = [inferred, *self.recent[: MAX_LAYOUTS - 1]]
-            self.have_levels &= inferred.has_level
-        return match
+        if not (inferred and (match := inferred.match(raw))):
+            return None
+        self.recent = [*self.recent[: MAX_LAYOUTS - 1], inferred]
+        self.have_levels &= inferred.has_level
+        return inferred, match
+
+    def make_current(self, layout: LogLayout) -> None:
+        self.recent = [layout, *(other for other in self.recent if other is not layout)]
 
 
 @dataclass(slots=True)
@@ -197,8 +196,8 @@ class LineParser:
         self._class_filters: dict[bytes | None, _ClassFilter] = {}
         # Later origins are added at their first warning, since no warning is skipped.
         self._origins = set(origins)
-        # The origin and the time of the latest header. The time is parsed only if it is needed.
-        self._origin = ""
+        # Of the latest header. The time is parsed only if it is needed.
+        self._layout, self._origin = layouts.current, ""
         self._time: float | tuple[Any, ...] = (None, None, None)
 
     def feed(self, raw: bytes) -> None:
@@ -216,15 +215,22 @@ class LineParser:
                 raw = _TRAILING_NUMBER_PATTERN.sub(b"...", raw) + b"\n"
         if ESCAPE in raw:
             raw = ANSI_ESCAPE_PATTERN.sub(b"", raw)
-        layouts = self.layouts
-        if match := layouts.recent[0].match(raw) or layouts.match_other_layout(raw):
-            self._parse_header(raw, match)
+        layout = self.layouts.recent[0]
+        if match := layout.match(raw):
+            self._parse_header(raw, layout, match)
+        elif other := self.layouts.match_other_layout(raw):
+            line = self._parse_header(raw, *other)
+            # Only lines that are never skipped may decide how later lines are read.
+            if line and (
+                line.level in WARNING_LEVELS or not line.level or match_message(line.outer_class, line.text)
+            ):
+                self.layouts.make_current(other[0])
         else:
             self._parse_continuation(raw)
 
-    def note_header(self, origin: str, time: float | tuple[Any, ...]) -> None:
+    def note_header(self, layout: LogLayout, origin: str, time: float | tuple[Any, ...]) -> None:
         """Remember the latest header, for the lines without one."""
-        self._origin, self._time = origin if self._origins else "", time
+        self._layout, self._origin, self._time = layout, origin if self._origins else "", time
 
     def finish(self) -> None:
         """Complete all records."""
@@ -243,12 +249,13 @@ class LineParser:
                 self.output.append(line._replace(continuation=continuation) if continuation else line)
                 del self.open_records[key]
 
-    def _parse_header(self, raw: bytes, match: Any) -> None:
+    def _parse_header(self, raw: bytes, layout: LogLayout, match: Any) -> LogLine | None:
+        """Open a record and return its line, unless the line's class and message are of no interest."""
         self.stats.with_header += 1
-        fields = match.group(*self.layouts.recent[0].groups)
+        fields = match.group(*layout.groups)
         minute, second, fraction, level, thread, logger, myid, prefix, text = fields
         origin = extract_origin(prefix) if prefix else ""
-        self.note_header(origin, (minute, second, fraction))
+        self.note_header(layout, origin, (minute, second, fraction))
         if self.open_records:
             self.close_records(origin, self.number)
         if self._origins and level in _RAW_WARNING_LEVELS:
@@ -263,7 +270,7 @@ class LineParser:
         else:
             text, _, following = text.partition(b"\n")
         if name is None or not (prefixes is None or level in levels or text.startswith(prefixes)):
-            return
+            return None
         line = LogLine(
             self.file,
             self.number,
@@ -279,9 +286,10 @@ class LineParser:
         if following:
             for part in following.split(b"\n"):
                 keep_continuation(record.continuation, part)
+        return line
 
     def _parse_continuation(self, raw: bytes) -> None:
-        prefix, raw = self.layouts.current.strip_prefix(raw)
+        prefix, raw = self._layout.strip_prefix(raw)
         origin = self._origin if prefix is None else extract_origin(prefix)
         # With one origin, a prefix that seems to name another is part of the line.
         key = origin if len(self._origins) > 1 else self._origin

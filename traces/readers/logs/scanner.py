@@ -139,7 +139,7 @@ class _Scanner:
         if merged is None:
             return None
         end, parser.number, run, wall = merged
-        parser.note_header(run.sample.origin, wall)
+        parser.note_header(self._template_layout, run.sample.origin, wall)
         return end
 
     def _close_and_extend(self, run: Run, wall: float, content: tuple[bytes, bytes], number: int) -> bool:

@@ -55,7 +55,7 @@ def _parse(layout: LogLayout, first: bytes, second: bytes) -> LogLine | None:
     parser = LineParser("", LayoutCache([layout]), LOGGER_CLASSES)
     records = list(parse_lines(parser, filter(None, (first, second))))
     is_single = len(records) == parser.stats.with_header == 1 and records[0].number == 1
-    return records[0] if is_single and parser.layouts.current is layout else None
+    return records[0] if is_single and parser.layouts.recent == [layout] else None
 
 
 def _build(layout: LogLayout, first: bytes, second: bytes, line: LogLine, run: Run) -> Template | None:
@@ -102,7 +102,7 @@ def _locate_timestamp(
     """Return the timestamp from which the line has its time. A collector may have added an equal one."""
     for match in TIMESTAMP_PATTERN.finditer(first):
         if parse_wall_time(match[1], match[2], match[3]) == line.wall:
-            digit = match.end(2) - 1
+            digit = max(match.end(2), match.end(3)) - 1
             changed = _parse(layout, first[:digit] + bytes([first[digit] ^ 1]) + first[digit + 1 :], second)
             if changed and changed.wall != line.wall:
                 return match

@@ -239,17 +239,20 @@ ODD_LOGS = {
     "uncaught exception after merged records": disconnections(30) + UNCAUGHT + "".join(NOISE[35:]),
     "clock set back": disconnections(20, start=2000) + disconnections(20),
     "many color codes": "".join(
-        re.sub("(?<=W)|(?<=Q)", f"\x1b[{index}m", line) for index, line in enumerate(QUOTAS)
+        re.sub("(?<=W)|(?<=Q)|(?<=excee)", f"\x1b[{index}m", line) + NOISE[index] * 3 for index, line in enumerate(QUOTAS)
     ),
     "no levels": "".join(
-        ["New election. My id = 1, proposed zxid=0x0\n"]
-        + [f"2026-01-01 00:00:{second:02},000 New election. My id = 1, proposed zxid=0x0\n" for second in (1, 2)]
-        + [f"2026-01-01 00:00:{n:02},000 {'No space left on device' * (n == 9)}.\n" for n in range(3, 40)]
-    ),
+        ["2026-01-01 00:00:01,000 [main] QuorumPeerMain: Starting quorum peer, myid=1\n"]
+        + [f"2026-01-01 00:00:{n:02},000 [t] Other: {'Too many open files' * (n == 9)}.\n" for n in range(3, 40)]
+    ).replace("Other", "Leader"),
     "collector's time equal at first": "".join(
         f"2026-01-01 00:00:{min(second, 10):02},000 zk-1 {line}"
         for second, record in enumerate(DISCONNECTIONS)
         for line in record.splitlines(keepends=True)
+    ),
+    "damaged timestamp suggests a second layout": (
+        generate_lines(1, "WARN", "DataTree", "Quota exceeded: /a count=1")[0].replace(",500", ",50x")
+        + "".join(line.replace(",500", f",50{max(index - 8, 0) % 10}") for index, line in enumerate(QUOTAS))
     ),
     "layout changes": "".join(
         f"{line}\n"
