@@ -78,8 +78,10 @@ def _build(layout: LogLayout, first: bytes, second: bytes, line: LogLine, run: R
         code += _generalize(first[position:start], tokens, keeps_widths=True) + _MARK + bytes([2 * field])
         code += _generalize(first[start:end], tokens, keeps_widths=field < 3) + _MARK + bytes([2 * field + 1])
         position = end
-    code += _generalize(first[position:], tokens, keeps_widths=True)
-    return Template(code + _generalize(second, tokens, keeps_widths=False), run)
+    prefix = layout.strip_prefix(second)[0] or b""
+    rest = second.removeprefix(prefix)
+    code += _generalize(first[position:] + second.removesuffix(rest), tokens, keeps_widths=True)
+    return Template(code + _generalize(rest, tokens, keeps_widths=False), run)
 
 
 def _generalize(text: bytes, tokens: re.Pattern[bytes], *, keeps_widths: bool) -> bytes:

@@ -239,7 +239,7 @@ ODD_LOGS = {
     "uncaught exception after merged records": disconnections(30) + UNCAUGHT + "".join(NOISE[35:]),
     "clock set back": disconnections(20, start=2000) + disconnections(20),
     "many color codes": "".join(
-        re.sub("(?<=W)|(?<=Q)|(?<=excee)", f"\x1b[{index}m", line) + NOISE[index] * 3 for index, line in enumerate(QUOTAS)
+        re.sub("(?<=W)|(?<=Q)|(?<=excee)", f"\x1b[{n}m", line) + NOISE[n] * 3 for n, line in enumerate(QUOTAS)
     ),
     "no levels": "".join(
         ["2026-01-01 00:00:01,000 [main] QuorumPeerMain: Starting quorum peer, myid=1\n"]
@@ -251,7 +251,7 @@ ODD_LOGS = {
         for line in record.splitlines(keepends=True)
     ),
     "damaged timestamp suggests a second layout": (
-        generate_lines(1, "WARN", "DataTree", "Quota exceeded: /a count=1")[0].replace(",500", ",50x")
+        generate_lines(1, "WARN", "DataTree", "Quota exceeded: /a count=1")[0].replace(",500", ",50?")
         + "".join(line.replace(",500", f",50{max(index - 8, 0) % 10}") for index, line in enumerate(QUOTAS))
     ),
     "layout changes": "".join(
