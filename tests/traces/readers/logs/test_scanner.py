@@ -242,9 +242,9 @@ ODD_LOGS = {
         re.sub("(?<=W)|(?<=Q)|(?<=excee)", f"\x1b[{n}m", line) + NOISE[n] * 3 for n, line in enumerate(QUOTAS)
     ),
     "no levels": "".join(
-        ["2026-01-01 00:00:01,000 [main] QuorumPeerMain: Starting quorum peer, myid=1\n"]
-        + [f"2026-01-01 00:00:{n:02},000 [t] Other: {'Too many open files' * (n == 9)}.\n" for n in range(3, 40)]
-    ).replace("Other", "Leader"),
+        f"2026-01-01 00:00:01,000 [main] {text}\n"
+        for text in ("QuorumPeerMain: Starting quorum peer", *["Other: a"] * 9, "Leader: Len error", "Other: b")
+    ),
     "collector's time equal at first": "".join(
         f"2026-01-01 00:00:{min(second, 10):02},000 zk-1 {line}"
         for second, record in enumerate(DISCONNECTIONS)
