@@ -6,7 +6,6 @@ import inspect
 import re
 import traceback
 from contextlib import suppress
-from difflib import get_close_matches
 from functools import reduce
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -31,6 +30,8 @@ def format_suggestion(name: str, known: Iterable[str]) -> str:
     numbered = {ISSUE_NUMBER.sub("0", word) for word in folded if ISSUE_NUMBER.search(word)}
     if ISSUE_NUMBER.sub("0", name.casefold()) in numbered:
         return ""
+    from difflib import get_close_matches  # noqa: PLC0415 - needed only for an error
+
     matches = get_close_matches(name.casefold(), folded, n=1, cutoff=0.6)
     return f"did you mean '{folded[matches[0]]}'?" if matches else ""
 

@@ -10,7 +10,6 @@ import argparse
 import re
 import shlex
 import textwrap
-from difflib import get_close_matches
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -184,6 +183,8 @@ class CommandParser(argparse.ArgumentParser):
                 )
         # The dashes that all options share would make unrelated names look similar.
         by_bare_name = {option.lstrip("-"): option for option in known}
+        from difflib import get_close_matches
+
         similar = get_close_matches(name.lstrip("-").casefold(), by_bare_name, n=1)
         hint = f"did you mean '{by_bare_name[similar[0]]}'?" if similar else self._help_hint
         return UsageError(f"unknown option '{name}'", hint=hint)

@@ -10,8 +10,6 @@ from dataclasses import replace
 from struct import Struct
 from typing import TYPE_CHECKING, Any, BinaryIO
 
-import cramjam
-
 from zabcheck.formats.errors import UncaughtError, UnreadableError
 
 if TYPE_CHECKING:
@@ -65,6 +63,8 @@ class _SnappyReader(io.RawIOBase):
         block = self.compressed.read(length) if length < MAX_BLOCK_SIZE else b""
         if len(block) != length:
             raise UnreadableError(self.name, self.compressed_offset, "the compressed data is truncated")
+        import cramjam  # noqa: PLC0415 - few snapshots use Snappy
+
         try:
             decompressed = bytes(cramjam.snappy.decompress_raw(block, max_output_size=MAX_BLOCK_SIZE))
         except (cramjam.DecompressionError, cramjam.OutputLimitExceededError) as error:
