@@ -120,6 +120,13 @@ class Transition(Declaration):
         """Return the instance's first argument, or ``None`` for an environment step or one without arguments."""
         return None if self.environment or not instance.arguments else instance.arguments[0]
 
+    def list_free_parameters(self, instance: Instance) -> list[str]:
+        """Return the required parameters after those that ``instance`` binds. Only a trace can supply them."""
+        # A decorator may supply arguments itself, so the signature of the function that it wraps says nothing.
+        parameters = inspect.signature(self.function, follow_wrapped=False).parameters.values()
+        required = [p.name for p in parameters if p.kind <= p.POSITIONAL_OR_KEYWORD and p.default is p.empty]
+        return [] if self.is_constraint else required[1 + len(instance.arguments) :]
+
 
 @dataclass(frozen=True)
 class Property(Declaration):

@@ -12,9 +12,9 @@ from zabcheck.checker.errors import ContractError, locate_caller, locate_functio
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Mapping
+    from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
-    from zabcheck.checker.dsl.declarations import Declaration
+    from zabcheck.checker.dsl.declarations import Declaration, Instance, Transition
     from zabcheck.checker.dsl.iterators import Scanned
 
 F = TypeVar("F", bound="Callable[..., Any]")
@@ -127,6 +127,17 @@ def require_ordinary_function(declaration: Declaration) -> None:
             f"{declaration.label} {problem}, so its body would never run",
             where=declaration.where,
             remedy=remedy,
+        )
+
+
+def require_domain(transition: Transition, instances: Sequence[Instance]) -> None:
+    """Raise `ContractError` if the instances of a transition leave parameters unbound."""
+    if instances and (free := transition.list_free_parameters(instances[0])):
+        raise ContractError(
+            f"{transition.label} has no domain for {', '.join(map(repr, free))}",
+            where=transition.where,
+            remedy="give a domain with over=, whose members have one value for each parameter after the state; "
+            "only `zabcheck validate --model` takes arguments from a trace",
         )
 
 

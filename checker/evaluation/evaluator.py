@@ -323,6 +323,7 @@ class Evaluator:
         poll: Callable[[], None] = no_poll,
         *,
         ignores: bool = True,
+        schema_class: type[StateSchema] = StateSchema,
     ) -> None:
         self.model = model
         self.scope = scope
@@ -333,7 +334,9 @@ class Evaluator:
         where, subject = model.initial_location, "the @model.initial function"
         roots = model.initial_states(scope)
         root = call_model_function(subject, lambda: next(roots), where)
-        self.schema = StateSchema(root, scope, where, ignores=ignores, ordered_paths=get_ordered_paths(model))
+        self.schema = schema_class(
+            root, scope, where, ignores=ignores, ordered_paths=get_ordered_paths(model)
+        )
         self._remaining_initial = iter(
             lambda: call_model_function(subject, lambda: next(roots, None), where), None
         )

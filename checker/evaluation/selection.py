@@ -16,6 +16,7 @@ from zabcheck.checker.dsl.declarations import (
     Transition,
 )
 from zabcheck.checker.dsl.iterators import is_exhaustible, reject_iterator
+from zabcheck.checker.dsl.registration import require_domain
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.dsl.values import encode_canonical, explain_invalid_value
 from zabcheck.checker.errors import ContractError, UsageError
@@ -123,6 +124,8 @@ def build_selection(
     scope: object,
     names: Iterable[str] = (),
     excluded: Callable[[Property], str] = lambda _: "",
+    *,
+    allows_free_parameters: bool = False,
 ) -> Selection:
     """Instantiate the transitions of ``model`` and the named properties, or else all that are not opt-in.
 
@@ -187,8 +190,13 @@ def build_selection(
             else None
         )
         liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal, spare_when))
+    transitions: list[Instance] = []
+    for transition in list(model.transitions.values()):
+        transitions += (instances := instantiate(transition))
+        if not allows_free_parameters:
+            require_domain(transition, instances)
     return Selection(
-        transitions=tuple(i for t in list(model.transitions.values()) for i in instantiate(t)),
+        transitions=tuple(transitions),
         predicates=tuple(predicates),
         liveness_instances=tuple(liveness_instances),
         step_properties=instantiate_properties(PropertyKind.STEP),
