@@ -37,6 +37,8 @@ def format_trace_headline(outcome: ModelTraceOutcome) -> str:
         count, noun = (match.total_steps, "step") if match.total_steps else (outcome.events, "state")
         return f"{format_count(count, noun)} {'matches' if count == 1 else 'match'} model {match.model}"
     if outcome.verdict == "inconclusive" and match.next_at:
+        if not outcome.findings:
+            return f"{outcome.reason}; the next line to match is {match.next_at}"
         return f"no match was found for {match.next_at}, but {outcome.reason}"
     return outcome.reason
 

@@ -18,11 +18,12 @@ from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.checker.exploration.watchdog import raise_stop, run_within_limits
+from zabcheck.checker.exploration.watchdog import defer_preemption, raise_stop, run_within_limits
 from zabcheck.checker.suggestions import require_known
-from zabcheck.traces.log_entry import ALL_ACTIONS, EXPORTERS
+from zabcheck.traces.log_entry import ALL_ACTIONS, EXPORTERS, EntryKind
 from zabcheck.traces.step_matching.binding import EntryBinder
-from zabcheck.traces.step_matching.log_mismatch import explain_mismatch
+from zabcheck.traces.step_matching.large_sets import TrieSchema
+from zabcheck.traces.step_matching.log_mismatch import MAX_NODES, explain_mismatch
 from zabcheck.traces.step_matching.matcher import LogMatcher
 from zabcheck.traces.step_matching.ordering import EntryOrder
 from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
@@ -39,6 +40,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.search import Poll, TraceSearch
 
 STALLED_STATES_BEFORE_REDUCTION = 5000
+# The time for explaining a partial match, even after a time limit or Ctrl-C.
+EXPLANATION_SECONDS = 2.0
 
 
 @dataclass(frozen=True)
@@ -61,18 +64,30 @@ class LogValidation:
         self.query, self.log, self.options, self._poll = query, log, options, poll
         self.started = time.monotonic()
         model, scope = query.model, query.varied_scope
-        selection = build_selection(model, scope)
+        selection = build_selection(model, scope, allows_free_parameters=True)
+        examples = {instance.name: instance for instance in selection.transitions}
+        incomplete = {name for name, i in examples.items() if model.transitions[name].list_free_parameters(i)}
         self._selection = dataclasses.replace(
             selection,
             transitions=tuple(
-                i for i in selection.transitions if not model.transitions[i.name].is_constraint
+                i
+                for i in selection.transitions
+                if not (model.transitions[i.name].is_constraint or i.name in incomplete)
             ),
             constraints=(),
         )
         self.properties = [prop for prop in selection.checked if prop.kind in SAFETY_KINDS]
-        self.matcher = LogMatcher(Evaluator(model, scope, self._selection))
-        self.binder = EntryBinder(self.matcher.evaluator, is_export=log.is_complete)
-        self.unlogged = self._select_unlogged()
+        self.matcher = self._create_matcher(ignores=True)
+        self.binder = EntryBinder(
+            self.matcher.evaluator,
+            [i for i in selection.transitions if i.name in incomplete],
+            is_export=log.is_complete,
+        )
+        omitted = self._select_unlogged()
+        self.unlogged = tuple(name for name in omitted if name not in incomplete)
+        has_unnamed = any(e.is_unobserved or e.kind is EntryKind.UNNAMED_STEP for e in log.entries)
+        # The actions that the trace may omit, but whose arguments cannot be enumerated.
+        self.uninferable = [name for name in self.binder.free_parameters if has_unnamed or name in omitted]
         self._unlogged_steps = [step for name in self.unlogged for step in self.binder.instances[name]]
         self.order = EntryOrder(())
         self.states = 0
@@ -87,6 +102,10 @@ class LogValidation:
         self.violated_as_listed: list[str] = []
         self.mismatch: EntryMismatch | None = None
         self.stop = log.stop
+
+    def _create_matcher(self, *, ignores: bool) -> LogMatcher:
+        model, scope = self.query.model, self.query.varied_scope
+        return LogMatcher(Evaluator(model, scope, self._selection, ignores=ignores, schema_class=TrieSchema))
 
     def _select_unlogged(self) -> tuple[str, ...]:
         actions, options = self.binder.instances, self.options
@@ -119,8 +138,7 @@ class LogValidation:
             return
         ignored = self.matcher.evaluator.schema.ignored
         if any(index in ignored for bound in entries for index, _ in bound.observations):
-            evaluator = Evaluator(self.query.model, self.query.varied_scope, self._selection, ignores=False)
-            self.matcher = LogMatcher(evaluator)
+            self.matcher = self._create_matcher(ignores=False)
         self.order = EntryOrder(entries, self.options.clock_skew)
         safe = self._create_search(self.order, [prop.name for prop in self.properties])
         self._decide(safe)
@@ -139,24 +157,79 @@ class LogValidation:
             self.unlogged or self.order.has_gaps or self.order.uses_times
         )
         self._run_search(safe, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None)
-        unsafe: TraceSearch | None = None  # ignores the properties
+        others: list[TraceSearch] = []  # these ignore the properties
         if safe.stop and is_reducible:
-            unsafe = self._search_reduced()
-            if unsafe and not (unsafe.is_matched and self._scan_run(unsafe.furthest[0].list_run())[0]):
-                self._conclude(unsafe, has_mismatch=not unsafe.is_matched)
+            reduced = PartialOrderSearch(
+                self.matcher, self.order, self.query.options.limits.states, self._poll
+            )
+            self._run_search(reduced, tolerates_errors=True)
+            if not (
+                reduced.stop or (reduced.is_matched and self._scan_run(reduced.furthest[0].list_run())[0])
+            ):
+                self.stop = self._find_stop(reduced)
+                self._conclude(reduced, has_mismatch=not reduced.is_matched)
                 return
+            others.append(reduced)
             if safe.is_at_state_limit:
                 self._run_search(safe)
-        self.stop = safe.stop
-        if not safe.is_matched and (unsafe or safe.has_pruned_violation):
-            unsafe = unsafe or self._search(self.order, ())
-            if unsafe.level > safe.level and self.stop:
-                self.suspected_properties = list(self._scan_run(unsafe.furthest[0].list_run())[0])
-            elif unsafe.level > safe.level:
-                self._conclude(unsafe, has_mismatch=not (unsafe.is_matched or unsafe.stop))
-                self._find_violations(unsafe.level)
-                return
-        self._conclude(safe, has_mismatch=not safe.is_matched)
+        if safe.is_matched:
+            self._conclude(safe, has_mismatch=False)
+            return
+        self.stop = self._find_stop(safe)
+        if safe.has_pruned_violation and all(search.stop for search in others):
+            others.append(self._search(self.order, ()))
+        best = max([safe, *others], key=lambda search: (search.level, search is safe, not search.stop))
+        if self.stop:
+            # The result is due at once, but the explanation calls the model, which may be slow.
+            with defer_preemption():
+                self.matching_run = safe.furthest[0].list_run() if safe.furthest else []
+                run_within_limits(
+                    lambda: self._conclude_partially(safe, best),
+                    lambda _: None,
+                    min_seconds=EXPLANATION_SECONDS,
+                )
+        elif best is safe:
+            self._conclude(safe, has_mismatch=True)
+        else:
+            self._conclude(best, has_mismatch=not (best.is_matched or best.stop))
+            self._find_violations(best.level)
+
+    def _find_stop(self, search: TraceSearch) -> StopSearch | None:
+        """Return the reason why a search may have missed a matching run."""
+        if search.stop or search.is_matched or not (search.furthest and self.uninferable):
+            return search.stop
+        return StopSearch(f"steps of {', '.join(self.uninferable)} cannot be inferred without a domain")
+
+    def _conclude_partially(self, safe: TraceSearch, best: TraceSearch) -> None:
+        """Report the longest match of any search that violates no property, and the line that cannot follow."""
+        furthest = safe.furthest
+        if best is not safe:
+            run = best.furthest[0].list_run()
+            found = self._scan_run(run)[0]
+            self.suspected_properties = list(found)
+            if not found:
+                furthest = best.furthest
+            elif (end := min(v.position for v in found.values())) and sum(run[end - 1].cut) > safe.level:
+                furthest = [run[end - 1]]
+        if not furthest:
+            return
+        self.matching_run = furthest[0].list_run()
+        if furthest[0].cut == self.order.final_cut:
+            self.stop = None
+        elif not any(map(self._can_advance, furthest[:MAX_NODES])):
+            matched = safe.matched_positions | best.matched_positions
+            self.mismatch = explain_mismatch(
+                self.matcher, self.order, furthest, matched, self._unlogged_steps
+            )
+            self.matching_run = self.mismatch.node.list_run()
+
+    def _can_advance(self, node: Node) -> bool:
+        """Return whether a further line matches, so that only a limit kept the search from consuming it."""
+        return any(
+            not self.matcher.find_violations(node._replace(ids=after, parent=node, step=step))
+            for t in self.order.list_ready(node.cut)
+            for step, after in self.matcher.iter_matches(node.ids, self.order.tracks[t][node.cut[t]])
+        )
 
     def _check_listed_order(self, entries: list[BoundEntry]) -> None:
         """Keep a counterexample without positions from passing because its steps have a harmless interleaving."""
@@ -178,12 +251,6 @@ class LogValidation:
         search = self._create_search(order, required)
         self._run_search(search, tolerates_errors=True)
         return search
-
-    def _search_reduced(self) -> PartialOrderSearch | None:
-        """Return the reduced search if it found a matching run, or showed that there is none."""
-        search = PartialOrderSearch(self.matcher, self.order, self.query.options.limits.states, self._poll)
-        self._run_search(search, tolerates_errors=True)
-        return None if search.stop else search
 
     def _run_search(
         self, search: TraceSearch, *, tolerates_errors: bool = False, max_stalled: int | None = None

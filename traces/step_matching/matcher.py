@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.dsl.primitives import BoundReached, NotEnabled, set_step_context
-from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, DirectAccessor, PathStep
+from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, PathStep, ReadReportingAccessor
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.traces.log_entry import EntryKind, Rendered
 from zabcheck.traces.step_matching.binding import decode_field
@@ -49,7 +49,8 @@ class Node(NamedTuple):
 class Refusal(NamedTuple):
     """A false guard of a transition."""
 
-    lines: tuple[int, ...]  # of the call stack; greater if the transition got further
+    # The lines of the call stack, then the number of reads; greater if the transition got further.
+    progress: tuple[tuple[int, ...], int]
     is_bound: bool  # stated with `require_bound`
 
 
@@ -103,17 +104,19 @@ class LogMatcher:
     def list_refusals(self, ids: StateIds, instance: Instance) -> list[Refusal]:
         """Return the false guard of each combination of choices that disables ``instance``."""
         self.memoized.get_effects(instance, ids)  # reports an error in the transition with its location
-        refusals, accessor, choices = [], DirectAccessor(self.evaluator.schema), ChoiceEnumerator()
+        refusals, reads, choices = [], list[int](), ChoiceEnumerator()
+        accessor = ReadReportingAccessor(self.evaluator.schema, reads.append)
         proxy = self.evaluator.schema.build_proxy(accessor)
         previous = set_step_context(choices)
         try:
             for _ in choices.iterate_runs():
                 accessor.values = list(self.memoized.decode_state(ids))
+                reads.clear()
                 try:
                     instance.function(proxy, *instance.arguments)
                 except NotEnabled as disabled:
                     lines = tuple(line for _, line in walk_tb(disabled.__traceback__))
-                    refusals.append(Refusal(lines, isinstance(disabled, BoundReached)))
+                    refusals.append(Refusal((lines, len(reads)), isinstance(disabled, BoundReached)))
         finally:
             set_step_context(previous)
         return refusals

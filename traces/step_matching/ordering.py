@@ -3,6 +3,7 @@
 The lines of a file are in order. Times order the lines of different files, and of different nodes within a file in
 which every line has a time, as when per-node files were concatenated. The entries of an event file without positions
 are ordered only within each actor's track, and after the initial state in its header. All other orders are possible.
+If the lines have vector clocks, those alone order them.
 """
 
 from __future__ import annotations
@@ -12,11 +13,13 @@ import math
 import re
 from datetime import UTC, datetime
 from decimal import Decimal
+from operator import ge
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.traces.log_entry import EntryKind
 from zabcheck.traces.step_matching.json_values import format_logged
+from zabcheck.traces.step_matching.vector_clocks import order_by_clocks
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,20 +49,31 @@ class EntryOrder:
         sources: dict[tuple[str, str], list[BoundEntry]] = {}
         for bound in entries if as_listed else sorted(entries, key=lambda bound: bound.entry.seq):
             sources.setdefault((bound.entry.file, "" if as_listed else bound.entry.track), []).append(bound)
-        self.tracks = [track for lines in sources.values() for track in self._split_file(lines)]
+        clocks, self.clock_remark = order_by_clocks(entries)
+        self._pasts = clocks.pasts if clocks else []
+        self.tracks = (
+            clocks.tracks
+            if clocks
+            else [track for lines in sources.values() for track in self._split_file(lines)]
+        )
         has_actor_tracks = any(track for _, track in sources)
         self._has_header_track = has_actor_tracks and not entries[0].entry.track
         self.has_gaps = any(bound.entry.kind is EntryKind.GAP for bound in entries)
         self.final_cut = tuple(map(len, self.tracks))
         # A single track needs no times, so their format does not matter.
+        needs_times = len(self.tracks) > 1 and not clocks
         self._times = [
-            [self._parse_time(bound.entry) if len(self.tracks) > 1 else None for bound in track]
-            for track in self.tracks
+            [self._parse_time(b.entry) if needs_times else None for b in track] for track in self.tracks
         ]
         # By track and position: the time of the next entry that has one.
         self._next_times = [_fill_backwards(times) for times in self._times]
         # An event file is usually written in the order of the run, so that order is tried first.
-        self._line_numbers = {id(bound): n for n, bound in enumerate(entries)} if has_actor_tracks else {}
+        line_numbers = {id(bound): n for n, bound in enumerate(entries)} if has_actor_tracks else {}
+        self._ranks = clocks.ranks if clocks else line_numbers
+
+    @property
+    def uses_clocks(self) -> bool:
+        return bool(self._pasts)
 
     @property
     def uses_times(self) -> bool:
@@ -99,13 +113,19 @@ class EntryOrder:
         if self._has_header_track and not cut[0]:
             return [0]
         ready = [t for t, end in enumerate(self.final_cut) if cut[t] < end]
-        if self._line_numbers:
-            ready.sort(key=lambda t: self._line_numbers[id(self.tracks[t][cut[t]])])
+        if self._pasts:
+            ready = [t for t in ready if all(map(ge, cut, self._pasts[t][cut[t]]))]
+        if self._ranks:
+            ready.sort(key=lambda t: self._ranks[id(self.tracks[t][cut[t]])])
         elif len(ready) > 1:
             latest = min(self._next_times[t][cut[t]] for t in ready) + self._skew
             ready = [t for t in ready if (time := self._times[t][cut[t]]) is None or time <= latest]
             ready.sort(key=lambda t: (self._next_times[t][cut[t]], cut[t] / self.final_cut[t]))
         return ready
+
+    def waits_for(self, t: int, position: int, other: int, cut: Cut) -> bool:
+        """Return whether vector clocks put an entry of track ``t`` after the next entry of track ``other``."""
+        return bool(self._pasts) and self._pasts[t][position][other] > cut[other]
 
     def list_gap_steps(self, cut: Cut) -> tuple[Instance, ...]:
         """Return the steps of the actors whose next entry is a gap."""

@@ -11,6 +11,7 @@ The reduction is sound, meaning that it finds a matching run if one exists, unde
 - Read and write sets over-approximate. They include the fields read by false guards and the observed fields.
 - Happens-before is under-approximated: it uses only the accesses common to all merged attempts.
 - The node graph is acyclic, so that a summary is complete before it is reused. Hence no unlogged steps or gaps.
+- An entry that is ready stays ready, and one that is not waits for a known track. Hence vector clocks, but no times.
 - Acceptance depends only on reaching the final cut. Hence the search ignores properties.
 """
 
@@ -151,14 +152,14 @@ class PartialOrderSearch(TraceSearch):
 
     def _switch_track(self, frame: SearchFrame) -> bool:
         """Start exploring another track at this node. Return false if no further track needs exploring."""
-        unfinished = self._rank_unfinished_tracks(frame.node.cut)
-        enabled = (t for t in unfinished if self._get_attempt(frame, t).successors)
+        ready = self._rank_ready_tracks(frame.node.cut)
+        enabled = (t for t in ready if self._get_attempt(frame, t).successors)
         if frame.current_track < 0:
             t = next(enabled, None)
         else:
             frame.explored_tracks.append(frame.current_track)
             unexplored = [t for t in enabled if t not in frame.explored_tracks]
-            needed = self._compute_backtrack_set(frame, unfinished)
+            needed = self._compute_backtrack_set(frame, ready)
             t = next((t for t in unexplored if t in needed), None)
         if t is None:
             return False
@@ -168,8 +169,8 @@ class PartialOrderSearch(TraceSearch):
         )
         return True
 
-    def _rank_unfinished_tracks(self, cut: Cut) -> list[int]:
-        """Return the tracks that have steps left, in the order in which to try them.
+    def _rank_ready_tracks(self, cut: Cut) -> list[int]:
+        """Return the tracks whose next entry is ready, in the order in which to try them.
 
         Observed steps precede unobserved ones, faults come last within each group, and ties go to the track with
         the least progress. After a restart, only progress counts, with random jitter.
@@ -183,34 +184,37 @@ class PartialOrderSearch(TraceSearch):
 
         return sorted(self._order.list_ready(cut), key=priority)
 
-    def _compute_backtrack_set(self, frame: SearchFrame, unfinished: list[int]) -> set[int]:
+    def _compute_backtrack_set(self, frame: SearchFrame, ready: list[int]) -> set[int]:
         """Return the DPOR backtrack set: the tracks that must be explored at this node.
 
         It contains the explored tracks, each track with a step that races with an explored step, and each track
-        that may enable a blocked track in the set.
+        that may enable a blocked track in the set, or that such a track's vector clock waits for.
         """
-        needed = set(frame.explored_tracks)
+        needed, cut, waits_for = set(frame.explored_tracks), frame.node.cut, self._order.waits_for
         concurrent: list[tuple[int, AccessSummary]] = []
         for p in frame.explored_tracks:
             reads, writes = frame.attempts[p][:2]
             accessed = reads | writes
-            for (q, _), summary in frame.accesses_after[p].items():
+            for (q, position), summary in frame.accesses_after[p].items():
                 # Skip the steps that happen after p's step, since they cannot be reordered before it.
                 if q == p or summary.past_writes & accessed or summary.past_reads & writes:
+                    continue
+                if waits_for(q, position, p, cut):
                     continue
                 concurrent.append((q, summary))
                 if summary.may_write & accessed or summary.may_read & writes:
                     needed.add(q)
-        # A needed track that is blocked here can only be enabled by a write to a field that it reads.
-        grown = True
-        while grown:
-            grown = False
-            for q in unfinished:
-                if q in needed and not frame.attempts[q].successors:
-                    for r, summary in concurrent:
-                        if r not in needed and summary.may_write & frame.attempts[q].reads:
-                            needed.add(r)
-                            grown = True
+        pending = list(needed)
+        for q in pending:
+            if q not in ready:  # all awaited tracks must step first, so one suffices
+                awaited = [r for r in ready if waits_for(q, cut[q], r, cut)]
+                enablers = set(awaited[:1]) if needed.isdisjoint(awaited) else set()
+            elif frame.attempts[q].successors:
+                continue
+            else:  # only a write to a field that it reads can enable it
+                enablers = {r for r, summary in concurrent if summary.may_write & frame.attempts[q].reads}
+            pending += enablers - needed
+            needed |= enablers
         return needed
 
     def _rank_successor(self, node: Node) -> tuple[int, bool, float]:

@@ -14,9 +14,10 @@ import pytest
 import zabcheck
 from zabcheck import Limits, UsageError
 from zabcheck.checker import Model, require
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.traces import model_trace
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
-from zabcheck.traces.step_matching import search
+from zabcheck.traces.step_matching import log_validation, search
 
 MODEL = Path(__file__).with_name("kv_model.py")
 ELECT = {"action": "elect", "args": {"server": 1}}
@@ -271,7 +272,8 @@ class Counters:
     counts: dict[int, int]
 
 
-def test_rejects_untimed_files_without_trying_every_interleaving() -> None:
+def save_counters() -> Model[NoScope]:
+    """Save the logs of four independent counters, one of which skips a value, and return their model."""
     model = Model("counters", "independent counters", NoScope)
     model.initial(lambda _: Counters(dict.fromkeys(range(4), 0)))
 
@@ -285,8 +287,56 @@ def test_rejects_untimed_files_without_trying_every_interleaving() -> None:
             f"logs/{node}.jsonl",
             *({"action": "count", "node": node, "state": {f"counts.{node}": value}} for value in values),
         )
-    outcome = validate("logs", model)
+    return model
+
+
+def test_rejects_untimed_files_without_trying_every_interleaving() -> None:
+    outcome = validate("logs", save_counters())
     assert (outcome.verdict, outcome.match.next_at) == ("violates", "logs/2.jsonl:30")
+
+
+@pytest.mark.parametrize(
+    ("level", "has_invariant", "matched", "findings"),
+    [(206, False, 206, 1), (100, False, 100, 0), (206, True, 205, 1)],
+)
+def test_a_limit_reports_the_furthest_match_of_any_search(
+    level, has_invariant, matched, findings, monkeypatch
+):
+    def stop_reduced_search(self) -> None:
+        has_expired.extend([True] * (self.level >= level))
+        if has_expired:
+            raise StopSearch("time is up")
+        check_limits(self)
+
+    has_expired, check_limits, model = [], vars(search.TraceSearch)["_check_limits"], save_counters()
+    if has_invariant:
+        model.invariant(name="small")(lambda s: sum(s.counts.values()) < 206)
+    monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", -1)
+    monkeypatch.setattr(search.TraceSearch, "_check_limits", stop_reduced_search)
+    outcome = validate("logs", model)
+    assert (outcome.verdict, outcome.reason, outcome.match.matched_steps) == (
+        "inconclusive",
+        "time is up",
+        matched,
+    )
+    assert len(outcome.findings) == findings
+    assert any("violates small" in remark for remark in outcome.remarks) == has_invariant
+    if findings and not has_invariant:
+        assert outcome.match.next_at == "logs/2.jsonl:30"
+        assert "sets counts[2] = 30, but 31 was recorded" in outcome.findings[0].guard
+
+
+def test_explains_a_guard_in_the_state_that_satisfies_most_of_it() -> None:
+    model = Model("stale", "a stale read", NoScope)
+    model.initial(lambda _: Clock())
+    model.transition(name="start")(lambda s: setattr(s, "now", 1))
+    model.transition(name="finish")(lambda s: require(s.now and s.seen))
+    assert "now = 1, seen = 0" in validate(save("t.jsonl", {"action": "finish"}), model).findings[0].guard
+
+
+def test_a_limit_does_not_blame_a_line_that_matches() -> None:
+    outcome = validate(save("t.jsonl", *[{"action": "tick"}] * 20), build_clock(), limits=Limits(states=10))
+    assert (outcome.verdict, outcome.match.next_at, outcome.findings) == ("inconclusive", "t.jsonl:11", ())
 
 
 def test_reads_a_quint_trace() -> None:
