@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.dsl.primitives import BoundReached, NotEnabled, set_step_context
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, PathStep, ReadReportingAccessor
-from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.traces.log_entry import EntryKind, Rendered
 from zabcheck.traces.step_matching.binding import decode_field
+from zabcheck.traces.step_matching.footprints import KeyedEvaluator
 from zabcheck.traces.step_matching.json_values import matches
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class LogMatcher:
 
     def __init__(self, evaluator: Evaluator) -> None:
         self.evaluator = evaluator
-        self.memoized = MemoizedEvaluator(evaluator)
+        self.memoized = KeyedEvaluator(evaluator)
         selection = evaluator.selection
         self._invariants = [pair for pair in selection.predicates if pair[0].kind is PropertyKind.INVARIANT]
         self._checks_steps = bool(selection.assertions or selection.step_properties)

@@ -1,10 +1,11 @@
 """A depth-first search for a run that matches several tracks without times, which skips equivalent interleavings.
 
 Interleavings are pruned by dynamic partial-order reduction (DPOR, after Flanagan and Godefroid). Two steps are
-*dependent* if one writes a field that the other reads or writes. At each node one track is explored first. If its
-subtree fails, another track is explored only if the subtree attempted a step of that track that is dependent on the
-explored step and does not happen after it, or that could enable a blocked track which is needed for that reason.
-Failed nodes are cached, so each stores a summary of its subtree's accesses (`AccessSummary`), as in stateful DPOR.
+*dependent* if one writes a field or key (see `footprints`) that the other reads or writes. At each node one track is
+explored first. If its subtree fails, another track is explored only if the subtree attempted a step of that track that
+is dependent on the explored step and does not happen after it, or that could enable a blocked track which is needed
+for that reason. Failed nodes are cached, so each stores a summary of its subtree's accesses (`AccessSummary`), as in
+stateful DPOR.
 
 The reduction is sound, meaning that it finds a matching run if one exists, under these conditions:
 
@@ -141,7 +142,7 @@ class PartialOrderSearch(TraceSearch):
             node, reads, writes = frame.node, 0, 0
             bound = self._order.tracks[t][node.cut[t]]
             for index, _ in bound.observations:
-                reads |= 1 << index
+                reads |= self._matcher.memoized.field_masks[index]
             for instance in bound.candidates:
                 footprint = self._matcher.memoized.get_effects(instance, node.ids).footprint
                 reads, writes = reads | footprint.reads, writes | footprint.writes

@@ -15,7 +15,7 @@ import zabcheck
 from zabcheck import UsageError
 from zabcheck.checker import ContractError, Id, Model, SetOf, require
 from zabcheck.checker.dsl import dict_of
-from zabcheck.traces.step_matching import large_sets
+from zabcheck.traces.step_matching import large_sets, log_validation
 
 
 @dataclass(frozen=True)
@@ -226,6 +226,16 @@ def compare_with_plain_objects(seed):
 def test_agrees_with_plain_objects(monkeypatch):
     monkeypatch.setattr(large_sets, "MAX_LEAF_SIZE", 2)
     assert min(Counter(map(compare_with_plain_objects, range(30))).values()) >= 10
+
+
+def test_steps_on_different_keys_are_independent(monkeypatch):
+    monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", 100)
+    lines = [
+        call("toggle", f"{n}/{i}", node=f"n{n}", clock={f"n{n}": i}) for n in range(5) for i in range(20)
+    ]
+    outcome = validate(*lines, call("get", "k", 1, node="n0", clock={"n0": 20}))
+    assert (outcome.verdict, outcome.match.next_at) == ("violates", "t.jsonl:101")
+    assert outcome.match.states < 2000  # of 21**5 cuts
 
 
 def test_a_step_on_one_key_does_not_visit_the_others(monkeypatch):

@@ -50,17 +50,19 @@ class Machine:
         self.table = {
             key: random.sample(VALUES, random.choice((0, 0, 1, 1, 1, 2))) for key in product(ACTIONS, VALUES)
         }
+        # A dict that starts empty is one field, whose keys the reduction must tell apart.
+        self.initial = random.choice(({}, dict.fromkeys(VARIABLES, 0)))
         self.bad_pair = random.choice((None, None, (1, 2), (2, 2)))
 
     def build_model(self):
         model = Model("table", "a random machine", Scope)
-        model.initial(lambda _: State(dict.fromkeys(VARIABLES, 0)))
-        model.invariant(name="good")(lambda s: (s.v[0], s.v[1]) != self.bad_pair)
+        model.initial(lambda _: State(dict(self.initial)))
+        model.invariant(name="good")(lambda s: (s.v.get(0, 0), s.v.get(1, 0)) != self.bad_pair)
 
         @model.transition(over=lambda _: ACTIONS)
         def step(s, action):
             source, target = self.accesses[action]
-            s.v[target] = choose(self.table[action, s.v[source]])
+            s.v[target] = choose(self.table[action, s.v.get(source, 0)])
 
         return model
 
@@ -73,7 +75,7 @@ class Machine:
         longest = len(done)
         for number, line in enumerate(lines):
             if number not in done and pasts[number] <= done and longest < len(lines):
-                seen = line.get("state", {}).get("v", {})
+                seen = {int(path[2:]): value for path, value in line.get("state", {}).items()}
                 after = {
                     new
                     for old in states
@@ -97,10 +99,11 @@ def simulate(machine, random):
         enabled = [(a, new) for a in ACTIONS for new in machine.list_successors(state, a)]
         changing = [step for step in enabled if step[1] != state]
         action, state = random.choice(changing or enabled or [(0, state)])
-        key = random.choice((machine.accesses[action][1], random.choice(VARIABLES)))
+        target = machine.accesses[action][1]
+        key = random.choice((target, random.choice(VARIABLES))) if machine.initial else target
         value = state[key] if random.random() < 0.95 else random.choice(VALUES)
         lines.append(
-            {"action": "step", "args": [action]} | random.choice(({}, {"state": {"v": {key: value}}}))
+            {"action": "step", "args": [action]} | random.choice(({}, {"state": {f"v.{key}": value}}))
         )
     for _ in range(random.randrange(3)):
         lines.insert(random.randrange(len(lines)), lines.pop(random.randrange(len(lines))))
@@ -156,7 +159,7 @@ def compare_with_oracle(seed):
 @pytest.mark.parametrize("stalled_states", [-1, 5000], ids=["reduced first", "unreduced first"])
 def test_agrees_with_all_linear_extensions(stalled_states, monkeypatch):
     monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", stalled_states)
-    kinds = Counter(map(compare_with_oracle, range(100)))
+    kinds = Counter(map(compare_with_oracle, range(100, 250)))
     assert len(kinds) == 4
     assert min(kinds.values()) >= 5
 
