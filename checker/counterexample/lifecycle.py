@@ -11,7 +11,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.message_flow import list_actors
-from zabcheck.checker.dsl.report_data import ProblemStatus
+from zabcheck.checker.dsl.report_data import ImportantNarration, ProblemStatus
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 
 if TYPE_CHECKING:
@@ -79,7 +79,9 @@ def _collect_events(
         status = spec.get_status(proxy, *subject_args) if subject_args and spec.get_status else ""
         step = trace.steps[number - 1] if number else None
         is_unchanged = events and (standings, status) == (events[-1].standings, events[-1].status)
-        is_shown = step is not None and step.transition in spec.always_shown
+        is_shown = step is not None and (
+            step.transition in spec.always_shown or isinstance(step.story, ImportantNarration)
+        )
         if not is_unchanged or is_shown or (step and step.fault):
             words = step.words if step else ""
             has_problem = isinstance(status, ProblemStatus)

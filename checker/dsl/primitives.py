@@ -17,6 +17,7 @@ from zabcheck.checker.dsl.class_keys import find_classes, has_virtual_members, l
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.conditions import because as because  # noqa: PLC0414 - re-exported
 from zabcheck.checker.dsl.conditions import check_argument
+from zabcheck.checker.dsl.report_data import ImportantNarration
 from zabcheck.checker.dsl.values import encode_canonical
 from zabcheck.checker.errors import ContractError, locate_caller
 
@@ -236,7 +237,8 @@ def capture_narration(run_step: Callable[[], object]) -> str:
     _narration_enabled.append(True)
     try:
         run_step()
-        return "; ".join(filter(None, _narration))
+        story = "; ".join(filter(None, _narration))
+        return ImportantNarration(story) if ImportantNarration in map(type, _narration) else story
     finally:
         _narration_enabled.clear()
         _narration.clear()
