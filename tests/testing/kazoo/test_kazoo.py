@@ -208,7 +208,7 @@ INVALID_CLIENTS = {
     "generator": (1, "def work(client, me):\n    yield client.exists('/x')"),
     "returns the client": (1, "def work(client, me):\n    client.exists('/x')\n    return client"),
     "input": (2, "def work(client, me):\n    input('go on? ')"),
-    "exit": (3, "import sys\ndef work(client, me):\n    sys.exit(1)"),
+    "exit": (3, "import os\ndef work(client, me):\n    os._exit(1)"),
     "socket": (3, "import socket\ndef work(client, me):\n    socket.create_connection(('127.0.0.1', PORT))"),
     "subprocess": (3, "import subprocess\ndef work(client, me):\n    subprocess.run(['true'])"),
     "second client": (

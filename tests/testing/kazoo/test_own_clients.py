@@ -194,7 +194,6 @@ def test_a_limited_connection_retry_can_give_up(max_tries: int, violation: str |
     [
         (lambda client: (client.create("/a", ephemeral=True), start()), "while another is in use"),
         (lambda client: (start(), client.exists("/a")), "used after another was started"),
-        (lambda client: start(read_only=True), "read-only servers"),
         (lambda client: start(client_id=client.client_id), "resuming a session"),
     ],
 )

@@ -1,7 +1,7 @@
 """A virtual clock for `time` and `datetime`, whose readings are symbolic numbers.
 
 Any amount of time may pass between two readings, and at least the duration of each sleep or timeout between them.
-Clients do not share a clock, so a timestamp that one of them has stored in a znode cannot be read back.
+Clients do not share a clock, so a timestamp from a znode cannot be compared (see `stamps`).
 """
 
 from __future__ import annotations
@@ -25,7 +25,9 @@ from kazoo.protocol import serialization as wire
 from kazoo.recipe.lease import MultiNonBlockingLease, NonBlockingLease
 from kazoo.retry import ForceRetryError, KazooRetry
 
+from zabcheck.testing.kazoo.conversions import is_only_formatted, is_only_logged
 from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.hashes import reject_sent_hashes
 from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler
 from zabcheck.testing.kazoo.symbolic import (
     CLOCK,
@@ -33,6 +35,7 @@ from zabcheck.testing.kazoo.symbolic import (
     PLACEHOLDER_PATTERN,
     SymbolicFloat,
     finish_visit,
+    is_placeholder_duration,
     record_visit,
     reject_use,
 )
@@ -76,7 +79,7 @@ def start_timer(seconds: Any) -> tuple[Any, Callable[[], None]]:
         else:
             least = max(seconds.compute_lower_bound(), 0)
         seconds = 1.0
-    elif seconds is not None and seconds <= 0:
+    elif seconds is not None and (seconds <= 0 or is_placeholder_duration(seconds)):
         start = None
     if start is None or least is None or not math.isfinite(least):
         return seconds, _do_nothing
@@ -140,8 +143,11 @@ def _reject_clock(name: str, *_: object) -> NoReturn:
 
 
 def _check_text(text: str) -> str:
-    """Return a formatted time if it can be recognized as the placeholder later."""
-    if not PLACEHOLDER_PATTERN.search(text):
+    """Return a formatted time if it is only logged, or can be recognized as the placeholder later."""
+    frame: Any = sys._getframe(1)  # noqa: SLF001 - documented
+    while frame.f_globals is globals():
+        frame = frame.f_back
+    if not (PLACEHOLDER_PATTERN.search(text) or is_only_logged(frame)):
         reject_use(CLOCK, "formatted without its date")
     return text
 
@@ -210,7 +216,7 @@ class SymbolicTimedelta(_SymbolicTime, timedelta):
 
     def __add__(self, other: Any) -> Any:
         if isinstance(other, datetime):
-            return _make_datetime(self.value + _to_seconds(other), other.tzinfo)
+            return make_datetime(self.value + _to_seconds(other), other.tzinfo)
         return _make_timedelta(self.value + _to_seconds(other))
 
     __radd__ = __add__
@@ -254,7 +260,7 @@ class SymbolicDatetime(_SymbolicTime, datetime):
     def __add__(self, other: Any) -> Any:
         if not isinstance(other, timedelta):
             return NotImplemented
-        return _make_datetime(self.value + _to_seconds(other), self.tzinfo)
+        return make_datetime(self.value + _to_seconds(other), self.tzinfo)
 
     __radd__ = __add__
 
@@ -265,13 +271,13 @@ class SymbolicDatetime(_SymbolicTime, datetime):
         return -(self - other)
 
     def astimezone(self, tz: Any = None) -> Any:
-        return _make_datetime(self.value, tz or UTC)
+        return make_datetime(self.value, tz or UTC)
 
     def replace(self, *fields: Any, **named: Any) -> Any:
         zones = self.tzinfo, named.pop("tzinfo", self.tzinfo)
         if fields or named or any(zone and zone.utcoffset(_PLACEHOLDER_DATE) for zone in zones):
             _reject_calendar_use()
-        return _make_datetime(self.value, zones[1])
+        return make_datetime(self.value, zones[1])
 
     def strftime(self, format: str) -> str:  # noqa: A002 - as Python's
         return _check_text(_PLACEHOLDER_DATE.replace(tzinfo=self.tzinfo).strftime(format))
@@ -290,7 +296,7 @@ def _make_timedelta(seconds: Any) -> timedelta:
     return result
 
 
-def _make_datetime(seconds: Any, tz: Any = None, _convert: Any = datetime.fromtimestamp) -> Any:
+def make_datetime(seconds: Any, tz: Any = None, _convert: Any = datetime.fromtimestamp) -> Any:
     if not isinstance(seconds, SymbolicFloat):
         return _convert(seconds, tz)
     result = SymbolicDatetime(*_PLACEHOLDER_DATE.timetuple()[:6], tzinfo=tz)
@@ -304,7 +310,7 @@ def _make_timestamp_converter(name: str) -> Any:
 
     def convert(cls: type, timestamp: Any, *arguments: Any, **keywords: Any) -> Any:
         if isinstance(timestamp, SymbolicFloat):
-            return _make_datetime(timestamp, *arguments, **keywords)
+            return make_datetime(timestamp, *arguments, **keywords)
         return original(cls, timestamp, *arguments, **keywords)
 
     return classmethod(convert)
@@ -313,14 +319,16 @@ def _make_timestamp_converter(name: str) -> Any:
 def _make_calendar_function(original: Callable[[Any], Any]) -> Callable[..., Any]:
     def convert(seconds: Any = None) -> Any:
         if seconds is None or isinstance(seconds, SymbolicFloat):
-            _reject_calendar_use()
+            if not is_only_formatted(sys._getframe(1)):  # noqa: SLF001 - the caller
+                _reject_calendar_use()
+            return _PLACEHOLDER_DATE.timetuple()
         return original(seconds)
 
     return convert
 
 
 def _format_time(template: str, fields: Any = None, _strftime: Any = time.strftime) -> Any:
-    if fields is None:
+    if fields in (None, _PLACEHOLDER_DATE.timetuple()):
         return _check_text(_strftime(template, _PLACEHOLDER_DATE.timetuple()))
     return _strftime(template, fields)
 
@@ -332,6 +340,7 @@ def _format_ctime(seconds: Any = None, _ctime: Any = time.ctime) -> Any:
 def _send_request(client: Any, request: Any, result: Any, _call: Any = KazooClient._call) -> Any:  # noqa: SLF001
     """Replace `KazooClient._call`: record writes, and reject a path whose uniqueness or order depends on the clock."""
     for operation in getattr(request, "operations", [request]):
+        reject_sent_hashes(operation)
         if PLACEHOLDER_PATTERN.search(getattr(operation, "path", "")):
             raise UnexplorableCode(
                 "a znode's name contains a clock reading or a random number, which cannot be explored",
@@ -344,19 +353,19 @@ def _send_request(client: Any, request: Any, result: Any, _call: Any = KazooClie
 
 
 def _get_result(result: Any, *arguments: Any, _get: Any = AsyncResult.get, **keywords: Any) -> Any:
-    """Replace `AsyncResult.get`: reject znode data that contains the placeholder."""
+    """Replace `AsyncResult.get`: reject znode data that contains the placeholder, but that `stamps` cannot mark."""
     value = _get(result, *arguments, **keywords)
-    is_data = type(value) is tuple and value and isinstance(value[0], bytes)
-    if is_data and PLACEHOLDER_PATTERN.search(value[0].decode("latin-1")):
+    is_unmarked_data = type(value) is tuple and value and type(value[0]) is bytes
+    if is_unmarked_data and PLACEHOLDER_PATTERN.search(value[0].decode("latin-1")):
         raise UnexplorableCode(
             "the client reads a znode that contains a clock reading or a random number, which cannot be explored",
-            "use an ephemeral znode or a version instead of a timestamp, or store a fixed value",
+            "store it as text, and parse it with the standard json module; or store a fixed value",
         )
     return value
 
 
 def _get_utc_now() -> Any:
-    return _make_datetime(read_clock())
+    return make_datetime(read_clock())
 
 
 def _replace_default(kind: Any, original: Any, replacement: Any) -> tuple[Any, str, Any]:
@@ -394,7 +403,7 @@ PATCHES: list[tuple[Any, str, Any]] = [
     ),
     (time, "strftime", _format_time),
     (time, "ctime", _format_ctime),
-    (datetime, "now", staticmethod(lambda tz=None: _make_datetime(read_clock(), tz))),
+    (datetime, "now", staticmethod(lambda tz=None: make_datetime(read_clock(), tz))),
     (datetime, "utcnow", staticmethod(_get_utc_now)),
     *((datetime, name, _make_timestamp_converter(name)) for name in ("fromtimestamp", "utcfromtimestamp")),
     (date, "today", classmethod(lambda cls: cls.now() if cls is datetime else _reject_calendar_use())),

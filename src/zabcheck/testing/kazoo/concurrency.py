@@ -173,7 +173,7 @@ def _run_worker(pool: Any, state: _PoolState, call: Any) -> None:
         if future.set_running_or_notify_cancel():
             try:
                 result = function(*arguments, **keywords)
-            except Exception as error:  # noqa: BLE001 - raised again by result()
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - raised again by result()
                 future.set_exception(error)
             else:
                 future.set_result(result)

@@ -10,7 +10,7 @@ import struct
 import sys
 from base64 import b64encode
 from collections import defaultdict
-from contextlib import contextmanager
+from functools import partial
 from hashlib import sha1
 from traceback import walk_stack
 from typing import TYPE_CHECKING, Any
@@ -44,7 +44,7 @@ from zabcheck.testing.kazoo.translation import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from zabcheck.checker import Answer
 
@@ -137,7 +137,8 @@ class ModelSocket(ConnectionHandler):  # type: ignore[misc] # as above
     def stop(self, _timeout: float | None = None) -> bool:
         """Wait for the session to close. kazoo joins its connection thread here, without a timeout."""
         client = self.client
-        return self._scheduler.wait(lambda: client._state == KeeperState.CLOSED)
+        self._scheduler.wait(lambda: client._state == KeeperState.CLOSED)
+        return _wait_for_listeners()
 
     def close(self) -> None:
         if self.client._state != KeeperState.CLOSED and not self._scheduler.is_shut_down:
@@ -186,7 +187,7 @@ class ModelConnection(StateHashable):
         This needs no model step: a session that starts later behaves like one that starts now and then pauses.
         """
         old = self.client
-        if old is not client and old._state != KeeperState.CLOSED:
+        if old is not client and (old._state != KeeperState.CLOSED or self._scheduler.is_listener_blocked()):
             watches = old._data_watchers or old._child_watchers or old.state_listeners
             if self.requests or self._unsent or self._may_own_ephemerals or watches:
                 raise UnexplorableCode(
@@ -195,19 +196,18 @@ class ModelConnection(StateHashable):
                 )
         _list_identities(client)
         self.client = client
-        with self._enter_connection_thread():
-            self._set_session_state(KeeperState.CONNECTING)
-            if self._is_online:
-                self._connect()
+        self._scheduler.run_on_connection_thread(self._start_connecting)
 
-    @contextmanager
-    def _enter_connection_thread(self) -> Iterator[None]:
-        """Run state listeners as kazoo's connection thread would, although a client thread has caused the change."""
-        thread, self._scheduler._current = self._scheduler._current, None
-        try:
-            yield
-        finally:
-            self._scheduler._current = thread
+    def _start_connecting(self) -> None:
+        self._set_session_state(KeeperState.CONNECTING)
+        if self._is_online:
+            self._connect()
+
+    def _close_without_request(self, client: KazooClient) -> None:
+        if client is not self.client:
+            client._session_callback(KeeperState.CLOSED)
+        elif client._state != KeeperState.CLOSED:
+            self._abandon_session()
 
     def _connect(self) -> None:
         """Start a new session, in which the queued requests are sent."""
@@ -239,11 +239,7 @@ class ModelConnection(StateHashable):
             return  # kazoo fails the request when the session closes
         request, result = client._queue.pop()
         if is_close and (client is not self.client or client._state != KeeperState.CONNECTED):
-            with self._enter_connection_thread():
-                if client is not self.client:
-                    client._session_callback(KeeperState.CLOSED)
-                elif client._state != KeeperState.CLOSED:
-                    self._abandon_session()
+            self._scheduler.run_on_connection_thread(partial(self._close_without_request, client))
         elif client is not self.client:
             raise UnexplorableCode(
                 "a KazooClient is used after another was started, but a client of the model has one session",
@@ -392,6 +388,11 @@ class ModelConnection(StateHashable):
         self.requests.clear()
         self._reply_converters.clear()
         self.submissions.clear()
+
+
+def _wait_for_listeners() -> bool:
+    scheduler = get_scheduler()
+    return scheduler.wait(lambda: not scheduler.is_listener_blocked())
 
 
 def _is_ensuring_path() -> bool:

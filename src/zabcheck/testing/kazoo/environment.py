@@ -12,7 +12,7 @@ from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError, NotE
 from zabcheck.testing.kazoo.zone import Variable, Zone
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.testing.kazoo.module_state import ModuleState
 
@@ -36,7 +36,9 @@ class Environment:
     """A client's module state, clock and UUID source."""
 
     modules: ModuleState
-    # The greenlet that runs the scheduler and the state listeners, and its thread-local data.
+    # Installs a list of patches until the replay ends, unless it is installed already.
+    add_patches: Callable[[list[tuple[Any, str, Any]]], None]
+    # The greenlet that runs the scheduler, and its thread-local data.
     hub: greenlet = field(default_factory=getcurrent)
     hub_attributes: dict[str, Any] = field(default_factory=dict)
     zone: Zone = field(default_factory=Zone)
@@ -49,6 +51,8 @@ class Environment:
     uuid_ranks: list[int] = field(default_factory=list)
     # Gives futures a hash that does not depend on their address. It affects only the order of sets.
     future_count: int = 0
+    # The results of hash() and id() that differ between real processes, and the numbers computed from them.
+    process_dependent_numbers: set[int] = field(default_factory=set)
     # Why the latest state could not be hashed.
     merging_obstacle: str = ""
 

@@ -36,6 +36,11 @@ def find_expected_cause(error: BaseException) -> BaseException | None:
     return None
 
 
+def is_normal_exit(error: BaseException) -> bool:
+    """Return whether ``error`` would end the process with status 0."""
+    return isinstance(error, SystemExit) and isinstance(error.code, int | None) and not error.code
+
+
 def is_swallowed_by_kazoo(error: BaseException) -> bool:
     """Return whether kazoo, rather than the client's own code, has caught ``error``."""
     catcher = error.__traceback__

@@ -10,8 +10,10 @@ import ctypes
 import dis
 import sys
 from bisect import bisect_right
+from builtins import id  # noqa: A004 - faster than the replacement in `hashes`
 from functools import cache
 from itertools import pairwise
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.dsl.live_variables import NO_FALLTHROUGH_OPS, compute_live_variables
@@ -37,6 +39,35 @@ F_FRAME, STACKTOP, LOCALSPLUS = 24, 64, 80 if HAS_STACK_REFERENCES else 72
 TAG_BITS = 3
 
 CALL_OPS = ("PRECALL", "CALL", "CALL_KW", "CALL_FUNCTION_EX")
+
+# Checkpoints store state hashes, which include the first line of each function that a thread refers to or is suspended
+# in. These functions have moved since 53db6445, and keep the lines that they had there.
+_STORED_LINES = {
+    "_do_nothing": 86,
+    "_expire_timer": 90,
+    "_sleep": 96,
+    "_make_clock.<locals>.read": 122,
+    "_get_result": 346,
+    "ModelSocket.stop": 137,
+    "ModelSocket.stop.<locals>.<lambda>": 140,
+    "_stop_handler": 78,
+    "_ClientRun._run_main_thread": 326,
+    "_ClientRun._on_exclusive": 400,
+    "_ClientRun._on_exclusive.<locals>.<lambda>": 420,
+    "CooperativeThread.__init__.<locals>.<lambda>": 68,
+    "CooperativeThread.join": 89,
+    "CooperativeThread.join.<locals>.<lambda>": 92,
+    "_start_untracked_timer.<locals>.<lambda>": 113,
+    "Scheduler.spawn": 143,
+    "Scheduler.spawn.<locals>.run": 146,
+    "Scheduler.wait": 205,
+    "Scheduler._block": 223,
+    "Scheduler.preempt": 244,
+    "Scheduler.preempt.<locals>.<lambda>": 247,
+    "Scheduler.sleep": 284,
+    "offer_switch": 363,
+}
+_PACKAGE_DIRECTORY = str(Path(__file__).parent)
 
 _read_word = ctypes.c_size_t.from_address
 
@@ -64,11 +95,18 @@ def get_position(frame: FrameType) -> Position:
     return entry[0] if entry else _positions.store(key, _compute_position(code, frame.f_lasti), code)
 
 
+def get_stored_line(code: CodeType) -> int:
+    """Return the line that distinguishes a function from others of its name in state hashes."""
+    if code.co_filename.startswith(_PACKAGE_DIRECTORY):
+        return _STORED_LINES.get(code.co_qualname, code.co_firstlineno)
+    return code.co_firstlineno
+
+
 def _compute_position(code: CodeType, last_instruction: int) -> Position:
     offsets, depths = _compute_stack_depths(code)
     offset = offsets[bisect_right(offsets, last_instruction) - 1]
     return Position(
-        f"{code.co_qualname} {code.co_firstlineno} {offset}",
+        f"{code.co_qualname} {get_stored_line(code)} {offset}",
         offset,
         len({*code.co_varnames, *code.co_cellvars}) + len(code.co_freevars),
         depths[offset],

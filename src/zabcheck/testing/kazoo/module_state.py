@@ -28,6 +28,7 @@ from uuid import UUID
 
 from zabcheck.checker import ContractError
 from zabcheck.testing.kazoo.conversions import REDIRECTED_NAMES, redirect_conversions
+from zabcheck.testing.kazoo.import_hashes import reject_hash_method_calls, reject_hashes_at_import
 from zabcheck.testing.kazoo.snapshots import (
     AttributeSnapshot,
     ClassSnapshot,
@@ -36,13 +37,24 @@ from zabcheck.testing.kazoo.snapshots import (
     Snapshot,
     SnapshotSet,
 )
+from zabcheck.testing.kazoo.source_lines import is_installed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
 # The variables of these packages are not part of a client's state.
 UNTRACKED_PACKAGES = frozenset(
-    {*sys.stdlib_module_names, "zabcheck", "kazoo", "greenlet", "pytest", "_pytest", "pluggy", "hypothesis"}
+    {
+        *sys.stdlib_module_names,
+        "zabcheck",
+        "kazoo",
+        "greenlet",
+        "loguru",
+        "pytest",
+        "_pytest",
+        "pluggy",
+        "hypothesis",
+    }
 )
 LOGGING_TYPES = (logging.Logger, logging.Handler, logging.LoggerAdapter, logging.Formatter, logging.Manager)
 CACHED_FUNCTION = type(cache(len))
@@ -51,7 +63,7 @@ _SCALAR_TYPES = frozenset({type(None), bool, int, float, complex, str, bytes, Co
 _FUNCTION_ATTRIBUTES = vars(FunctionType)["__defaults__"], vars(FunctionType)["__code__"]
 
 # The right side of an assignment whose value differs between processes.
-_PER_PROCESS_VALUE = r"\s*(?::[^=]+)?=[^#]*\b(uuid[14]|getpid|urandom|token_\w+|random\.\w+)\("
+_PER_PROCESS_VALUE = r"\s*(?::[^=]+)?=[^#]*\b(uuid[14]|getpid|urandom|token_\w+|random\.\w+|(?<!\.)id)\("
 
 
 def is_untracked(module_name: object) -> bool:
@@ -167,7 +179,7 @@ def _walk_code(code: CodeType) -> Iterator[CodeType]:
 
 def _is_local(namespace: dict[str, Any]) -> bool:
     """Return whether a module is the user's own, as opposed to an installed package."""
-    return not re.search(r"(site|dist)-packages", str(namespace.get("__file__")))
+    return not is_installed(str(namespace.get("__file__")))
 
 
 def _uses_opcode(code: CodeType, name: str) -> bool:
@@ -205,6 +217,7 @@ class _Scanner:
             if self._uses_computed_names and not self._queue:
                 deferred = self._deferred.items()
                 self._mention([name for name, namespaces in deferred if any(map(_is_local, namespaces))])
+        reject_hashes_at_import(snapshot.plain_dict or {} for snapshot in self._namespaces.values())
         for snapshot in self.snapshots:
             snapshot.record()
 
@@ -351,6 +364,8 @@ class _Scanner:
         if vars(function) or "." not in function.__qualname__:
             self._enqueue(vars(function), f"{path}/vars")
         self._visit_namespace(function.__globals__)
+        if any("__hash__" in code.co_names for code in codes):
+            reject_hash_method_calls(function)
         for code in codes:
             self._mention(chain(code.co_names, (text for text in code.co_consts if type(text) is str)))
             if not {"globals", "modules", "eval"}.isdisjoint(code.co_names):
@@ -402,7 +417,7 @@ class _Scanner:
 
 _IMPORT_SYSTEM_NAMES = frozenset({"__builtins__", "__loader__", "__spec__", "__path__"})
 # Instances of these packages' classes lead to the whole interpreter, or hold only caches.
-_OPAQUE_PACKAGES = frozenset({"_pytest", "pluggy", "typing", "importlib", "_frozen_importlib"})
+_OPAQUE_PACKAGES = frozenset({"_pytest", "pluggy", "typing", "importlib", "_frozen_importlib", "loguru"})
 
 
 def _reject_shared_value(namespace: dict[str, Any], name: str, value: object, indent: str) -> None:

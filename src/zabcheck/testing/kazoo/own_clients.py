@@ -45,8 +45,6 @@ def _start_client(client: Any) -> Any:
             "this KazooClient belongs to code outside the checked function",
             "create and start it inside the function, or use the client that is passed to the function",
         )
-    if client.read_only:
-        raise UnexplorableCode("read-only servers are not modeled", "pass read_only=False to KazooClient")
     if client._stopped.is_set() and client._session_id is not None:
         raise UnexplorableCode("resuming a session is not modeled", "pass no client_id to KazooClient")
     # The client or its handler may have been created at import. The replay's end undoes these changes.

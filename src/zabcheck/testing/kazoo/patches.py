@@ -14,8 +14,8 @@ import ctypes
 import gc
 import importlib
 import io
-import logging
 import os
+import re
 import select
 import signal
 import socket
@@ -33,7 +33,18 @@ from typing import TYPE_CHECKING, Any
 
 from kazoo.client import KazooClient
 
-from zabcheck.testing.kazoo import children, clock, concurrency, own_clients, randomness, state_hash, symbolic
+from zabcheck.checker import ContractError
+from zabcheck.testing.kazoo import (
+    children,
+    clock,
+    concurrency,
+    hashes,
+    loggers,
+    own_clients,
+    randomness,
+    state_hash,
+    symbolic,
+)
 from zabcheck.testing.kazoo.concurrency import NullStream
 from zabcheck.testing.kazoo.environment import Environment, get_environment, use_environment
 from zabcheck.testing.kazoo.failures import EXPECTED_ERRORS as EXPECTED_ERRORS  # noqa: PLC0414 - its former home
@@ -50,7 +61,10 @@ def list_assumptions() -> tuple[str, ...]:
     """Return the assumptions about the Python environment under which a check passes."""
     assumptions = (
         "clients are separate processes on one host, and process ids matter only for equality",
+        "no server is in read-only mode",
         "clocks never go back, and sets iterate in one order",
+        "installed packages use hash() and id() only for their own tables",
+        "a clock reading or random number is not compared once the client has formatted it, or a C extension parsed it",
         "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
     )
     if state_hash.CAN_READ_FRAMES:  # type: ignore[attr-defined] # the flag that hashing consults
@@ -66,10 +80,6 @@ def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
         raise UnexplorableCode(message, remedy)
 
     return stub
-
-
-def _do_nothing(*_: object, **__: object) -> None:
-    pass
 
 
 _reject_file_change = _make_forbidden_stub(
@@ -97,22 +107,26 @@ def _import_module(name: str, importer: Any, _find_and_load: Any = _IMPORT_SYSTE
     modules = get_environment().modules
     if name in sys.modules and (is_untracked(name) or id(sys.modules[name]) in modules.paths):
         return _find_and_load(name, importer)
-    with _installed.suspend(), modules.extend():
-        module = _find_and_load(name, importer)
-        if not is_untracked(name):
-            modules.add_module(name, module)
-        return module
+    try:
+        with _installed.suspend(), modules.extend():
+            module = _find_and_load(name, importer)
+            if not is_untracked(name):
+                modules.add_module(name, module)
+            return module
+    except ContractError as error:  # the client would take it for a failure of its own
+        refusal = UnexplorableCode(str(error), error.remedy)
+        refusal.error = error
+        raise refusal from None
 
 
 # (owner, attribute names, message, remedy)
 _FORBIDDEN: list[tuple[Any, str, str, str]] = [
     (builtins, "input", "input() cannot be called during a check", "pass a fixed value instead"),
-    (sys, "exit", "sys.exit() cannot be called during a check", "return, or raise an exception"),
     (
         os,
         "_exit abort kill killpg",
         "a process cannot be ended during a check",
-        "return, or raise an exception",
+        "return, raise an exception, or call sys.exit()",
     ),
     (
         socket.socket,
@@ -181,23 +195,24 @@ _PATCHES: list[tuple[Any, str, Any]] = [
         (os, name, _reject_file_change)
         for name in ("mkdir", "rmdir", "remove", "unlink", "rename", "replace", "link", "symlink", "truncate")
     ),
-    (socket, "getaddrinfo", _make_forbidden_stub(*_FORBIDDEN[3][2:])),
+    (socket, "getaddrinfo", _make_forbidden_stub(*_FORBIDDEN[2][2:])),
     (socket, "getfqdn", lambda name="": name or socket.gethostname()),
     (os, "getpid", lambda: 1000 + get_scheduler().client_number),
+    # These would close the checker's standard input.
+    *(
+        (builtins, name, lambda code=None: sys.exit(code))
+        for name in ("exit", "quit")
+        if hasattr(builtins, name)
+    ),
     # No signal arrives, and a client's process does not exit.
     (signal, "signal", lambda *_: signal.SIG_DFL),
     (atexit, "register", lambda function, *_, **__: function),
     (sys, "stdout", NullStream()),
     (sys, "stderr", NullStream()),
-    (warnings, "warn", _do_nothing),
-    # Loggers and handlers outlive the replay, so they keep their configuration and their real locks.
-    (logging.Logger, "isEnabledFor", lambda *_: False),
-    (logging.Logger, "exception", lambda *_, **__: get_scheduler().on_swallowed_error(sys.exc_info()[1])),
-    *((logging.Logger, name, _do_nothing) for name in ("addHandler", "removeHandler", "setLevel", "handle")),
-    (logging, "basicConfig", _do_nothing),
-    (logging.Handler, "createLock", lambda handler: setattr(handler, "lock", None)),
-    (logging.FileHandler, "_open", lambda _: NullStream()),
+    (warnings, "warn", lambda *_, **__: None),
     (_IMPORT_SYSTEM, "_find_and_load", _import_module),
+    *loggers.PATCHES,
+    *hashes.PATCHES,
     *clock.PATCHES,
     *symbolic.PATCHES,
     *concurrency.PATCHES,
@@ -208,8 +223,8 @@ _PATCHES: list[tuple[Any, str, Any]] = [
 
 
 def _set_attribute(owner: Any, name: str, value: Any) -> None:
-    """Set an attribute, or delete it if ``value`` is `MISSING`, even in the immutable classes of `datetime`."""
-    if owner is datetime or owner is date:
+    """Set an attribute, or delete it if ``value`` is `MISSING`, even in immutable classes of `datetime` and `re`."""
+    if owner is datetime or owner is date or owner is re.Pattern:
         # Replacing the classes instead would break isinstance(), pickling and subclasses.
         gc.get_referents(vars(owner))[0][name] = value
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
@@ -224,9 +239,22 @@ class _InstalledPatches:
 
     def __init__(self) -> None:
         self._originals: list[tuple[Any, str, Any]] = []
+        self._added: list[list[tuple[Any, str, Any]]] = []
 
-    def install(self) -> None:
-        for owner, name, replacement in _PATCHES:
+    def install(self, *added: list[tuple[Any, str, Any]]) -> None:
+        self._added = []
+        self._apply([*_PATCHES, *loggers.list_loguru_patches()])
+        for patches in added:
+            self.add(patches)
+
+    def add(self, patches: list[tuple[Any, str, Any]]) -> None:
+        """Install patches that few replays need."""
+        if patches not in self._added:
+            self._added.append(patches)
+            self._apply(patches)
+
+    def _apply(self, patches: list[tuple[Any, str, Any]]) -> None:
+        for owner, name, replacement in patches:
             original = (
                 vars(owner).get(name, MISSING) if isinstance(owner, type) else getattr(owner, name, MISSING)
             )
@@ -253,7 +281,7 @@ class _InstalledPatches:
             yield
         finally:
             signal.setitimer(signal.ITIMER_REAL, *timer)
-            self.install()
+            self.install(*self._added)
 
 
 _installed = _InstalledPatches()
@@ -321,7 +349,7 @@ def apply_patches(modules: ModuleState | None = None, *, verify: bool = True) ->
     get_scheduler().start_timer = clock.start_timer
     with (
         modules.isolate(_find_replacement, verify=verify),
-        use_environment(Environment(modules)),
+        use_environment(Environment(modules, _installed.add)),
         limit_run_time(),
     ):
         try:

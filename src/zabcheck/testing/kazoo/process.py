@@ -12,7 +12,9 @@ import pickle
 import sys
 import traceback
 from collections import deque
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
+from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -24,7 +26,7 @@ from zabcheck.checker.errors import locate_function
 from zabcheck.model.recipes.narration import FAILURE_PREFIX, format_request
 from zabcheck.model.recipes.requests import Event
 from zabcheck.testing.kazoo.connection import ModelConnection
-from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE, find_expected_cause
+from zabcheck.testing.kazoo.failures import PATH_ATTRIBUTE, find_expected_cause, is_normal_exit
 from zabcheck.testing.kazoo.module_state import ModuleState
 from zabcheck.testing.kazoo.patches import apply_patches
 from zabcheck.testing.kazoo.scheduler import (
@@ -42,12 +44,14 @@ from zabcheck.testing.kazoo.source_lines import (
     select_own_line,
 )
 from zabcheck.testing.kazoo.state_hash import explain_missing_hash, hash_state
+from zabcheck.testing.kazoo.stores import StoreRecorder
 from zabcheck.testing.kazoo.tasks import (
     CHOICE,
     CONNECTED,
     CONTINUE,
     DISCONNECT,
     EXPIRE,
+    IN_LISTENER,
     LOST,
     RECONNECT,
     RUN,
@@ -101,12 +105,23 @@ class KazooProcess(Process):
                 self._memoized_steps[step], answer = task, FIRST_OPTION
         return self._memoized_steps[key]
 
+    def list_stores(self, task: Task, thread: str, me: Id) -> list[str]:
+        """Describe the values that ``thread`` stores in shared variables when it runs next, up to its first choice."""
+        recorder = StoreRecorder()
+        self._run((me,), (*task.answers, Answer(thread, RUN)), task.request, 0, recorder)
+        return recorder.stores
+
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
         """Run the function afresh through ``answers``; the last answer must be to the request ``expected``."""
         return self._run(arguments, answers, expected, 0)[0]
 
     def _run(
-        self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any, max_assumed_choices: int
+        self,
+        arguments: tuple[Any, ...],
+        answers: tuple[Answer, ...],
+        expected: Any,
+        max_assumed_choices: int,
+        recorder: StoreRecorder | None = None,
     ) -> list[Task]:
         """Return the task after ``answers`` and, while that is a choice, the task after its first option."""
         (me,) = arguments
@@ -115,7 +130,7 @@ class KazooProcess(Process):
         # Each search starts with a replay without answers, and then runs no other code that changes the modules.
         with use_scheduler(scheduler), apply_patches(self._modules, verify=not answers):
             try:
-                last = [_ClientRun(self.function, me, answers, scheduler).replay(expected)]
+                last = [_ClientRun(self.function, me, answers, scheduler).replay(expected, recorder)]
             except ChoiceNeeded as needed:
                 scheduler.assumed_choices.append(needed)
                 last = []
@@ -174,15 +189,22 @@ class _ClientRun(StateHashable):
         ending = self._ending and (self._ending.request, self._ending.place)
         return [self._scheduler, self._connection, ending, self._has_expired, self._was_interrupted]
 
-    def replay(self, expected: Any) -> Task:
-        """Deliver all answers and return the client's task; the last answer must be to the request ``expected``."""
+    def replay(self, expected: Any, recorder: StoreRecorder | None = None) -> Task:
+        """Deliver all answers and return the client's task; the last answer must be to the request ``expected``.
+
+        A ``recorder`` observes the thread that the last answer runs.
+        """
         self._run_sole_thread()
         while self._remaining and not self._scheduler.user_error:
             answer = self._remaining.popleft()
             if not self._remaining and (request := self._find_next_request()) != expected:
                 raise self._make_nondeterminism_error(request, expected)
-            for message in answer.value if isinstance(answer.value, tuple) else (answer,):
-                self._deliver(message)
+            observation: AbstractContextManager[None] = nullcontext()
+            if recorder and not self._remaining:
+                observation = recorder.observe(self._find_thread(answer.value).greenlet)
+            with observation:
+                for message in answer.value if isinstance(answer.value, tuple) else (answer,):
+                    self._deliver(message)
             self._run_sole_thread()
         if self._scheduler.user_error:
             return _make_failed_task(self._scheduler.user_error)
@@ -204,13 +226,14 @@ class _ClientRun(StateHashable):
 
     def _build_task(self) -> Running:
         """Return the client's task, without its state hash."""
-        submissions = self._connection.submissions
+        is_in_listener = self._scheduler.is_listener_blocked()
+        submissions = [] if is_in_listener else self._connection.submissions
         is_finished = all(thread.daemon for thread in self._scheduler.list_live())
         return Running(
             self._find_next_request(),
             None,
             self._answers,
-            under_way=tuple(self._connection.requests),
+            under_way=() if is_in_listener else tuple(self._connection.requests),
             origins=tuple(
                 submission.where or self._origins.get(submission, "") for submission in submissions
             ),
@@ -219,7 +242,7 @@ class _ClientRun(StateHashable):
             timers=tuple(map(self._describe_timer, self._list_timed())),
             sections=tuple(self._sections),
             entering=tuple(thread.name for thread in self._list_unpaused() if thread.name in self._entering),
-            phase=self._phase,
+            phase=IN_LISTENER if is_in_listener else self._phase,
             has_abandoned_session=self._connection.has_abandoned_session,
             final=self._ending if is_finished else None,
         )
@@ -231,6 +254,9 @@ class _ClientRun(StateHashable):
         for section in reversed(self._sections):
             if section.thread in self._entering:
                 return Inside(place=section.resource)
+        if self._scheduler.is_listener_blocked():
+            frame = self._scheduler.connection_thread.greenlet.gr_frame
+            return Idle(locate_user_call(frame)[0], "a state listener")
         if self._connection.requests:
             return self._connection.requests[0]
         return Idle(*locate_user_call(self._find_foreground_frame()))
@@ -243,7 +269,8 @@ class _ClientRun(StateHashable):
         return threads[0].greenlet.gr_frame if threads else None
 
     def _list_unpaused(self) -> list[CooperativeThread]:
-        paused = self._connection.paused_threads
+        # A paused thread may hold what the listener waits for, and the client cannot reconnect before that.
+        paused = [] if self._scheduler.is_listener_blocked() else self._connection.paused_threads
         return [thread for thread in self._scheduler.list_live() if thread not in paused]
 
     def _list_runnable(self) -> list[CooperativeThread]:
@@ -256,7 +283,8 @@ class _ClientRun(StateHashable):
 
     def _describe_timer(self, thread: CooperativeThread) -> Timer:
         frame = thread.greenlet.gr_frame
-        awaits_response = not thread.is_sleeping and (
+        # No response can arrive while a listener blocks, so a timeout then needs no fault.
+        awaits_response = not (thread.is_sleeping or self._scheduler.is_listener_blocked()) and (
             any(submission.thread is thread for submission in self._connection.submissions)
             or (
                 bool(self._connection.requests or self._list_runnable())  # a completion may still be queued
@@ -272,6 +300,7 @@ class _ClientRun(StateHashable):
         return bool(
             connection.requests
             or self._phase != CONNECTED
+            or self._scheduler.is_listener_blocked()
             or self._entering
             or any(watchers)
             or self._list_timed()
@@ -285,6 +314,9 @@ class _ClientRun(StateHashable):
             self._switch_to(runnable[0])
 
     def _switch_to(self, thread: CooperativeThread) -> None:
+        if thread is self._scheduler.connection_thread:
+            self._observe_interruptions(partial(self._scheduler.switch_to, thread))
+            return
         self._scheduler.switch_to(thread)
         if thread is self._scheduler.threads[0]:
             # kazoo's completion thread continues the call that caused the last reply, as for makepath.
@@ -327,27 +359,26 @@ class _ClientRun(StateHashable):
         """Call the user's function and record how it ended."""
         try:
             value = self._function(client, me)
-        except SystemExit:
-            raise UnexplorableCode(
-                f"'{self._function.__name__}' raises SystemExit", "return, or raise another exception"
-            ) from None
-        except Exception as error:  # noqa: BLE001 - reported as a failure of the client, unless it is expected
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - a failure of the client, unless it is expected
+            if is_normal_exit(error):
+                self._record_result(None)
+                return
             self._ending = Task(None, type(find_expected_cause(error) or error).__name__)
             if self._connection.is_use_after_close(find_expected_cause(error)):
                 self._scheduler.user_error = self._scheduler.user_error or error
             self._scheduler.on_uncaught_error(error)
         else:
-            pickled = self._pickle_result(value)
-            self._ending = Task(pickled, "returned", (Answer(pickled),))
+            self._record_result(value)
 
-    def _pickle_result(self, value: Any) -> bytes:
+    def _record_result(self, value: Any) -> None:
         """Pickle the function's return value, so that ``after`` gets its own copy in any process."""
         try:
-            return pickle.dumps(value)
+            pickled = pickle.dumps(value)
         except Exception:  # noqa: BLE001 - pickling can raise any exception
             where = locate_function(self._function)
             message = f"'{self._function.__name__}' returns a {type(value).__name__}, which cannot be pickled"
             raise UnexplorableCode(message, "return plain data, or None", where=where) from None
+        self._ending = Task(pickled, "returned", (Answer(pickled),))
 
     def _deliver(self, message: Answer) -> None:
         """Deliver one message. Only a message that names a thread runs one."""
@@ -355,7 +386,8 @@ class _ClientRun(StateHashable):
         if message.error in (RUN, TIMEOUT_ERROR, CONTINUE):
             self._resume_thread(message.value, message.error)
         elif message.error in (DISCONNECT, EXPIRE, RECONNECT):
-            self._change_phase(message)
+            job = partial(self._change_phase, message)
+            self._observe_interruptions(partial(self._scheduler.run_on_connection_thread, job))
         elif isinstance(message.value, Event):
             self._connection.deliver_event(message.value)
         elif message.error == CHOICE or not self._connection.requests:
@@ -366,20 +398,26 @@ class _ClientRun(StateHashable):
             self._has_expired = self._was_interrupted = False
             self._must_pause = any(section.outlived_session for section in self._sections)
             self._mark_sections(outlived_session=False)
-            self._connection.deliver_reply(message)
+            self._scheduler.run_on_connection_thread(partial(self._connection.deliver_reply, message))
+
+    def _find_thread(self, name: str) -> CooperativeThread:
+        for thread in self._scheduler.list_live():
+            if thread.name == name:
+                return thread
+        raise self._make_divergence_error()
 
     def _resume_thread(self, name: str, reason: str) -> None:
-        thread = next((thread for thread in self._scheduler.list_live() if thread.name == name), None)
+        thread = self._find_thread(name)
         if reason == CONTINUE and name in self._entering:
             self._entering.remove(name)
-        if thread is None or not (thread.has_timeout if reason == TIMEOUT_ERROR else thread.wake_condition()):
+        if not (thread.has_timeout if reason == TIMEOUT_ERROR else thread.wake_condition()):
             raise self._make_divergence_error()
         thread.timed_out = reason == TIMEOUT_ERROR
         self._switch_to(thread)
 
     def _change_phase(self, message: Answer) -> None:
         """Disconnect the client, expire its session or reconnect it."""
-        connection, runnable = self._connection, self._scheduler.list_runnable()
+        connection = self._connection
         if message.error == DISCONNECT:
             self._phase = SUSPENDED
             connection.suspend(message.value)
@@ -392,6 +430,11 @@ class _ClientRun(StateHashable):
             if message.value:
                 connection.reject_queued()
             connection.reconnect()
+
+    def _observe_interruptions(self, run_connection_thread: Callable[[], None]) -> None:
+        """Record whether the connection thread wakes another thread."""
+        runnable = [*self._scheduler.list_runnable(), self._scheduler.connection_thread]
+        run_connection_thread()
         self._was_interrupted |= any(thread not in runnable for thread in self._scheduler.list_runnable())
 
     def _mark_sections(self, *, outlived_session: bool) -> None:

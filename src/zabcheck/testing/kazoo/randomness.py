@@ -6,15 +6,17 @@ import os
 import random
 import sys
 import uuid
-from fractions import Fraction
 from hashlib import blake2b
+from math import inf
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 from zabcheck.testing.kazoo.environment import get_environment
+from zabcheck.testing.kazoo.hashes import ProcessDependentInt
 from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
 from zabcheck.testing.kazoo.source_lines import locate_user_line
-from zabcheck.testing.kazoo.symbolic import MAX_OUTCOMES, RANDOM, SymbolicFloat
+from zabcheck.testing.kazoo.stamps import Stamped
+from zabcheck.testing.kazoo.symbolic import MAX_OUTCOMES, SymbolicFloat, draw_integer, draw_number
 
 
 def _is_called_by_kazoo() -> bool:
@@ -55,11 +57,7 @@ def _uuid4() -> uuid.UUID:
 
 
 def _draw_fraction() -> Any:
-    zone = get_environment().zone
-    variable = zone.add_variable()
-    zone.constrain(zone.zero, variable, Fraction(0))
-    zone.constrain(variable, zone.zero, Fraction(1))
-    return SymbolicFloat({variable: Fraction(1)}, Fraction(0), RANDOM)
+    return draw_number(0, 1)
 
 
 def _draw_uniform(a: float, b: float) -> Any:
@@ -67,14 +65,20 @@ def _draw_uniform(a: float, b: float) -> Any:
     return (a + b) / 2 if _is_called_by_kazoo() else a + (b - a) * _draw_fraction()
 
 
+def _reject_many_outcomes() -> NoReturn:
+    raise UnexplorableCode(
+        f"a random draw has more than {MAX_OUTCOMES} outcomes",
+        "draw from fewer elements, or call random.randint()",
+    )
+
+
 def _draw_element(seq: Any) -> Any:
     if len(seq[:1] if isinstance(seq, range) else seq) == 0:
         raise IndexError("Cannot choose from an empty sequence")
-    if seq[MAX_OUTCOMES : MAX_OUTCOMES + 1] if isinstance(seq, range) else len(seq) > MAX_OUTCOMES:
-        raise UnexplorableCode(
-            f"a random draw has more than {MAX_OUTCOMES} outcomes",
-            "use a smaller range, random.uniform() for a delay, or uuid.uuid4() for a name",
-        )
+    if isinstance(seq, range) and seq[MAX_OUTCOMES:]:
+        return draw_integer(seq)
+    if len(seq) > MAX_OUTCOMES:
+        _reject_many_outcomes()
     # An element's text may contain its address, which differs between replays.
     options = tuple(f"is {x!r}" if type(x) in (int, str) else f"is element {n}" for n, x in enumerate(seq))
     return seq[_choose("the random draw", options)]
@@ -91,7 +95,7 @@ def _draw_sample(population: Any, k: int) -> list[Any]:
     if not 0 <= k <= len(population):
         raise ValueError("Sample larger than population or is negative")
     if len(population) > MAX_OUTCOMES:
-        _draw_element(population)
+        _reject_many_outcomes()
     remaining = list(population)
     return [remaining.pop(_draw_from_range(len(remaining))) for _ in range(k)]
 
@@ -118,7 +122,7 @@ def _make_unsupported(name: str) -> Any:
 
 
 def _seed_generator(generator: Any, a: Any = None, version: int = 2, _seed: Any = random.Random.seed) -> None:
-    if a is None or isinstance(a, SymbolicFloat):
+    if a is None or isinstance(a, SymbolicFloat | ProcessDependentInt | Stamped):
         _make_unsupported("random.Random() without a fixed seed")()
     _seed(generator, a, version)
 
@@ -126,6 +130,11 @@ def _seed_generator(generator: Any, a: Any = None, version: int = 2, _seed: Any 
 _SUPPORTED = {
     "random": _draw_fraction,
     "uniform": _draw_uniform,
+    "triangular": lambda low=0.0, high=1.0, mode=None: _draw_uniform(low, high),  # noqa: ARG005 - as Python's
+    "expovariate": lambda lambd=1.0: draw_number(0, inf) / lambd,
+    **dict.fromkeys(
+        ("gauss", "normalvariate"), lambda mu=0.0, sigma=1.0: mu + sigma * draw_number(-inf, inf)
+    ),
     "choice": _draw_element,
     "choices": _draw_choices,
     "randrange": _draw_from_range,

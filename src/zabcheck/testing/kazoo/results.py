@@ -11,7 +11,7 @@ from zabcheck.checker.native_engine.persistence.pickle_reader import PickleReade
 from zabcheck.testing.kazoo.process import KazooProcess
 
 if TYPE_CHECKING:
-    from zabcheck.checker import Answer, Task
+    from zabcheck.checker import Task
 
 
 def get_final_task(task: Any) -> Any:
@@ -26,10 +26,8 @@ class ReturningProcess(KazooProcess):
     def _own_pickles(self) -> set[bytes]:
         return set()
 
-    def _run(
-        self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any, max_assumed_choices: int
-    ) -> list[Task]:
-        tasks = super()._run(arguments, answers, expected, max_assumed_choices)
+    def _run(self, *arguments: Any, **keywords: Any) -> list[Task]:
+        tasks = super()._run(*arguments, **keywords)
         if (final := get_final_task(tasks[-1])) and final.place == "returned":
             self._own_pickles.add(final.answers[0].value)
         return tasks

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import uuid
+from collections import deque
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 from greenlet import getcurrent, greenlet
 
 from zabcheck.checker import ContractError
-from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
+from zabcheck.testing.kazoo.failures import find_expected_cause, is_normal_exit, is_swallowed_by_kazoo
 from zabcheck.testing.kazoo.source_lines import (
     is_called_from,
     is_user_frame,
@@ -95,6 +96,18 @@ class CooperativeThread(StateHashable):
         return not self.greenlet.dead
 
 
+class ConnectionThread(CooperativeThread):
+    """kazoo's connection thread, which runs the state listeners. The scheduler lists it only while it has jobs."""
+
+    def __init__(self, run: Callable[[], object], parent: greenlet) -> None:
+        super().__init__("thread 0", run, parent)
+        # The first job is running or blocked.
+        self.jobs: deque[Callable[[], object]] = deque()
+
+    def list_state(self) -> list[Any]:
+        return [*super().list_state(), self.jobs]
+
+
 @dataclass(frozen=True, eq=False)
 class Submission:
     """The thread that submitted a request, or ``None`` for a state listener, and the line of user code."""
@@ -122,6 +135,9 @@ class Scheduler(StateHashable):
         self.uuid_count = 0
         self._hub = getcurrent()
         self._current: CooperativeThread | None = None
+        self.connection_thread = ConnectionThread(self._run_connection_jobs, self._hub)
+        # The thread that has handed a job to the connection thread, and continues as soon as that blocks or is idle.
+        self._job_submitter: CooperativeThread | None = None
         # Aborts the whole check, even if client code catches it.
         self.fatal_error: BaseException | None = None
         # Fails the client: an assertion error in a callback, or an exception that ended a user's thread.
@@ -146,10 +162,11 @@ class Scheduler(StateHashable):
         def run() -> None:
             try:
                 function(*arguments, **keywords)
-            except (ReplayFinished, SystemExit):  # in Python, SystemExit silently ends a thread
+            except ReplayFinished:
                 pass
-            except Exception as error:  # noqa: BLE001 - Python would print it
-                self.on_uncaught_error(error)
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - fails the client
+                if not is_normal_exit(error):
+                    self.on_uncaught_error(error)
             except BaseException as failure:  # noqa: BLE001 - raised again in switch_to()
                 self.fatal_error = failure
 
@@ -160,6 +177,45 @@ class Scheduler(StateHashable):
         if is_user_frame(sys._getframe(1)):  # noqa: SLF001 - the caller
             offer_switch()
         return thread
+
+    def run_on_connection_thread(self, job: Callable[[], object]) -> None:
+        """Run ``job`` until it ends or a state listener blocks. If one is blocked already, queue the job."""
+        self.raise_if_shut_down()
+        thread = self.connection_thread
+        if self._current is thread:
+            job()
+            return
+        thread.jobs.append(job)
+        if len(thread.jobs) > 1:
+            return
+        self.threads.append(thread)
+        if self._current is None:
+            self.switch_to(thread)
+        else:
+            self._job_submitter, self._current = self._current, thread
+            thread.greenlet.switch()
+            self.raise_if_shut_down()
+
+    def _run_connection_jobs(self) -> None:
+        thread = self.connection_thread
+        try:
+            while True:
+                while thread.jobs:
+                    thread.jobs[0]()
+                    thread.jobs.popleft()
+                self.threads.remove(thread)
+                self._hub.switch()
+        except ReplayFinished:
+            pass
+        except SystemExit as error:  # whatever the status, the process would go on without a connection
+            self.user_error = self.user_error or error
+        except BaseException as failure:  # noqa: BLE001 - raised again in switch_to()
+            self.fatal_error = failure
+
+    def is_listener_blocked(self) -> bool:
+        """Return whether the connection thread is suspended in a state listener, and so sends and receives nothing."""
+        thread = self.connection_thread
+        return bool(thread.jobs) and self._current is not thread
 
     def on_uncaught_error(self, error: BaseException) -> None:
         """Fail the client for an exception that ends a thread or callback, unless a fault explains it."""
@@ -173,15 +229,16 @@ class Scheduler(StateHashable):
 
     def record_submission(self) -> Submission:
         """Return the origin of the request that the calling thread submits."""
-        thread = self._current
+        thread = None if self._current is self.connection_thread else self._current
         return Submission(thread, thread.run_count if thread else 0, locate_own_line(sys._getframe(1)))  # noqa: SLF001 - the caller
 
     def list_state(self) -> list[Any]:
-        return [self.uuid_count, self.extensions, *self.list_live()]
+        local_data = vars(self.connection_thread.greenlet).items()
+        return [self.uuid_count, self.extensions, *self.list_live(), *local_data]
 
     @property
     def current(self) -> CooperativeThread | None:
-        """The running thread, or ``None`` while a state listener runs."""
+        """The running thread, if any."""
         return self._current
 
     def list_live(self) -> list[CooperativeThread]:
@@ -198,6 +255,9 @@ class Scheduler(StateHashable):
         thread.run_count += 1
         self._has_skipped_backoff = False
         thread.greenlet.switch()
+        while self._job_submitter and self.fatal_error is None:
+            self._current, self._job_submitter = self._job_submitter, None
+            self._current.greenlet.switch()
         self._current = None
         if self.fatal_error is not None:
             raise self.fatal_error
@@ -215,8 +275,8 @@ class Scheduler(StateHashable):
         thread = self._current
         if thread is None:
             raise UnexplorableCode(
-                "a connection state listener blocks, which would block kazoo's connection thread",
-                "start a thread from the listener, and block there",
+                "code blocks outside the client's threads, for example in a finalizer",
+                "block in the client function or in a thread",
             )
         return self._block(thread, until, on_expiry)
 
@@ -235,9 +295,11 @@ class Scheduler(StateHashable):
         return not timed_out
 
     def can_preempt(self) -> bool:
-        """Return whether a thread is running while another is runnable."""
+        """Return whether a thread other than the connection thread is running while another is runnable."""
         thread = self._current
         if thread is None or self._shutdown_count or thread.greenlet is not getcurrent():
+            return False
+        if thread is self.connection_thread:
             return False
         return any(other is not thread and other.wake_condition() for other in self.list_live())
 
@@ -317,7 +379,7 @@ class Scheduler(StateHashable):
     def shut_down(self) -> None:
         """Unwind the threads that are still blocked."""
         self._shutdown_count = 1
-        for thread in self.threads:
+        for thread in dict.fromkeys([*self.threads, self.connection_thread]):
             if thread.greenlet:
                 thread.greenlet.throw(ReplayFinished)
                 if thread.greenlet:

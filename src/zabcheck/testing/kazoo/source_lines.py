@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
 # Frames in these packages are skipped when an error is attributed to a source line.
-LIBRARY_PACKAGES = {"zabcheck", *sys.stdlib_module_names}
+LIBRARY_PACKAGES = {"zabcheck", "loguru", *sys.stdlib_module_names}
 
 
 def locate_user_call(frame: FrameType | None) -> tuple[str, str]:
@@ -38,13 +38,19 @@ def locate_user_line(frame: FrameType | None) -> str:
 
 def is_user_frame(frame: FrameType) -> bool:
     """Return whether a frame runs code other than that of kazoo, zabcheck and the standard library."""
-    return _is_user_module(frame.f_globals.get("__name__", ""))
+    return is_user_module(frame.f_globals.get("__name__", ""))
 
 
 @cache
-def _is_user_module(name: str) -> bool:
+def is_user_module(name: str) -> bool:
+    """Return whether a module is other than those of kazoo, zabcheck and the standard library."""
     package = name.partition(".")[0]
     return package != "kazoo" and package not in LIBRARY_PACKAGES
+
+
+def is_installed(file: str) -> bool:
+    """Return whether a file belongs to an installed package."""
+    return "site-packages" in file or "dist-packages" in file
 
 
 def select_own_line(lines: Iterable[tuple[FrameType, int]]) -> str:
@@ -53,7 +59,7 @@ def select_own_line(lines: Iterable[tuple[FrameType, int]]) -> str:
     for frame, number in lines:
         if is_user_frame(frame):
             where = f"{frame.f_code.co_filename}:{number}"
-            if "site-packages" not in where and "dist-packages" not in where:
+            if not is_installed(where):
                 return where
             installed = installed or where
     return installed

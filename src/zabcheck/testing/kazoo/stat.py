@@ -234,7 +234,7 @@ def build_stat(node: Node) -> Stat:
 
 def decode_data(content: bytes | None) -> str | None:
     """Convert kazoo's bytes to the string that the model stores. ZooKeeper keeps null data apart from empty data."""
-    return None if content is None else content.decode("utf-8", "surrogateescape")
+    return None if content is None else bytes.decode(content, "utf-8", "surrogateescape")
 
 
 def encode_data(node: Node) -> bytes | None:

@@ -11,6 +11,7 @@ import re
 import sys
 import threading
 import weakref
+from builtins import id  # noqa: A004 - faster than the replacement in `hashes`
 from collections import OrderedDict, defaultdict, deque
 from contextvars import ContextVar
 from datetime import date, time, timedelta, timezone
@@ -45,7 +46,7 @@ from kazoo.retry import KazooRetry
 
 from zabcheck.checker import Id
 from zabcheck.testing.kazoo.environment import get_environment
-from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, get_position, read_stack_at
+from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, get_position, get_stored_line, read_stack_at
 from zabcheck.testing.kazoo.module_state import CACHED_FUNCTION, LOGGING_TYPES, list_cache_entries, list_slots
 from zabcheck.testing.kazoo.scheduler import StateHashable, get_scheduler
 from zabcheck.testing.kazoo.snapshots import MISSING
@@ -288,7 +289,7 @@ def _list_retry_state(retry: Any) -> list[Any]:
 
 def _list_function_state(function: Any) -> list[Any]:
     code = function.__code__
-    place = f"{function.__module__} {code.co_firstlineno} {code.co_qualname}"
+    place = f"{function.__module__} {get_stored_line(code)} {code.co_qualname}"
     # Lambdas on one line differ only in their code.
     if code.co_name == "<lambda>":
         place += repr((code.co_code, code.co_names, *(x for x in code.co_consts if type(x) in ATOMIC_TYPES)))
@@ -374,6 +375,8 @@ def _get_serialization(kind: Any) -> tuple[str, Callable[[Any], list[Any]] | Non
     name = f"{kind.__module__}.{kind.__qualname__}"
     if issubclass(kind, (ModuleType, METHOD_DESCRIPTOR)):
         return name, None
+    if name == "loguru._logger.Logger":  # like LOGGING_TYPES, but loguru may not be installed
+        return name, lambda _: []
     if kind in _PLAIN_CONTAINERS:  # the most frequent classes, which have no fields
         return name, _list_items if kind is dict else list
     for classes, list_children in _SERIALIZATIONS:

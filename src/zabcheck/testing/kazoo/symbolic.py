@@ -2,7 +2,7 @@
 
 A `SymbolicFloat` is a linear expression over the variables of the replay's zone. A comparison that the zone does not
 decide is a nondeterministic choice, and its outcome becomes a new constraint. Any other use of the value is rejected,
-except formatting: that yields a `PLACEHOLDER`, which may be logged or written to a znode but not read back.
+except formatting: that yields a `PLACEHOLDER`, which may be logged or written to a znode (see `stamps`).
 """
 
 from __future__ import annotations
@@ -33,8 +33,10 @@ if TYPE_CHECKING:
     from zabcheck.testing.kazoo.zone import Bound, Variable
 
 CLOCK, RANDOM = "a clock reading", "a random number"
+# Nothing is known about such a number, so it may not even be compared.
+STORED = "a clock reading or random number from a znode"
 
-# The most outcomes of one random draw that are explored.
+# The most outcomes of one random draw that are explored one by one.
 MAX_OUTCOMES = 16
 
 # Seconds since the epoch: 11 June 2216. The pattern matches it as text, as a date and as a packed double.
@@ -53,8 +55,30 @@ def reject_use(source: str, use: str) -> NoReturn:
     get_scheduler().raise_if_shut_down()
     raise UnexplorableCode(
         f"{source} is {use}, which cannot be explored",
-        "only add, subtract, scale, compare or log the value, or replace it with a fixed one",
+        "use an ephemeral znode or a version instead of a timestamp, or store a fixed value"
+        if source == STORED
+        else "only add, subtract, scale, compare or log the value, or replace it with a fixed one",
     )
+
+
+def is_placeholder_duration(seconds: float) -> bool:
+    """Return whether C code, such as that of `timedelta`, has computed a duration from a symbolic number."""
+    return any(abs(seconds) == PLACEHOLDER / units for units in (1, 10**3, 10**6))
+
+
+def draw_number(least: Bound, most: Bound, source: str = RANDOM) -> Any:
+    """Return an unknown real number between two bounds."""
+    variable = get_environment().zone.add_bounded_variable(least, most)
+    return SymbolicFloat({variable: Fraction(1)}, Fraction(0), source)
+
+
+def draw_integer(values: range, *, is_approximate: bool = False) -> Any:
+    """Return an unknown member of a range of several values. Each comparison narrows the range."""
+    values = values if values.step > 0 else values[::-1]
+    number = draw_number(values[0], values[-1])
+    (variable,) = number.terms
+    variable.integers, variable.is_approximate = values, is_approximate
+    return number
 
 
 def record_visit(event: str) -> tuple[Visit | None, Visit]:
@@ -102,14 +126,15 @@ class SymbolicFloat(float, StateHashable):
         return self
 
     def list_state(self) -> list[Any]:
-        return [*self.terms, *map(str, (*self.terms.values(), self.constant, self.error))]
+        ranges = [f"{x.integers} {x.is_approximate}" for x in self.terms if x.integers]
+        return [*self.terms, *map(str, (*self.terms.values(), self.constant, self.error)), *ranges]
 
     def __add__(self, other: Any) -> Any:
         if isinstance(other, SymbolicFloat):
             terms = {
                 x: self.terms.get(x, 0) + other.terms.get(x, Fraction(0)) for x in self.terms | other.terms
             }
-            source = CLOCK if CLOCK in (self.source, other.source) else RANDOM
+            source = max(self.source, other.source, key=(RANDOM, CLOCK, STORED).index)
             if self.error != other.error and not any(terms.values()):
                 reject_use(source, "split into its whole and fractional parts")
             return SymbolicFloat(terms, self.constant + other.constant, source, self.error + other.error)
@@ -117,7 +142,7 @@ class SymbolicFloat(float, StateHashable):
             return NotImplemented
         if not math.isfinite(other):
             return other
-        if abs(abs(other) - PLACEHOLDER) < 10**7:
+        if abs(abs(other) - PLACEHOLDER) < 10**7 or is_placeholder_duration(other):
             reject_use(self.source, "combined with one that was converted to a plain number")
         return SymbolicFloat(self.terms, self.constant + Fraction(other), self.source, self.error)
 
@@ -158,11 +183,42 @@ class SymbolicFloat(float, StateHashable):
         difference = self - other
         if not isinstance(difference, SymbolicFloat):
             return relation(difference, 0)
+        if difference.source == STORED:
+            reject_use(STORED, "compared")
+        if difference.is_discrete:
+            return difference.compare_draws(relation)
         if difference.error:
             return difference.compare_rounded(relation)
         if relation in (operator.eq, operator.ne):
             return relation is operator.ne
         return relation(difference.choose_sign(relation), 0)
+
+    @property
+    def is_discrete(self) -> bool:
+        """True if all variables are random integers."""
+        return all(variable.integers for variable in self.terms)
+
+    def compare_draws(self, relation: Callable[[Any, Any], bool]) -> bool:
+        """Compare a discrete number with zero, exploring the draws below, at and above the one that makes it zero."""
+        ends = [sorted((scale * x.integers[0], scale * x.integers[-1])) for x, scale in self.terms.items()]
+        least, most = (self.constant + sum(side) for side in zip(*ends, strict=True))
+        if len({relation(value, 0) for value in (least, most, min(max(least, 0), most))}) == 1:
+            return relation(least, 0)
+        (x, scale), *others = self.terms.items()
+        if others or x.is_approximate:
+            use = "compared with another" if others else "rounded and compared"
+            reject_use(f"{RANDOM} with more than {MAX_OUTCOMES} outcomes", use)
+        root = (-self.constant / scale).limit_denominator()  # undoes the error of a float such as 0.1
+        position = (root - x.integers.start) / x.integers.step
+        start, stop = math.ceil(position), math.floor(position) + 1
+        parts = {
+            f"is {part[0]}" if part[0] == part[-1] else f"is between {part[0]} and {part[-1]}": part
+            for part in (x.integers[:start], x.integers[start:stop], x.integers[stop:])
+            if part
+        }
+        where = Path(locate_user_line(sys._getframe(1))).name  # noqa: SLF001 - documented
+        x.integers = parts[get_scheduler().choose(list(parts), f"the random integer at {where}")]
+        return relation(scale * (x.integers[0] - root), 0)
 
     def compare_rounded(self, relation: Callable[[Any, Any], bool]) -> bool:
         """Compare a rounded number with zero. Within the rounding error, both outcomes are explored."""
@@ -205,7 +261,13 @@ class SymbolicFloat(float, StateHashable):
     def __ne__(self, other: object) -> Any:
         return self._compare(other, operator.ne)
 
-    __hash__ = float.__hash__
+    def __bool__(self) -> bool:
+        return not self.is_discrete or bool(self != 0)
+
+    def __hash__(self) -> int:
+        if self.is_discrete or self.source == STORED:
+            reject_use(self.source, "used as a key")
+        return PLACEHOLDER
 
     def as_difference(self) -> tuple[Variable, Variable, Fraction] | None:
         """Return ``(x, y, scale)`` if the number is ``scale * (x - y) + constant`` with a positive scale."""
@@ -286,18 +348,23 @@ class SymbolicFloat(float, StateHashable):
 
     def __floor__(self) -> Any:
         least, most = self.compute_lower_bound(), -(-self).compute_lower_bound()
-        if self.source == CLOCK:
+        if self.source != RANDOM:
             half = Fraction(1, 2)
-            return SymbolicFloat(self.terms, self.constant - half, CLOCK, self.error + half)
+            return SymbolicFloat(self.terms, self.constant - half, self.source, self.error + half)
+        if self.is_discrete and all(part.denominator == 1 for part in (*self.terms.values(), self.constant)):
+            return self
+        if most - least == math.inf:
+            reject_use(self.source, "rounded, although it has no bound")
         if most - least > MAX_OUTCOMES:
-            reject_use(self.source, f"rounded to more than {MAX_OUTCOMES} values")
+            stop = math.floor(most) + 1 if self.is_discrete else math.ceil(most)
+            return draw_integer(range(math.floor(least), stop), is_approximate=True)
         return next(n for n in count(math.floor(least)) if self < n + 1)
 
     def __ceil__(self) -> Any:
         return -math.floor(-self)
 
     def __trunc__(self) -> Any:
-        return math.floor(self) if self > 0 else math.ceil(self)
+        return math.floor(self) if self.source == STORED or self >= 0 else math.ceil(self)
 
     def __index__(self) -> NoReturn:  # noqa: PLE0305 - always raises
         reject_use(self.source, "used as an index or a count")
@@ -305,7 +372,10 @@ class SymbolicFloat(float, StateHashable):
     def _reject_arithmetic(self, *_: object) -> NoReturn:
         reject_use(self.source, "used in nonlinear arithmetic")
 
-    __floordiv__ = __rfloordiv__ = __rtruediv__ = __mod__ = __rmod__ = _reject_arithmetic
+    def __floordiv__(self, other: Any) -> Any:
+        return math.floor(self / other) if self.source == RANDOM else self._reject_arithmetic()
+
+    __rfloordiv__ = __rtruediv__ = __mod__ = __rmod__ = _reject_arithmetic
     __divmod__ = __rdivmod__ = __pow__ = __rpow__ = is_integer = as_integer_ratio = _reject_arithmetic
 
     __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = __lshift__ = __rshift__ = _reject_arithmetic
@@ -340,9 +410,16 @@ def _convert_to_int(*arguments: Any, **keywords: Any) -> Any:
     return math.trunc(arguments[0]) if is_symbolic else int(*arguments, **keywords)
 
 
+def _convert_to_str(*arguments: Any, **keywords: Any) -> Any:
+    if arguments and isinstance(arguments[0], bytes) and (arguments[1:] or keywords):
+        return arguments[0].decode(*arguments[1:], **keywords)  # which a subclass may override
+    return str(*arguments, **keywords)
+
+
 PATCHES: list[tuple[Any, str, Any]] = [
     (builtins, REDIRECTED_NAMES["int"], _convert_to_int),
     (builtins, REDIRECTED_NAMES["float"], lambda x=0: x if isinstance(x, SymbolicFloat) else float(x)),
+    (builtins, REDIRECTED_NAMES["str"], _convert_to_str),
     # These would read the placeholder without calling __float__.
     *(
         (math, name, _guard_math_function(getattr(math, name)))

@@ -20,6 +20,8 @@ RECONNECT = "reconnect"  # the value is true if the queued requests fail first
 
 # The phases of a connection, named as in KazooState.
 CONNECTED, SUSPENDED, LOST = "CONNECTED", "SUSPENDED", "LOST"
+# The phase while a state listener blocks kazoo's connection thread. Only the client's threads can act.
+IN_LISTENER = "IN_LISTENER"
 
 
 @dataclass(frozen=True)
@@ -91,6 +93,10 @@ class Section:
     where: str
     outlived_session: bool
     """True if the session of the client's last response has expired."""
+
+    def __post_init__(self) -> None:
+        if isinstance(self.resource, str):
+            hash(self.resource)  # text that `stamps` has marked must be rejected while the client still runs
 
     def __str__(self) -> str:
         return f"{self.resource} in {self.thread}"

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Answer, Id, choose, narrate, option, require
+from zabcheck.checker.dsl.report_data import ImportantNarration
 from zabcheck.model.recipes.narration import (
     describe_connection_loss,
     describe_reply,
@@ -40,6 +41,7 @@ from zabcheck.testing.kazoo.tasks import (
     CONTINUE,
     DISCONNECT,
     EXPIRE,
+    LOST,
     RECONNECT,
     RUN,
     SUSPENDED,
@@ -246,8 +248,15 @@ def run(s: KazooState, c: Id, thread: int) -> None:
     """One of a client's threads runs until it blocks."""
     client = s.clients[c]
     name = _choose_thread(client.runnable, thread)
-    narrate(lambda: f"{c} runs {name}")
+    narrate(partial(_describe_run, s, c, name))
     resume_client(s, client, Answer(name, RUN))
+
+
+def _describe_run(s: KazooState, c: Id, thread: str) -> str:
+    process: Any = s.process
+    stores = process.list_stores(s.clients[c].task, thread, c)
+    sentence = f"{c} runs {thread}"
+    return ImportantNarration(f"{sentence}, which sets {' and '.join(stores)}") if stores else sentence
 
 
 def use(s: KazooState, c: Id) -> None:
@@ -327,7 +336,7 @@ def notice(s: KazooState, c: Id) -> None:
 def reconnect(s: KazooState, c: Id) -> None:
     """A suspended client resumes its session or learns that it has expired; then it opens a new one."""
     client = s.clients[c]
-    require(client.phase != CONNECTED)
+    require(client.phase in (SUSPENDED, LOST))
     if client.open and client.task.has_abandoned_session:
         require(client.old is None)
         client.old, client.open = client.session, False

@@ -16,6 +16,7 @@ from zabcheck.model.recipes import znodes
 from zabcheck.model.recipes.requests import Exists, Multi, Sync
 from zabcheck.testing.kazoo.children import ChildList
 from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
+from zabcheck.testing.kazoo.stamps import mark_data
 from zabcheck.testing.kazoo.stat import build_stat, decode_data, encode_data
 
 if TYPE_CHECKING:
@@ -161,7 +162,7 @@ def _convert_stat(answer: Answer) -> Any:
 
 
 def _convert_data(answer: Answer) -> Any:
-    return encode_data(answer.value), build_stat(answer.value)
+    return mark_data(encode_data(answer.value)), build_stat(answer.value)
 
 
 def _convert_exists(identities: frozenset[znodes.Identity], answer: Answer) -> Any:

@@ -14,7 +14,11 @@ Bound = Fraction | float  # the float is always infinite
 
 
 class Variable:
-    """An unknown real number."""
+    """An unknown real number, or an unknown member of ``integers``, which ascend."""
+
+    integers = range(0)
+    # True if the variable stands for the rounded value of others, to which the zone does not relate it.
+    is_approximate = False
 
     def __init__(self, number: int) -> None:
         self.number = number
@@ -41,6 +45,15 @@ class Zone:
         }
         self._bounds[variable.number] = {variable.number: Fraction(0)}
         self._variables[variable.number] = variable
+        return variable
+
+    def add_bounded_variable(self, least: Bound, most: Bound) -> Variable:
+        """Return a new variable between two bounds, which may be infinite."""
+        variable = self.add_variable()
+        if least > -inf:
+            self.constrain(self.zero, variable, -Fraction(least))
+        if most < inf:
+            self.constrain(variable, self.zero, Fraction(most))
         return variable
 
     def get_bound(self, x: Variable, y: Variable) -> Bound:

@@ -21,7 +21,7 @@ from kazoo.exceptions import ConnectionClosedError
 from zabcheck import testing
 from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT
 from zabcheck.model_loader import load_client_function
-from zabcheck.testing.kazoo.failures import find_expected_cause, is_swallowed_by_kazoo
+from zabcheck.testing.kazoo.failures import find_expected_cause, is_normal_exit, is_swallowed_by_kazoo
 from zabcheck.testing.live.faults import Fault, FaultKind, Phase, Point
 from zabcheck.testing.live.injection import FaultInjector
 from zabcheck.testing.live.instrumentation import Instrumentation
@@ -199,11 +199,13 @@ class _ClientProcess:
         try:
             value = function(client, *arguments)
         except BaseException as error:  # noqa: BLE001 - reported to the parent
-            cause = find_expected_cause(error)
-            self._on_error(error)
-            self._finish()
-            self._end(Ending.GAVE_UP, type(cause).__name__)
-            return
+            if not is_normal_exit(error):
+                cause = find_expected_cause(error)
+                self._on_error(error)
+                self._finish()
+                self._end(Ending.GAVE_UP, type(cause).__name__)
+                return
+            value = None
         self._finish()
         if plan.role == "after" and value is False:
             self._end(Ending.FAILED)
@@ -242,7 +244,7 @@ class _ClientProcess:
             log_exception(logger, *arguments, **keywords)
 
         def on_thread_exception(details: threading.ExceptHookArgs) -> None:
-            if details.exc_value and details.exc_type is not SystemExit:
+            if details.exc_value and not is_normal_exit(details.exc_value):
                 self._on_error(details.exc_value)
 
         logging.Logger.exception = on_logged_exception  # type: ignore[method-assign, assignment]
