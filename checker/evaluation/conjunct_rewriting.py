@@ -6,6 +6,7 @@ The rewritten function asks a *selector* wherever the original forms a conjuncti
     a and b                       a or b alone, according to selector.choose(2)
     for n in nodes: if ...        for n in selector.select(nodes): if ...
     several such statements       one of them, after the assignments and early returns that precede it
+    a loop over messages.of(Ack)  a loop over selector.select(selector.defer(messages.of)(Ack))
     helper(s)                     selector.resolve(helper)(s)
 
 ``not any(...)`` and ``not (a or b)`` are the duals. The rewriting guarantees one implication: if the function returns
@@ -63,6 +64,7 @@ def rewrite_function(function: FunctionType) -> CodeType | None:
     inner = module.body[0].body[0]
     try:
         inner.args, inner.body = node.args, _Rewriter(known).rewrite_block(deepcopy(body), parameters)
+        _defer_queries(inner)
         compiled = _compile(ast.fix_missing_locations(module), code.co_filename)
     except (_UnsupportedError, SyntaxError, RecursionError):
         return None
@@ -277,6 +279,38 @@ class _Rewriter:
             case _:
                 return _call_selector("select", node)
         return node
+
+
+def _defer_queries(function: ast.FunctionDef) -> None:
+    """Defer each call of a method ``of`` whose result is only passed to ``select``, directly or through a variable."""
+    nodes = list(ast.walk(function))
+    selected = [argument for node in nodes if (argument := _get_selector_argument(node, "select"))]
+    used_otherwise = {
+        node.id
+        for node in nodes
+        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load) and node not in selected
+    }
+    for node in nodes:
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value) if name not in used_otherwise:
+                call = _get_selector_argument(value, "share")
+                # A filter by attributes can raise an exception, which would be lost if no loop is reached.
+                if isinstance(call, ast.Call) and not call.keywords:
+                    selected.append(call)
+    for call in selected:
+        if isinstance(call, ast.Call) and getattr(call.func, "attr", "") == "of":
+            call.func = _call_selector("defer", call.func)
+
+
+def _get_selector_argument(node: ast.AST, method: str) -> ast.expr | None:
+    """Return the argument of ``node`` if it calls that method of the selector."""
+    match node:
+        case ast.Call(func=ast.Attribute(value=ast.Name(id=owner), attr=name)) if (owner, name) == (
+            SELECTOR,
+            method,
+        ):
+            return node.args[0]
+    return None
 
 
 def _is_stateless(function: ast.expr) -> bool:

@@ -2,7 +2,8 @@
 
 ``all(ok(n) for n in nodes)`` reads every node, so it misses in nearly every state. Split into conjuncts, it misses only
 when one node has a new value. Each conjunction becomes a choice node of the invariant's decision tree, and the engine
-follows all of its edges, in program order, up to the first that is not true.
+follows all of its edges, in program order, up to the first that is not true. For loops over a `SetOf`, see
+`set_members`; for symmetry reduction, `conjunct_images`.
 
 Only ``True`` is accepted from a conjunct. After any other result or an exception, the original function decides, so
 violations and errors are exactly the interpreter's.
@@ -15,17 +16,27 @@ import itertools
 from enum import Enum, EnumType
 from operator import is_
 from types import CellType, CoroutineType, FunctionType, MethodType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
+from zabcheck.checker.dsl.class_keys import list_kind_keys
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.primitives import SetOf, _sort_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import ATOMIC_TYPES, is_frozen_dataclass
+from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler, find_option
 from zabcheck.checker.evaluation.conjunct_rewriting import SELECTOR, rewrite_function
 from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.dict_proxies import _Items, _Keys, _Values
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, evaluate_property
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
+from zabcheck.checker.evaluation.set_members import (
+    BUCKETS,
+    MemberQuery,
+    filter_bucket,
+    has_members,
+    is_partitioned_set,
+)
 from zabcheck.checker.evaluation.state_proxies import FixedKeyDict, NestedFixedKeyDict
 
 if TYPE_CHECKING:
@@ -33,7 +44,10 @@ if TYPE_CHECKING:
     from types import CodeType
 
     from zabcheck.checker.dsl.declarations import Instance, Property
+    from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.read_tracking import StateIds, TrackingAccessor, ValueInterner
+
+T = TypeVar("T")
 
 # The engine visits every conjunct in a state, so very many cost more than they save.
 MAX_CONJUNCTS = 2048
@@ -71,12 +85,24 @@ class _SharedObjectError(Exception):
 
 
 class ConjunctEvaluator:
-    """Runs rewritten invariants on ``proxy``, a read-only proxy of ``tracker``, and acts as their selector."""
+    """Runs rewritten invariants on ``proxy``, a read-only proxy of ``tracker``, and acts as their selector.
+
+    ``finely_split`` names the invariants that are also split over sets and with symmetry.
+    """
 
     def __init__(
-        self, interner: ValueInterner, tracker: TrackingAccessor, proxy: Any, poll: Callable[[], None]
+        self,
+        interner: ValueInterner,
+        tracker: TrackingAccessor,
+        proxy: Any,
+        poll: Callable[[], None],
+        finely_split: frozenset[str],
+        *,
+        is_symmetric: bool,
     ) -> None:
-        self._values, self._tracker, self._proxy, self._poll = interner.values, tracker, proxy, poll
+        self._interner, self._tracker, self._proxy, self._poll = interner, tracker, proxy, poll
+        self._finely_split = finely_split
+        self._labeler = OptionLabeler(proxy) if is_symmetric else None
         # By id() of the original code, which the entry keeps alive.
         self._rewritten: dict[int, tuple[CodeType | None, CodeType]] = {}
         self._choices = ChoiceEnumerator()
@@ -84,35 +110,67 @@ class ConjunctEvaluator:
         self._is_splitting = False
         # The mutable containers that conjuncts share, each with its earlier content.
         self._watched: list[tuple[Any, list[Any]]] = []
+        self._splits_sets = False
+        # The parts of the sets that this run has split, and the positions in its path of the reads that did so.
+        self._split_parts: set[int] = set()
+        self._member_reads: set[int] = set()
+        # While an image is evaluated: the choices that it must make.
+        self._image: LabeledConjunct | None = None
+        # With symmetry: the choices of the latest run.
+        self.labeled_choices: LabeledConjunct = ()
+        # Whether the original function decided the latest evaluation.
+        self.used_original = False
 
     def should_split(self, prop: Property, instance: Instance, ids: StateIds) -> bool:
         """Return whether ``prop`` is a user's invariant whose conjuncts each read less than the whole in a state."""
         function = self._rewrite(instance.function) if prop.kind is PropertyKind.INVARIANT else None
-        if function is None:
+        if function is None or (self._labeler and instance.name not in self._finely_split):
             return False
         self._choices = ChoiceEnumerator(self._poll)
+        splits_set = False
         read_sets: list[set[int]] = []
         for _ in self._choices.iterate_runs():
             self._tracker.begin(ids)
             if len(read_sets) == MAX_CONJUNCTS or not self._run_conjunct(instance):
                 return False
             read_sets.append({slot for slot in self._tracker.path[::2] if slot >= 0})
+            splits_set |= bool(self._split_parts)
+        if splits_set:
+            return True
         total = len(set().union(*read_sets))
         if total > 1 and len(read_sets) > 1:
             return max(map(len, read_sets)) < total
         # A guard may skip the loop, or most of its body, in this state.
-        return "select" in function.__code__.co_names and len(read_sets) <= MAX_GUARDED_CONJUNCTS
+        may_loop = not {"select", "resolve"}.isdisjoint(function.__code__.co_names)
+        return may_loop and len(read_sets) <= MAX_GUARDED_CONJUNCTS
 
     def evaluate(self, prop: Property, instance: Instance, branch: Sequence[int]) -> object:
         """Evaluate the first conjunct whose choices start with ``branch``; the tracker records them in its path."""
         self._choices = ChoiceEnumerator(taken=branch)
         # A choice at the root distinguishes the tree of a split invariant, also in a checkpoint.
         self._tracker.path += (-1, self._choices.choose(1))
-        return self._run_conjunct(instance) or evaluate_property(prop, instance, self._proxy)
+        self.used_original = not self._run_conjunct(instance)
+        return evaluate_property(prop, instance, self._proxy) if self.used_original else True
 
-    def _run_conjunct(self, instance: Instance) -> bool:
+    def evaluate_image(self, instance: Instance, image: LabeledConjunct) -> None:
+        """Evaluate the conjunct with these choices; raise `NoImageError` unless it exists and is true."""
+        self._tracker.path += (-1, 0)
+        if not self._run_conjunct(instance, image) or len(self.labeled_choices) != len(image):
+            raise NoImageError
+
+    @property
+    def has_read_split_set(self) -> bool:
+        """Whether the latest evaluation read all members of a set from which it had selected one."""
+        return bool(self._split_parts) and (
+            self.used_original or not self._split_parts.isdisjoint(self._tracker.fully_read)
+        )
+
+    def _run_conjunct(self, instance: Instance, image: LabeledConjunct | None = None) -> bool:
         """Return whether the selected conjunct is true and independent of the others."""
         self._is_splitting, self._watched = True, []
+        self._splits_sets = instance.name in self._finely_split
+        self._split_parts, self._member_reads = set(), set()
+        self._image, self.labeled_choices = image, ()
         order_log: dict[Any, Any] = {}
         iteration_logs.append(order_log)
         try:
@@ -150,28 +208,62 @@ class ConjunctEvaluator:
         """Return whether the reads so far allow a choice. The result depends only on the tracked path."""
         if self._is_splitting:
             path = self._tracker.path
-            values = [self._values[path[i]][path[i + 1]] for i in range(0, len(path), 2) if path[i] >= 0]
+            values = [
+                self._interner.values[path[i]][path[i + 1]]
+                for i in range(0, len(path), 2)
+                if path[i] >= 0 and i not in self._member_reads
+            ]
             # A loop over a collection in the state would miss once per member for each new collection.
             self._is_splitting = len(values) <= MAX_SHARED_READS and not any(
                 type(value) in (tuple, frozenset) for value in values
             )
         return self._is_splitting
 
-    def _take_option(self, count: int) -> int:
-        if count == 1:
-            return 0
-        option = self._choices.choose(count)
-        self._tracker.path += (-count, option)
-        return option
+    def _take_option(self, options: Sequence[T]) -> T:
+        """Return the selected conjunct's option, and record the choice."""
+        count = len(options)
+        labels = self._labeler.label_options(options) if self._labeler else []
+        if self._image is not None:
+            index = find_option(labels, self._image[len(self.labeled_choices)])
+        else:
+            index = self._choices.choose(count) if count > 1 else 0
+        if count > 1:
+            self._tracker.path += (-count, index)
+        if labels:
+            self.labeled_choices += ((frozenset(labels), labels[index]),)
+        return options[index]
+
+    def _select_member(self, query: MemberQuery) -> tuple[Any, ...]:
+        """Return the selected member of a set as a tuple, which is empty if the selected bucket is."""
+        tracker, parts, start = self._tracker, query.parts, len(self._tracker.path)
+        self._split_parts.update(parts)
+        part, wanted, is_symmetric = (
+            parts[self._take_option(range(len(parts)))],
+            (query.class_keys, query.having),
+            bool(self._labeler),
+        )
+        members: Sequence[Any] = ()
+        if tracker.project(part, has_members, (wanted,)):
+            bucket = self._take_option(range(BUCKETS))
+            # A new value of the part misses here first. Without this, each further bucket would miss too.
+            for other in range(1, BUCKETS) if bucket == 0 else ():
+                self._interner.project(part, filter_bucket, (wanted, other, is_symmetric), tracker.ids[part])
+            members = _sort_members(tracker.project(part, filter_bucket, (wanted, bucket, is_symmetric)))
+        self._member_reads.update(range(start, len(tracker.path)))
+        return (self._take_option(members),) if members else ()
 
     # The selector's methods, which rewritten code calls.
 
     def choose(self, count: int) -> int | None:
         """Return which of ``count`` operands or statements to evaluate, or ``None`` for all."""
-        return self._take_option(count) if self._can_split() else None
+        return self._take_option(range(count)) if self._can_split() else None
 
     def select(self, iterable: Any) -> Iterable[Any]:
         """Return one member of ``iterable`` as a tuple, or else all members."""
+        if type(iterable) is MemberQuery:
+            return self._select_member(iterable) if self._can_split() else iterable.read_all()
+        if self._splits_sets and is_partitioned_set(iterable) and self._can_split():
+            return self._select_member(MemberQuery(iterable))
         mapping = iterable._mapping if type(iterable) in _VIEWS else iterable  # noqa: SLF001 - our own views
         is_fixed = type(mapping) is FixedKeyDict and not mapping._node.is_reordered  # noqa: SLF001
         if not (self._can_split() and (is_fixed or type(iterable) in _LISTABLE)):
@@ -186,12 +278,21 @@ class ConjunctEvaluator:
         if len(members) == MAX_CONJUNCTS or not self._can_split():
             self._is_splitting = False
             return iterable if is_fixed else itertools.chain(members, remaining)
-        member = members[self._take_option(len(members))]
+        member = self._take_option(members)
         if type(iterable) is _Values:
             member = mapping[member]
         elif type(iterable) is _Items:
             member = member, mapping[member]
         return (self.share(member),)
+
+    def defer(self, method: Any) -> Any:
+        """Return a form of `SetOf.of` that leaves the reading to `select`, or else ``method`` itself."""
+        is_query = type(method) is MethodType and method.__func__ is SetOf.of
+        if not (self._splits_sets and is_query and is_partitioned_set(method.__self__)):
+            return method
+        return lambda kind, /, **having: MemberQuery(
+            method.__self__, list_kind_keys(kind), tuple(having.items())
+        )
 
     def resolve(self, function: Any) -> Any:
         """Return the rewritten form of a helper function or method, or else ``function`` itself."""
@@ -217,7 +318,11 @@ class ConjunctEvaluator:
     def _watch(self, value: Any) -> bool:
         """Record the content of the containers in ``value``; return false if it has any other mutable part."""
         kind = type(value)
-        if kind in ATOMIC_TYPES or kind in (range, *_VIEWS) or issubclass(kind, (StateProxy, Enum)):
+        if (
+            kind in ATOMIC_TYPES
+            or kind in (range, MemberQuery, *_VIEWS)
+            or issubclass(kind, (StateProxy, Enum))
+        ):
             return True
         if kind in (list, set, dict):
             self._watched.append((value, _list_content(value)))

@@ -292,6 +292,8 @@ class NativeSearch:
         fields, builder = self.problem.schema.fields, self.builder
         if unwatched := builder.unwatched_fields:
             reason = f"a step property also reads {fields[min(unwatched)].label}"
+        elif coarsened := builder.layout.finely_split - layout.finely_split:
+            reason = f"the conditions of {min(coarsened)} cannot be memoized separately"
         else:
             grown = min(
                 index for index, count in layout.parts.items() if builder.layout.parts.get(index) != count

@@ -1,4 +1,4 @@
-"""Carries memoized evaluations over to a layout that splits more sets or watches more fields.
+"""Carries memoized evaluations over to a layout that splits more sets, watches more fields or splits fewer invariants.
 
 An evaluation is deterministic, so under the new layout it yields the same path unless it touches a field whose
 treatment has changed. Such paths are dropped, and the search evaluates them again when they miss. Everything else keeps
@@ -47,6 +47,12 @@ class _Migration:
         self._newly_watched = {slot for slot, owner in enumerate(before.owner) if owner in watched}
         # An operation on a whole set is deferred if the set has one part, but reads all parts if it has several.
         self._trees_with_new_reads = {tree for tree, index in old.discarded_writes if index in self._split}
+        coarsened = old.layout.finely_split - new.layout.finely_split
+        self._dropped_trees = {
+            tree
+            for tree in range(len(old.selection.instances))
+            if old.get_declaration(tree).name in coarsened
+        }
 
     def translate(self, record: tuple[Any, ...]) -> tuple[Any, ...] | None:
         """Return the record for the new layout, or ``None`` to drop it."""
@@ -94,7 +100,7 @@ class _Migration:
         )
 
     def _translate_outcome(self, tree: int, path: Path, outcome: int) -> tuple[Any, ...] | None:
-        if outcome == FALSE and tree in self._trees_with_new_reads:
+        if tree in self._dropped_trees or (outcome == FALSE and tree in self._trees_with_new_reads):
             return None
         # A leaf omits a write that restores the value that was read, but step properties are evaluated after it.
         if outcome >= 0 and (outcome not in self._leaves or not self._newly_watched.isdisjoint(path[::2])):

@@ -53,7 +53,9 @@ class NativeSession:
     def __init__(
         self, problem: Problem, layout: Layout | None = None, budget: MemoryBudget | None = None
     ) -> None:
-        layout = layout or Layout()
+        layout = layout or Layout(
+            finely_split=frozenset(prop.name for prop, _ in problem.selection.predicates)
+        )
         self.problem = problem
         options = problem.options
         self.mappings = build_symmetry_group(problem.evaluator, symmetry=options.symmetry)

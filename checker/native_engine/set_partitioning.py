@@ -132,40 +132,40 @@ class PartitionedSchema(StateSchema):
 
     def wrap_cell_accessor(self, accessor: StateAccessor, index: int) -> StateAccessor:
         """Return an accessor through which the cell at ``index`` sees its parts as one field."""
-        return _WholeSetAccessor(self, accessor) if index in self.slots else accessor
+        return _WholeSetAccessor(self, accessor, self.slots[index]) if index in self.slots else accessor
 
 
 class _WholeSetAccessor:
     """A `StateAccessor` that presents the parts of a set as one field, touching as few parts as possible."""
 
-    def __init__(self, schema: PartitionedSchema, accessor: StateAccessor) -> None:
+    def __init__(self, schema: PartitionedSchema, accessor: StateAccessor, parts: list[int]) -> None:
         self._schema, self._accessor = schema, accessor
+        # The fields that store the set, which `set_members` reads one at a time.
+        self.parts = parts
 
     def snapshot(self) -> StateAccessor:
         """Return an accessor for the current values that later writes do not affect."""
-        return _WholeSetAccessor(self._schema, self._accessor.snapshot())
+        return _WholeSetAccessor(self._schema, self._accessor.snapshot(), self.parts)
 
     def read(self, index: int) -> Any:
         """Return the union of all parts."""
-        slots = self._schema.slots[index]
-        if len(slots) == 1:
+        if len(self.parts) == 1:
             return self._accessor.read(index)
-        return self._schema.check_value(index, frozenset().union(*map(self._accessor.read, slots)))
+        return self._schema.check_value(index, frozenset().union(*map(self._accessor.read, self.parts)))
 
     def write(self, index: int, value: Any) -> None:
         """Replace all parts."""
-        for slot, part in zip(self._schema.slots[index], self._schema.split_set(index, value), strict=True):
+        for slot, part in zip(self.parts, self._schema.split_set(index, value), strict=True):
             self._accessor.write(slot, part)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Evaluate a projection on one member's part, on each part separately, or else on the whole set."""
         if function in self._schema.fields[index].cell.by_member:
             return self._accessor.project(self._schema.slot_of(index, args[0]), function, args)
-        if len(self._schema.slots[index]) == 1:
+        if len(self.parts) == 1:
             return self._accessor.project(index, function, args)
         if function in self._schema.fields[index].cell.by_part:
-            slots = self._schema.slots[index]
-            return frozenset().union(*(self._accessor.project(slot, function, args) for slot in slots))
+            return frozenset().union(*(self._accessor.project(slot, function, args) for slot in self.parts))
         return self._schema.check_result(
             function, self._schema.call_operation(function, self.read(index), args)
         )
@@ -174,7 +174,7 @@ class _WholeSetAccessor:
         """Apply an operation to one member's part, or else to the whole set."""
         if function in self._schema.fields[index].cell.by_member:
             self._accessor.apply(self._schema.slot_of(index, args[0]), function, args)
-        elif len(self._schema.slots[index]) == 1:
+        elif len(self.parts) == 1:
             self._accessor.apply(index, function, args)
         else:
             self.write(index, self._schema.call_operation(function, self.read(index), args))

@@ -12,6 +12,9 @@ state would be unsound.
 
 Every member then becomes a path of its instance's tree: the function's own reads, followed by the rest of the region.
 The core therefore applies an outcome only to states for which it was checked.
+
+A conjunct of an invariant is checked like an instance, against its image (see `conjunct_images`). If it has no true
+image, the whole invariant is checked instead, so splitting does not change which invariants are rejected.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from zabcheck.checker import _core
 from zabcheck.checker.dsl.values import is_same_value, permute
 from zabcheck.checker.errors import CheckerError, UsageError
+from zabcheck.checker.evaluation.conjunct_images import NoImageError
 from zabcheck.checker.evaluation.symmetry import (
     InternedPermutation,
     LazyMap,
@@ -35,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.checker.dsl.values import Id
+    from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.native_engine.table_builder import Path, TableBuilder, Write
 
@@ -53,6 +58,7 @@ class _Evaluation(NamedTuple):
     order: ReadOrder
     reads: Region
     effects: Effects
+    conjunct: LabeledConjunct | None
 
 
 class _Member(NamedTuple):
@@ -146,26 +152,63 @@ class SymmetryChecker:
         self.unchecked_entries: list[tuple[int, int]] = []
         # The paths that were added for images of a miss.
         self.image_path_count = 0
-        # By tree: the evaluations for the current miss.
-        self._evaluations: dict[int, list[_Evaluation]] = {}
+        # By tree and conjunct: the evaluations for the current miss.
+        self._evaluations: dict[tuple[int, LabeledConjunct | None], list[_Evaluation]] = {}
         self._effects = LazyMap(self._collect_effects)
 
-    def add_outcomes(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+    def add_outcomes(
+        self,
+        tree: int,
+        ids: StateIds,
+        outcomes: list[tuple[Path, int]],
+        conjunct: LabeledConjunct | None = None,
+    ) -> None:
         """Check and memoize the outcomes of an instance in a state; raise `UsageError` if they are not symmetric."""
-        evaluation = self._summarize(outcomes)
-        root = _Member(tree, evaluation.reads, evaluation.order, ids, evaluation)
+        root = self._make_member(tree, ids, outcomes, conjunct)
         # A checked path also misses if it meets a value that a projection or an effect has not been applied to.
         if all(self._follow_path(tree, path, ids)[1] for path, _ in outcomes):
             self._add_member(root)
             return
-        self._evaluations = {tree: [evaluation]}
         orbit = self._close_orbit(root)
-        for member in orbit:
+        # The state's region may be represented by a state that takes another path.
+        refined = [] if orbit[0] is root else [self._find_subregion(orbit, root)._replace(ids=ids)]
+        for member in orbit + refined:
             self._add_member(member)
-            self.image_path_count += len(member.evaluation.outcomes)
-        if orbit[0] is not root:  # the state's region may be represented by a state that takes another path
-            member = next(m for m in orbit if m.tree == tree and self._contains(m.order, ids))
-            self._add_member(member._replace(ids=ids))
+        self.image_path_count += sum(len(member.evaluation.outcomes) for member in orbit)
+
+    def add_conjunct(
+        self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]], conjunct: LabeledConjunct
+    ) -> bool:
+        """Memoize a true conjunct if all its images are true, and return whether they are."""
+        try:
+            self.add_outcomes(tree, ids, outcomes, conjunct)
+        except NoImageError:
+            return False
+        return True
+
+    def add_with_whole_invariant(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+        """Memoize the outcome of a conjunct for a region in which the whole invariant is checked to be symmetric."""
+        whole = self._make_member(tree, ids, self._builder.evaluate(tree, ids))
+        checked = self._find_subregion(self._close_orbit(whole), whole)
+        self._add_member(self._make_member(tree, ids, outcomes).refine(checked.order))
+
+    def _make_member(
+        self,
+        tree: int,
+        ids: StateIds,
+        outcomes: list[tuple[Path, int]],
+        conjunct: LabeledConjunct | None = None,
+    ) -> _Member:
+        evaluation = self._summarize(outcomes, conjunct)
+        return _Member(tree, evaluation.reads, evaluation.order, ids, evaluation)
+
+    def _find_subregion(self, orbit: list[_Member], root: _Member) -> _Member:
+        """Return the member of a closed orbit that applies to the instance, conjunct and state of ``root``."""
+        for member in orbit:
+            is_same_call = (member.tree, member.evaluation.conjunct) == (root.tree, root.evaluation.conjunct)
+            if is_same_call and self._contains(member.order, root.ids):
+                return member
+        raise NoImageError
 
     def check_new_entries(self) -> None:
         """Check the new entries of projections and effects. This adds their images, which are checked in turn."""
@@ -178,21 +221,23 @@ class SymmetryChecker:
 
     def _close_orbit(self, root: _Member) -> list[_Member]:
         """Return the orbit of a subregion of ``root`` that contains its state, with every step checked."""
+        self._evaluations = {(root.tree, root.evaluation.conjunct): [root.evaluation]}
         while isinstance(result := self._try_closing_orbit(root), _Member):
             root = result
         return result
 
     def _try_closing_orbit(self, root: _Member) -> list[_Member] | _Member:
         """Return the orbit of ``root``, or else a member of the orbit with the additional reads that it needs."""
-        orbit, members = [root], {(root.tree, root.region): root}
+        orbit, members = [root], {(root.tree, root.region, root.evaluation.conjunct): root}
         for member in orbit:
             for generator in self._generators:
                 order = generator.permute_reads(member.order, member.ids)
-                key = generator.instance_map[member.tree], frozenset(order)
+                tree, region = generator.instance_map[member.tree], frozenset(order)
+                key = tree, region, permute(member.evaluation.conjunct, generator.mapping)
                 image = members.get(key)
                 if image is None:
                     ids = generator.permute_state(member.ids)
-                    image = members[key] = _Member(*key, order, ids, self._evaluate(*key, ids))
+                    image = members[key] = _Member(tree, region, order, ids, self._evaluate(*key, ids))
                     if not image.evaluation.reads <= image.region:
                         return image.refine(image.evaluation.order)
                     orbit.append(image)
@@ -203,20 +248,25 @@ class SymmetryChecker:
                         return image.refine(sorted(reads))
         return orbit
 
-    def _evaluate(self, tree: int, region: Region, ids: StateIds) -> _Evaluation:
+    def _evaluate(
+        self, tree: int, region: Region, conjunct: LabeledConjunct | None, ids: StateIds
+    ) -> _Evaluation:
         """Evaluate an instance in a state of ``region``, unless an earlier evaluation holds in all of the region."""
-        earlier = self._evaluations.setdefault(tree, [])
+        earlier = self._evaluations.setdefault((tree, conjunct), [])
         for evaluation in earlier:
             if evaluation.reads <= region:
                 return evaluation
         self._builder.evaluator.poll()
-        earlier.append(self._summarize(self._builder.evaluate(tree, ids)))
+        if conjunct is None:
+            earlier.append(self._summarize(self._builder.evaluate(tree, ids), None))
+        else:
+            earlier.append(self._summarize(*self._builder.evaluate_image(tree, ids, conjunct)))
         return earlier[-1]
 
-    def _summarize(self, outcomes: list[tuple[Path, int]]) -> _Evaluation:
+    def _summarize(self, outcomes: list[tuple[Path, int]], conjunct: LabeledConjunct | None) -> _Evaluation:
         order = tuple(chain.from_iterable([_list_reads(path) for path, _ in outcomes]))
         effects = self._effects[tuple([outcome for _, outcome in outcomes])]
-        return _Evaluation(outcomes, order, frozenset(order), effects)
+        return _Evaluation(outcomes, order, frozenset(order), effects, conjunct)
 
     def _collect_effects(self, outcomes: tuple[int, ...]) -> Effects:
         return frozenset(map(frozenset, self._builder.list_writes(outcomes)))

@@ -11,7 +11,6 @@ contradict each other.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import reduce
 from itertools import islice
 from operator import xor
@@ -42,6 +41,7 @@ from zabcheck.checker.evaluation.read_tracking import (
     ValueInterner,
 )
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.native_engine.state_layout import Layout
 from zabcheck.checker.native_engine.symmetry_check import SymmetryChecker
 from zabcheck.checker.native_engine.value_hashes import ValueHasher
 
@@ -49,10 +49,10 @@ if TYPE_CHECKING:
     from zabcheck.checker._core import Core
     from zabcheck.checker.dsl.declarations import Declaration, Transition
     from zabcheck.checker.dsl.values import Exact, Id
+    from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
     from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
-    from zabcheck.checker.native_engine.state_layout import Layout
 
 # Flattened (slot, value id) pairs; a choice among n options is (-n, option).
 Path = tuple[int, ...]
@@ -131,7 +131,16 @@ class TableBuilder(ValueInterner):
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._tracker))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(PreStateAccessor(self._tracker)))
         self._choices = ChoiceEnumerator()
-        self._conjuncts = ConjunctEvaluator(self, self._tracker, self._read_only_proxy, evaluator.poll)
+        self._conjuncts = ConjunctEvaluator(
+            self,
+            self._tracker,
+            self._read_only_proxy,
+            evaluator.poll,
+            layout.finely_split,
+            is_symmetric=len(mappings) > 1,
+        )
+        # The invariants whose conjuncts have each cost as much as the whole.
+        self._split_in_vain: set[str] = set()
         self._recheck_samples: list[tuple[int, StateIds, list[tuple[Path, int]]]] = []
         self.symmetry = SymmetryChecker(self, mappings) if len(mappings) > 1 else None
 
@@ -139,16 +148,22 @@ class TableBuilder(ValueInterner):
         """Return the layout to restart with, or ``None`` if the current one is adequate.
 
         A restart is necessary if a step property reads a field that the leaves did not watch. It is worthwhile if
-        a set needs more parts, unless the set has had few values in the ``states`` states found so far.
+        a set needs more parts, unless the set has had few values in the ``states`` states found so far, or if
+        an invariant is split in vain.
         """
         values = max((len(self.values[slots[-1]]) for slots in self.partitions.slots.values()), default=0)
         # With symmetry a few orbits of members overfill a part, which does not predict many more values.
         expected = 0 if self.symmetry else EXPECTED_SET_VALUES
         splitting_pays = (values + expected) * STATES_PER_VALUE > states
         parts = self.partitions.required_parts if splitting_pays else {}
-        if not parts and self._observed_reads == self._watched:
+        if not parts and self._observed_reads == self._watched and not self._split_in_vain:
             return None
-        return replace(self.layout, parts=parts or self.layout.parts, watched=self._observed_reads, blocks=())
+        return Layout(
+            parts or self.layout.parts,
+            self._observed_reads,
+            (),
+            self.layout.finely_split - self._split_in_vain,
+        )
 
     @property
     def unwatched_fields(self) -> set[int]:
@@ -464,6 +479,14 @@ class TableBuilder(ValueInterner):
             else self._evaluate_stuttering(number - predicates, ids)
         )
 
+    def evaluate_image(
+        self, tree: int, ids: StateIds, image: LabeledConjunct
+    ) -> tuple[list[tuple[Path, int]], LabeledConjunct]:
+        """Run the image of a true conjunct; return its outcome and its own choices, or raise `NoImageError`."""
+        self._tracker.begin(ids)
+        self._conjuncts.evaluate_image(self.selection.instances[tree], image)
+        return [(tuple(self._tracker.path), TRUE)], self._conjuncts.labeled_choices
+
     def memoize(self, tree: int, ids: StateIds) -> None:
         """Extend an instance's decision tree to cover a state. A property is evaluated only where it misses.
 
@@ -480,9 +503,9 @@ class TableBuilder(ValueInterner):
             branch = self.core.find_miss(tree, ids)
 
     def _should_split(self, tree: int, ids: StateIds) -> bool:
-        """Decide whether an empty tree memoizes conjuncts. Not with symmetry: a conjunct need not be symmetric."""
+        """Decide whether an empty tree memoizes conjuncts."""
         number, predicates = tree - len(self.selection.transitions), self.selection.predicates
-        if not 0 <= number < len(predicates) or self.symmetry or self.core.has_paths(tree):
+        if not 0 <= number < len(predicates) or self.core.has_paths(tree):
             return False
         return self._conjuncts.should_split(*predicates[number], ids)
 
@@ -491,7 +514,9 @@ class TableBuilder(ValueInterner):
         try:
             outcomes = self.evaluate(tree, ids, conjunct)
             self._count_miss(tree, ids, outcomes)
-            if self.symmetry:
+            if conjunct:
+                self._memoize_conjunct(tree, ids, outcomes)
+            elif self.symmetry:
                 self.symmetry.add_outcomes(tree, ids, outcomes)
             else:
                 for path, outcome in outcomes:
@@ -500,6 +525,20 @@ class TableBuilder(ValueInterner):
             self._check_new_entries()  # the journal is about to be cached
             raise
         self._check_new_entries()
+
+    def _memoize_conjunct(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+        """Add the outcome of the conjunct that has just been evaluated."""
+        ((path, outcome),), conjuncts = outcomes, self._conjuncts
+        is_in_vain = conjuncts.has_read_split_set
+        if not self.symmetry:
+            self._add_outcome(tree, path, outcome)
+        elif conjuncts.used_original or not self.symmetry.add_conjunct(
+            tree, ids, outcomes, conjuncts.labeled_choices
+        ):
+            self.symmetry.add_with_whole_invariant(tree, ids, outcomes)
+            is_in_vain = True
+        if is_in_vain and outcome == TRUE:
+            self._split_in_vain.add(self.get_declaration(tree).name)
 
     def _check_new_entries(self) -> None:
         if self.symmetry:

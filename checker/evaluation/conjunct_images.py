@@ -1,0 +1,74 @@
+"""Finds the conjunct that corresponds to another after a permutation of ids.
+
+A conjunct is a sequence of choices. Each option gets a *label*, a value that can be permuted, and the image of a
+conjunct chooses the permuted labels. Soundness requires only that this pairs the options of a choice one to one: if
+the images of all conjuncts in a state are true, they are then all the conjuncts in the image of that state.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.proxy_classes import StateProxy
+from zabcheck.checker.dsl.values import explain_invalid_value
+from zabcheck.checker.evaluation.state_proxies import NestedFixedKeyDict
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+# The value that stands for an option, and the number of earlier options with that value.
+Label = tuple[Any, int]
+# The labels of all options, and the chosen one.
+LabeledChoice = tuple[frozenset[Label], Label]
+LabeledConjunct = tuple[LabeledChoice, ...]
+
+
+class NoImageError(Exception):
+    """A conjunct has no image that is known to be true, although the whole invariant may be symmetric."""
+
+
+class OptionLabeler:
+    """Labels the options of choices. A mutable part of the state ``proxy`` is labeled with its path."""
+
+    def __init__(self, proxy: StateProxy) -> None:
+        self._paths = dict(_list_paths(proxy, ()))
+
+    def label_options(self, options: Iterable[Any]) -> list[Label]:
+        """Return a distinct label for each option."""
+        counts: dict[Any, int] = {}
+        labels = []
+        for value in map(self._to_value, options):
+            counts[value] = counts.get(value, -1) + 1
+            labels.append((value, counts[value]))
+        return labels
+
+    def _to_value(self, option: Any) -> Any:
+        if type(option) is tuple:
+            return tuple(map(self._to_value, option))
+        return self._paths.get(id(option), None if explain_invalid_value(option) else option)
+
+
+def _list_paths(proxy: StateProxy, path: tuple[Any, ...]) -> Iterator[tuple[int, tuple[Any, ...]]]:
+    yield id(proxy), path
+    is_dict = isinstance(proxy, NestedFixedKeyDict)
+    for key, child in dict.items(proxy) if is_dict else enumerate(proxy._list_children_()):  # type: ignore[arg-type]
+        if isinstance(child, StateProxy):
+            yield from _list_paths(child, (*path, key))
+
+
+def find_option(labels: list[Label], choice: LabeledChoice) -> int:
+    """Return the index of the label that ``choice`` chose; raise `NoImageError` unless it had the same options."""
+    options, chosen = choice
+    if options == frozenset(labels):
+        return labels.index(chosen)
+    # combinations() lists each pair in one order only.
+    unordered = list(map(_ignore_order, labels))
+    if len(options) == len(labels) == len(set(unordered)) and {*map(_ignore_order, options)} == {*unordered}:
+        return unordered.index(_ignore_order(chosen))
+    raise NoImageError
+
+
+def _ignore_order(label: Label) -> Label:
+    value, count = label
+    return frozenset(Counter(value).items()) if type(value) is tuple else value, count

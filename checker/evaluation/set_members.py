@@ -1,0 +1,79 @@
+"""Selects one member of a `SetOf` for a conjunct, with reads that say little about the other members.
+
+The set of all messages has a new value in nearly every state. A loop over it therefore becomes three choices: a part
+of the set (see `set_partitioning`), a hash bucket of that part, and a member of that bucket. A bucket rarely holds
+more than one member, so the paths of the loop's body are shared by all states in which the set has that member.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+from zlib import crc32
+
+from zabcheck.checker.dsl.class_keys import find_classes, list_kind_keys
+from zabcheck.checker.dsl.primitives import SetOf, _filter_members
+from zabcheck.checker.dsl.proxy_classes import StateProxy
+from zabcheck.checker.dsl.values import Id, encode_canonical, permute
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+# The engine visits every bucket of a part that has members. Checkpoints depend on this number and on the hash.
+BUCKETS = 8
+
+# The arguments of `_filter_members`: class keys and attribute values.
+Filter = tuple[tuple[str, ...], tuple[tuple[str, Any], ...]]
+
+
+class MemberQuery(NamedTuple):
+    """The members of a set in the state, or a call of `SetOf.of`, before they are read."""
+
+    cell: Any
+    class_keys: tuple[str, ...] = list_kind_keys(object)
+    having: tuple[tuple[str, Any], ...] = ()
+
+    @property
+    def parts(self) -> list[int]:
+        """The fields that store the set."""
+        parts: list[int] = self.cell._accessor_.parts
+        return parts
+
+    def read_all(self) -> Iterable[Any]:
+        """Return the members, as the original function reads them."""
+        members: Iterable[Any] = self.cell.of(find_classes(self.class_keys), **dict(self.having))
+        return members
+
+
+def is_partitioned_set(value: object) -> bool:
+    """Return whether ``value`` is a `SetOf` in the state that has parts, and its usual ways to list members."""
+    kind: Any = type(value)
+    return (
+        issubclass(kind, StateProxy)
+        and issubclass(kind, SetOf)
+        and (kind.__iter__, kind.of) == (SetOf.__iter__, SetOf.of)
+        and hasattr(value._accessor_, "parts")  # type: ignore[attr-defined]
+    )
+
+
+class _IdEraser(dict[Id, Id]):
+    """A mapping for `permute` that replaces all ids by the same one."""
+
+    def get(self, _key: Id, _default: object = None) -> Id:
+        return _ANY_ID
+
+
+_ANY_ID, _ID_ERASER = Id(""), _IdEraser()
+
+
+def has_members(items: frozenset[Any], wanted: Filter) -> bool:
+    """Return whether a part has a member that passes the filter."""
+    return bool(_filter_members(items, *wanted))
+
+
+def filter_bucket(items: frozenset[Any], wanted: Filter, bucket: int, is_symmetric: bool) -> frozenset[Any]:  # noqa: FBT001 - a projection
+    """Return the members in one bucket that pass the filter. With symmetry, a member's images share its bucket."""
+    return frozenset(
+        item
+        for item in _filter_members(items, *wanted)
+        if crc32(encode_canonical(permute(item, _ID_ERASER) if is_symmetric else item)) % BUCKETS == bucket
+    )
