@@ -15,12 +15,12 @@ from zabcheck.checker.dsl.values import explain_invalid_value
 from zabcheck.checker.evaluation.state_proxies import NestedFixedKeyDict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator, Sequence
 
 # The value that stands for an option, and the number of earlier options with that value.
 Label = tuple[Any, int]
-# The labels of all options, and the chosen one.
-LabeledChoice = tuple[frozenset[Label], Label]
+# The labels of all options, and the chosen one. Options that are a range have only their count and the chosen index.
+LabeledChoice = tuple[frozenset[Label], Label] | tuple[int, int]
 LabeledConjunct = tuple[LabeledChoice, ...]
 
 
@@ -34,8 +34,29 @@ class OptionLabeler:
     def __init__(self, proxy: StateProxy) -> None:
         self._paths = dict(_list_paths(proxy, ()))
 
-    def label_options(self, options: Iterable[Any]) -> list[Label]:
-        """Return a distinct label for each option."""
+    def describe_choice(self, options: Sequence[Any], index: int) -> LabeledChoice:
+        """Return the choice of the option at ``index``."""
+        if type(options) is range:
+            return len(options), index
+        labels = self._label_options(options)
+        return frozenset(labels), labels[index]
+
+    def find_option(self, options: Sequence[Any], choice: LabeledChoice) -> int:
+        """Return the index of the option that ``choice`` chose; raise `NoImageError` unless it had these options."""
+        match choice:
+            case (int(count), int(index)) if count == len(options):
+                return index
+            case (frozenset(wanted), tuple(chosen)) if len(wanted) == len(options):
+                labels = self._label_options(options)
+                if wanted == set(labels):
+                    return labels.index(chosen)
+                # combinations() lists each pair in one order only.
+                unordered = list(map(_ignore_order, labels))
+                if len(set(unordered)) == len(labels) and set(map(_ignore_order, wanted)) == set(unordered):
+                    return unordered.index(_ignore_order(chosen))
+        raise NoImageError
+
+    def _label_options(self, options: Sequence[Any]) -> list[Label]:
         counts: dict[Any, int] = {}
         labels = []
         for value in map(self._to_value, options):
@@ -55,18 +76,6 @@ def _list_paths(proxy: StateProxy, path: tuple[Any, ...]) -> Iterator[tuple[int,
     for key, child in dict.items(proxy) if is_dict else enumerate(proxy._list_children_()):  # type: ignore[arg-type]
         if isinstance(child, StateProxy):
             yield from _list_paths(child, (*path, key))
-
-
-def find_option(labels: list[Label], choice: LabeledChoice) -> int:
-    """Return the index of the label that ``choice`` chose; raise `NoImageError` unless it had the same options."""
-    options, chosen = choice
-    if options == frozenset(labels):
-        return labels.index(chosen)
-    # combinations() lists each pair in one order only.
-    unordered = list(map(_ignore_order, labels))
-    if len(options) == len(labels) == len(set(unordered)) and {*map(_ignore_order, options)} == {*unordered}:
-        return unordered.index(_ignore_order(chosen))
-    raise NoImageError
 
 
 def _ignore_order(label: Label) -> Label:

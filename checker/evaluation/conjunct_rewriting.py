@@ -43,8 +43,11 @@ class _UnsupportedError(Exception):
     """The function uses syntax through which one conjunct could influence another."""
 
 
-def rewrite_function(function: FunctionType) -> CodeType | None:
-    """Return the rewritten code of ``function``, or ``None`` if its source is unavailable or unsupported."""
+def rewrite_function(function: FunctionType, *, for_sets: bool = False) -> CodeType | None:
+    """Return the rewritten code of ``function``, or ``None`` if its source is unavailable or unsupported.
+
+    ``for_sets`` adds the forms of loops over messages, `SetOf.of` and ``match``, which older checkpoints do not split.
+    """
     code = function.__code__
     if "__class__" in code.co_freevars or (node := _find_definition(code)) is None:
         return None
@@ -53,6 +56,8 @@ def rewrite_function(function: FunctionType) -> CodeType | None:
         name = getattr(part, "id", None) or getattr(part, "attr", None) or getattr(part, "arg", None) or ""
         is_private = name.startswith("__") and not name.endswith("__")  # mangled inside a class
         if is_private or isinstance(part, (ast.NamedExpr, ast.Yield, ast.YieldFrom, ast.Await)):
+            return None
+        if isinstance(part, ast.Match) and not for_sets:
             return None
         if isinstance(part, ast.arg) or isinstance(getattr(part, "ctx", None), ast.Store):
             local_names.add(name)
@@ -64,7 +69,8 @@ def rewrite_function(function: FunctionType) -> CodeType | None:
     inner = module.body[0].body[0]
     try:
         inner.args, inner.body = node.args, _Rewriter(known).rewrite_block(deepcopy(body), parameters)
-        _defer_queries(inner)
+        if for_sets:
+            _defer_queries(inner)
         compiled = _compile(ast.fix_missing_locations(module), code.co_filename)
     except (_UnsupportedError, SyntaxError, RecursionError):
         return None
@@ -131,14 +137,17 @@ def _walk_statements(statements: Iterable[ast.stmt]) -> Iterator[ast.stmt]:
 
 
 def _list_targets(statement: ast.stmt) -> list[ast.AST]:
-    """Return the nodes of the targets that an assignment or a loop binds."""
+    """Return the nodes of the targets that an assignment, a loop or the patterns of a ``match`` bind."""
+    if isinstance(statement, ast.Match):
+        return [node for case in statement.cases for node in ast.walk(case.pattern)]
     targets = [statement.target] if hasattr(statement, "target") else getattr(statement, "targets", [])
     return [node for target in targets for node in ast.walk(target)]
 
 
 def _list_bound_names(statements: Iterable[ast.stmt]) -> set[str]:
-    nodes = (node for statement in _walk_statements(statements) for node in _list_targets(statement))
-    return {node.id for node in nodes if isinstance(node, ast.Name)}
+    nodes = [node for statement in _walk_statements(statements) for node in _list_targets(statement)]
+    captures = {node.name for node in nodes if isinstance(node, ast.MatchAs) and node.name}
+    return captures | {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
 class _Rewriter:
@@ -226,6 +235,11 @@ class _Rewriter:
             case ast.If():
                 statement.body = list(map(self._rewrite_shared, statement.body))
                 statement.orelse = list(map(self._rewrite_shared, statement.orelse))
+            case ast.Match():
+                _require_plain_targets(statement)
+                statement.subject = _call_selector("share", statement.subject)
+                for case in statement.cases:
+                    case.body = list(map(self._rewrite_shared, case.body))
             case ast.Return(value=ast.expr() as value):
                 statement.value = self._rewrite_condition(value, wanted=True)
             case ast.Continue() | ast.Pass() | ast.Expr(value=ast.Constant()):
@@ -321,8 +335,8 @@ def _is_stateless(function: ast.expr) -> bool:
 
 
 def _require_plain_targets(statement: ast.stmt) -> None:
-    """Reject a statement that assigns to an attribute or an item, or that builds a list with ``*``."""
-    if any(
-        isinstance(node, (ast.Attribute, ast.Subscript, ast.Starred)) for node in _list_targets(statement)
-    ):
+    """Reject a statement that assigns to an attribute or an item, or that builds a container with ``*`` or ``**``."""
+    is_match = isinstance(statement, ast.Match)
+    rejected = (ast.MatchStar, ast.MatchMapping) if is_match else (ast.Attribute, ast.Subscript, ast.Starred)
+    if any(isinstance(node, rejected) for node in _list_targets(statement)):
         raise _UnsupportedError

@@ -24,7 +24,7 @@ from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.primitives import SetOf, _sort_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import ATOMIC_TYPES, is_frozen_dataclass
-from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler, find_option
+from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
 from zabcheck.checker.evaluation.conjunct_rewriting import SELECTOR, rewrite_function
 from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.dict_proxies import _Items, _Keys, _Values
@@ -102,9 +102,10 @@ class ConjunctEvaluator:
     ) -> None:
         self._interner, self._tracker, self._proxy, self._poll = interner, tracker, proxy, poll
         self._finely_split = finely_split
+        self._has_sets = any(issubclass(field.cell, SetOf) for field in interner.schema.fields)
         self._labeler = OptionLabeler(proxy) if is_symmetric else None
-        # By id() of the original code, which the entry keeps alive.
-        self._rewritten: dict[int, tuple[CodeType | None, CodeType]] = {}
+        # By id() of the original code, which the entry keeps alive, and by whether sets are split.
+        self._rewritten: dict[tuple[int, bool], tuple[CodeType | None, CodeType]] = {}
         self._choices = ChoiceEnumerator()
         # False from the first conjunction of a run that is evaluated as a whole.
         self._is_splitting = False
@@ -123,6 +124,7 @@ class ConjunctEvaluator:
 
     def should_split(self, prop: Property, instance: Instance, ids: StateIds) -> bool:
         """Return whether ``prop`` is a user's invariant whose conjuncts each read less than the whole in a state."""
+        self._splits_sets = self._has_sets and instance.name in self._finely_split
         function = self._rewrite(instance.function) if prop.kind is PropertyKind.INVARIANT else None
         if function is None or (self._labeler and instance.name not in self._finely_split):
             return False
@@ -134,7 +136,7 @@ class ConjunctEvaluator:
             if len(read_sets) == MAX_CONJUNCTS or not self._run_conjunct(instance):
                 return False
             read_sets.append({slot for slot in self._tracker.path[::2] if slot >= 0})
-            splits_set |= bool(self._split_parts)
+            splits_set |= self.has_split_set
         if splits_set:
             return True
         total = len(set().union(*read_sets))
@@ -159,16 +161,21 @@ class ConjunctEvaluator:
             raise NoImageError
 
     @property
+    def has_split_set(self) -> bool:
+        """Whether the latest evaluation split a loop over a set."""
+        return bool(self._split_parts)
+
+    @property
     def has_read_split_set(self) -> bool:
-        """Whether the latest evaluation read all members of a set from which it had selected one."""
-        return bool(self._split_parts) and (
+        """Whether it also read all members of that set."""
+        return self.has_split_set and (
             self.used_original or not self._split_parts.isdisjoint(self._tracker.fully_read)
         )
 
     def _run_conjunct(self, instance: Instance, image: LabeledConjunct | None = None) -> bool:
         """Return whether the selected conjunct is true and independent of the others."""
         self._is_splitting, self._watched = True, []
-        self._splits_sets = instance.name in self._finely_split
+        self._splits_sets = self._has_sets and instance.name in self._finely_split
         self._split_parts, self._member_reads = set(), set()
         self._image, self.labeled_choices = image, ()
         order_log: dict[Any, Any] = {}
@@ -193,9 +200,10 @@ class ConjunctEvaluator:
         if type(function) is not FunctionType or is_shipped_module(function.__globals__.get("__name__", "")):
             return None
         original = function.__code__
-        if id(original) not in self._rewritten:
-            self._rewritten[id(original)] = rewrite_function(function), original
-        if (code := self._rewritten[id(original)][0]) is None:
+        key = id(original), self._splits_sets
+        if key not in self._rewritten:
+            self._rewritten[key] = rewrite_function(function, for_sets=self._splits_sets), original
+        if (code := self._rewritten[key][0]) is None:
             return None
         cells = dict(zip(original.co_freevars, function.__closure__ or (), strict=True))
         cells[SELECTOR] = CellType(self)
@@ -204,7 +212,7 @@ class ConjunctEvaluator:
         rewritten.__kwdefaults__ = function.__kwdefaults__
         return rewritten
 
-    def _can_split(self) -> bool:
+    def _can_split(self, *, is_loop: bool = False) -> bool:
         """Return whether the reads so far allow a choice. The result depends only on the tracked path."""
         if self._is_splitting:
             path = self._tracker.path
@@ -213,42 +221,40 @@ class ConjunctEvaluator:
                 for i in range(0, len(path), 2)
                 if path[i] >= 0 and i not in self._member_reads
             ]
-            # A loop over a collection in the state would miss once per member for each new collection.
-            self._is_splitting = len(values) <= MAX_SHARED_READS and not any(
-                type(value) in (tuple, frozenset) for value in values
+            # A loop over a collection in the state would miss once per member for each new collection. Other choices
+            # are then made only if they may lead to a loop over a set.
+            has_read_collection = any(type(value) in (tuple, frozenset) for value in values)
+            self._is_splitting = len(values) <= MAX_SHARED_READS and not (
+                has_read_collection and (is_loop or not self._splits_sets)
             )
         return self._is_splitting
 
     def _take_option(self, options: Sequence[T]) -> T:
         """Return the selected conjunct's option, and record the choice."""
-        count = len(options)
-        labels = self._labeler.label_options(options) if self._labeler else []
-        if self._image is not None:
-            index = find_option(labels, self._image[len(self.labeled_choices)])
+        count, labeler = len(options), self._labeler
+        if labeler and self._image is not None:
+            index = labeler.find_option(options, self._image[len(self.labeled_choices)])
         else:
             index = self._choices.choose(count) if count > 1 else 0
         if count > 1:
             self._tracker.path += (-count, index)
-        if labels:
-            self.labeled_choices += ((frozenset(labels), labels[index]),)
+        if labeler:
+            self.labeled_choices += (labeler.describe_choice(options, index),)
         return options[index]
 
     def _select_member(self, query: MemberQuery) -> tuple[Any, ...]:
         """Return the selected member of a set as a tuple, which is empty if the selected bucket is."""
         tracker, parts, start = self._tracker, query.parts, len(self._tracker.path)
         self._split_parts.update(parts)
-        part, wanted, is_symmetric = (
-            parts[self._take_option(range(len(parts)))],
-            (query.class_keys, query.having),
-            bool(self._labeler),
-        )
+        part = parts[self._take_option(range(len(parts)))]
         members: Sequence[Any] = ()
-        if tracker.project(part, has_members, (wanted,)):
+        if tracker.project(part, has_members, (query.class_keys, query.having)):
             bucket = self._take_option(range(BUCKETS))
+            arguments = query.class_keys, query.having, self._labeler is not None
             # A new value of the part misses here first. Without this, each further bucket would miss too.
             for other in range(1, BUCKETS) if bucket == 0 else ():
-                self._interner.project(part, filter_bucket, (wanted, other, is_symmetric), tracker.ids[part])
-            members = _sort_members(tracker.project(part, filter_bucket, (wanted, bucket, is_symmetric)))
+                self._interner.project(part, filter_bucket, (*arguments, other), tracker.ids[part])
+            members = _sort_members(tracker.project(part, filter_bucket, (*arguments, bucket)))
         self._member_reads.update(range(start, len(tracker.path)))
         return (self._take_option(members),) if members else ()
 
@@ -266,7 +272,7 @@ class ConjunctEvaluator:
             return self._select_member(MemberQuery(iterable))
         mapping = iterable._mapping if type(iterable) in _VIEWS else iterable  # noqa: SLF001 - our own views
         is_fixed = type(mapping) is FixedKeyDict and not mapping._node.is_reordered  # noqa: SLF001
-        if not (self._can_split() and (is_fixed or type(iterable) in _LISTABLE)):
+        if not (self._can_split(is_loop=True) and (is_fixed or type(iterable) in _LISTABLE)):
             self._is_splitting = False
             whole: Iterable[Any] = iterable
             return whole
@@ -275,7 +281,7 @@ class ConjunctEvaluator:
         members = list(itertools.islice(remaining, MAX_CONJUNCTS))
         if not members:
             return ()
-        if len(members) == MAX_CONJUNCTS or not self._can_split():
+        if len(members) == MAX_CONJUNCTS or not self._can_split(is_loop=True):
             self._is_splitting = False
             return iterable if is_fixed else itertools.chain(members, remaining)
         member = self._take_option(members)
@@ -288,7 +294,7 @@ class ConjunctEvaluator:
     def defer(self, method: Any) -> Any:
         """Return a form of `SetOf.of` that leaves the reading to `select`, or else ``method`` itself."""
         is_query = type(method) is MethodType and method.__func__ is SetOf.of
-        if not (self._splits_sets and is_query and is_partitioned_set(method.__self__)):
+        if not (is_query and is_partitioned_set(method.__self__)):
             return method
         return lambda kind, /, **having: MemberQuery(
             method.__self__, list_kind_keys(kind), tuple(having.items())

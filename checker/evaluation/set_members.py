@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 # The engine visits every bucket of a part that has members. Checkpoints depend on this number and on the hash.
 BUCKETS = 8
 
-# The arguments of `_filter_members`: class keys and attribute values.
-Filter = tuple[tuple[str, ...], tuple[tuple[str, Any], ...]]
+# The names and values of the attributes that a member must have.
+Attributes = tuple[tuple[str, Any], ...]
 
 
 class MemberQuery(NamedTuple):
@@ -30,7 +30,7 @@ class MemberQuery(NamedTuple):
 
     cell: Any
     class_keys: tuple[str, ...] = list_kind_keys(object)
-    having: tuple[tuple[str, Any], ...] = ()
+    having: Attributes = ()
 
     @property
     def parts(self) -> list[int]:
@@ -65,15 +65,21 @@ class _IdEraser(dict[Id, Id]):
 _ANY_ID, _ID_ERASER = Id(""), _IdEraser()
 
 
-def has_members(items: frozenset[Any], wanted: Filter) -> bool:
-    """Return whether a part has a member that passes the filter."""
-    return bool(_filter_members(items, *wanted))
+def has_members(items: frozenset[Any], class_keys: tuple[str, ...], having: Attributes) -> bool:
+    """Return whether a part has a member that a query matches."""
+    return bool(_filter_members(items, class_keys, having))
 
 
-def filter_bucket(items: frozenset[Any], wanted: Filter, bucket: int, is_symmetric: bool) -> frozenset[Any]:  # noqa: FBT001 - a projection
-    """Return the members in one bucket that pass the filter. With symmetry, a member's images share its bucket."""
+def filter_bucket(
+    items: frozenset[Any],
+    class_keys: tuple[str, ...],
+    having: Attributes,
+    is_symmetric: bool,  # noqa: FBT001 - a projection takes no keyword arguments
+    bucket: int,
+) -> frozenset[Any]:
+    """Return the members in one bucket that a query matches. With symmetry, a member's images share its bucket."""
     return frozenset(
         item
-        for item in _filter_members(items, *wanted)
+        for item in _filter_members(items, class_keys, having)
         if crc32(encode_canonical(permute(item, _ID_ERASER) if is_symmetric else item)) % BUCKETS == bucket
     )

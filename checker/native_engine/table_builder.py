@@ -11,6 +11,7 @@ contradict each other.
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import reduce
 from itertools import islice
 from operator import xor
@@ -66,6 +67,9 @@ FALSE, TRUE = -1, -2
 # The states that the core explores in the time that Python needs for one new value of a set, and the number of
 # further values to assume. Together they estimate whether splitting a set repays a restart.
 STATES_PER_VALUE, EXPECTED_SET_VALUES = 1000, 100
+
+# An invariant is split in vain if it has needed more evaluations than this, and more than one per state.
+MAX_FREE_CONJUNCT_EVALUATIONS = 50_000
 
 # The first evaluations all run twice, later ones occasionally. The samples run once more when the search ends.
 ALWAYS_RECHECK_COUNT, MAX_RECHECK_SAMPLES = 256, 512
@@ -141,6 +145,8 @@ class TableBuilder(ValueInterner):
         )
         # The invariants whose conjuncts have each cost as much as the whole.
         self._split_in_vain: set[str] = set()
+        # By invariant: the evaluations of conjuncts that depend on `Layout.finely_split`.
+        self._fine_evaluations: Counter[str] = Counter()
         self._recheck_samples: list[tuple[int, StateIds, list[tuple[Path, int]]]] = []
         self.symmetry = SymmetryChecker(self, mappings) if len(mappings) > 1 else None
 
@@ -156,13 +162,17 @@ class TableBuilder(ValueInterner):
         expected = 0 if self.symmetry else EXPECTED_SET_VALUES
         splitting_pays = (values + expected) * STATES_PER_VALUE > states
         parts = self.partitions.required_parts if splitting_pays else {}
-        if not parts and self._observed_reads == self._watched and not self._split_in_vain:
+        budget = max(states, MAX_FREE_CONJUNCT_EVALUATIONS)
+        in_vain = self._split_in_vain.union(
+            name for name, count in self._fine_evaluations.items() if count > budget
+        )
+        if not parts and self._observed_reads == self._watched and not in_vain:
             return None
         return Layout(
             parts or self.layout.parts,
             self._observed_reads,
             (),
-            self.layout.finely_split - self._split_in_vain,
+            self.layout.finely_split - in_vain,
         )
 
     @property
@@ -529,7 +539,8 @@ class TableBuilder(ValueInterner):
     def _memoize_conjunct(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         """Add the outcome of the conjunct that has just been evaluated."""
         ((path, outcome),), conjuncts = outcomes, self._conjuncts
-        is_in_vain = conjuncts.has_read_split_set
+        name, is_in_vain = self.get_declaration(tree).name, conjuncts.has_read_split_set
+        self._fine_evaluations[name] += bool(self.symmetry) or conjuncts.has_split_set
         if not self.symmetry:
             self._add_outcome(tree, path, outcome)
         elif conjuncts.used_original or not self.symmetry.add_conjunct(
@@ -538,7 +549,7 @@ class TableBuilder(ValueInterner):
             self.symmetry.add_with_whole_invariant(tree, ids, outcomes)
             is_in_vain = True
         if is_in_vain and outcome == TRUE:
-            self._split_in_vain.add(self.get_declaration(tree).name)
+            self._split_in_vain.add(name)
 
     def _check_new_entries(self) -> None:
         if self.symmetry:
