@@ -19,6 +19,7 @@ from _timing import CURRENT_COMMAND, time_check
 
 MODELS = shlex.quote(str(Path(__file__).with_name("models")))
 NODES = f"{MODELS}/node_invariants.py --workers 1 --property"
+MESSAGES = f"{MODELS}/message_invariants.py --workers 1 --property"
 FIVE_SERVERS = "zab --servers 5 --no-liveness --workers 1"
 UNTRIGGERED = f"{MODELS}/untriggered.py"
 ZAB = "zab --servers 3 --timeouts 2 --transactions 2 --epochs 2 --restarts 1 --ghosts 0 --no-liveness --workers 1"
@@ -28,6 +29,8 @@ PAIRS = {
     "untriggered": (UNTRIGGERED, f"{UNTRIGGERED} --no-liveness"),
     "symmetry": (f"{FIVE_SERVERS} --symmetry", FIVE_SERVERS),
     "all": (f"{NODES} all_nodes --nodes 9", f"{NODES} each_node --nodes 9"),
+    "messages": (f"{MESSAGES} all_messages", f"{MESSAGES} one_field"),
+    "messages-symmetry": (f"{MESSAGES} all_messages --symmetry", f"{MESSAGES} one_field --symmetry"),
     "fallback": (f"{MODELS}/ticks.py --workers 1", f"{MODELS}/ticks.py --workers 1 --engine native"),
     "no-fallback": (f"{NODES} total --nodes 7", f"{NODES} total --nodes 7 --engine native"),
     "baseline": (ZAB, ZAB),

@@ -304,6 +304,8 @@ class Program:
     final: Condition | None = None
     starts: int = 1
     nodes: int = 2
+    # Whether the last node starts with other values than the rest.
+    has_leader: bool = False
 
 
 # -- the interpreter of programs --
@@ -528,7 +530,10 @@ def build(program: Program) -> Model[Scope]:
         for a in range(program.starts):
             links: dict[Id, dict[Id, Channel[tuple[int, Id]]]]
             links = {i: {j: Channel() for j in nodes} for i in nodes}
-            yield State(scope, {i: Node() for i in nodes}, dict.fromkeys(nodes, 0), links, a=a)
+            state = State(scope, {i: Node() for i in nodes}, dict.fromkeys(nodes, 0), links, a=a)
+            if program.has_leader:
+                state.nodes[nodes[-1]].x, state.last = 1, (0, nodes[-1])
+            yield state
 
     assertion = model.assertion("Checked", "what a random transition checks")
     for number, rule in enumerate(program.rules):

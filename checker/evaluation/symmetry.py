@@ -1,8 +1,9 @@
 """Symmetry reduction: the permutation group on ids, and checks that a model respects it.
 
 With ``--symmetry``, a search explores one representative of each orbit, that is, of the states that differ only by a
-permutation of ids. This is sound if the set of initial states is closed under the group and every model function
-commutes with every permutation.
+permutation of ids. This is sound if every model function commutes with every permutation, in all states of the orbits
+that the search reaches. The initial states need not be symmetric: a representative is the first state of its orbit that
+the search finds, so it is reachable, and the other states of the orbit behave like it.
 """
 
 from __future__ import annotations
@@ -54,24 +55,45 @@ def build_symmetry_group(evaluator: Evaluator, *, symmetry: bool) -> list[dict[I
             f"--symmetry supports at most {MAX_PERMUTED_IDS} ids{kind}, but the model has {given}",
             hint="lower the bounds, or omit --symmetry",
         )
+    _require_symmetric_fields(evaluator)
     ids = list(chain(*kinds))
     return [dict(zip(ids, chain(*images), strict=True)) for images in product(*map(permutations, kinds))]
 
 
-def require_symmetric_initial_states(evaluator: Evaluator) -> None:
-    """Raise `UsageError` unless the set of initial states is closed under permutations of ids."""
-    initial, schema = set(evaluator.initial), evaluator.schema
-    # Swaps of adjacent ids generate the whole group.
-    for first, second in chain(*map(pairwise, evaluator.model.identities_of(evaluator.scope))):
-        swap = {first: second, second: first}
-        field_map = schema.permute_fields(swap)
+def _list_swaps(evaluator: Evaluator) -> list[dict[Id, Id]]:
+    """Return the swaps of adjacent ids, which generate the whole group."""
+    pairs = chain(*map(pairwise, evaluator.model.identities_of(evaluator.scope)))
+    return [{first: second, second: first} for first, second in pairs]
+
+
+def _require_symmetric_fields(evaluator: Evaluator) -> None:
+    """Raise `UsageError` unless each permutation of ids maps every field to a field that is stored alike."""
+    fields = {field.path: field for field in evaluator.schema.fields}
+    for swap, field in product(_list_swaps(evaluator), fields.values()):
+        image = fields.get(permute(field.path, swap))
+        if image is None or image.cell.by_member != field.cell.by_member:
+            first, second = map(render, swap)
+            raise UsageError(
+                f"--symmetry needs the same fields for all ids, but '{field.label}' has no counterpart "
+                f"when {first} and {second} are swapped",
+                hint="give all ids the same fields in the initial state, use DictOf for a dict that has only "
+                "some ids as keys, or omit --symmetry",
+            )
+
+
+def has_symmetric_initial_states(evaluator: Evaluator) -> bool:
+    """Return whether the set of initial states is closed under permutations of ids."""
+    initial = set(evaluator.initial)
+    for swap in _list_swaps(evaluator):
+        field_map = evaluator.schema.permute_fields(swap)
         for state in initial:
             evaluator.poll()
             image = [None] * len(state)
             for index, value in enumerate(state):
                 image[field_map[index]] = permute(value, swap)
             if Exact(image) not in initial:
-                raise make_asymmetry_error("the set of initial states")
+                return False
+    return True
 
 
 def _to_multiset(arguments: tuple[Any, ...]) -> frozenset[Any]:

@@ -176,6 +176,8 @@ class Problem:
         self.resumed_checkpoint: Path | None = None
         # True if that checkpoint's steps may have been tested under only some permutations of the ids.
         self.assumes_symmetry = False
+        # With symmetry, true if the orbits may contain states that only a permuted initial state leads to.
+        self.starts_asymmetric = False
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
         selection = build_selection(model, scope, names, self._explain_exclusion)

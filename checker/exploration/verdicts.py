@@ -37,6 +37,10 @@ SYMMETRIC = (
     "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
     "permutations of the ids (omit --resume to test all)"
 )
+ASYMMETRIC_START = (
+    "the initial states are not symmetric, so the count without symmetry reduction also includes the states that "
+    "their permutations lead to"
+)
 
 
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
@@ -86,6 +90,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *_describe_empty_domains(problem),
         *_describe_low_coverage(problem, stats, vacuity_reasons),
         *group_by_reason(RemarkKind.DETAIL, exempt),
+        *([Remark(RemarkKind.DETAIL, ASYMMETRIC_START)] if problem.starts_asymmetric else []),
         *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
         *_describe_starvation(hits[p.name] for p in reported),
         *model_remarks,

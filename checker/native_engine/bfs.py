@@ -21,6 +21,7 @@ from zabcheck.checker.diagnostics import (
     StopReason,
 )
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
 from zabcheck.checker.exploration.bfs import InterpretedSearch
@@ -559,8 +560,13 @@ class NativeSearch:
 
     def _find_changing_fields(self) -> set[int]:
         """Return the indexes of the fields that took several values, closed under the symmetry group."""
-        values, owner = self.builder.values, self.builder.partitions.owner
-        changing = {index for slot, index in enumerate(owner) if len(values[slot]) > 1}
+        builder, owner = self.builder, self.builder.partitions.owner
+        changing = {index for slot, index in enumerate(owner) if len(builder.values[slot]) > 1}
+        if self.problem.starts_asymmetric:  # the images of a constant field's value are values too
+            columns = zip(*self.problem.evaluator.initial, strict=True)
+            changing = {
+                index for index, column in enumerate(columns) if len({Exact((v,)) for v in column}) > 1
+            } | (changing & {owner[slot] for writes in builder.leaf_writes.values() for slot, _, _ in writes})
         permutations = map(self.problem.schema.permute_fields, self.session.mappings)
         return {permutation[index] for permutation in permutations for index in changing}
 

@@ -12,7 +12,7 @@ from zabcheck.checker.counterexample.builder import ReplayError
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import SHAPE_ERRORS, UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
-from zabcheck.checker.evaluation.symmetry import build_symmetry_group, require_symmetric_initial_states
+from zabcheck.checker.evaluation.symmetry import build_symmetry_group, has_symmetric_initial_states
 from zabcheck.checker.exploration.watchdog import raise_if_preempted
 from zabcheck.checker.native_engine import block_selection
 from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, DistributedCore
@@ -185,7 +185,7 @@ class NativeSession:
         transition. One initial state is enough for the latter.
         """
         if self.problem.options.symmetry:
-            require_symmetric_initial_states(self.problem.evaluator)
+            self.problem.starts_asymmetric = not has_symmetric_initial_states(self.problem.evaluator)
         self.builder.replay_journal(journal)
         selection = self.problem.selection
         properties = range(len(selection.transitions), len(selection.instances))

@@ -26,8 +26,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import _core
 from zabcheck.checker.dsl.values import is_same_value, permute
-from zabcheck.checker.errors import CheckerError, UsageError
+from zabcheck.checker.errors import CheckerError, ContractError, UsageError
 from zabcheck.checker.evaluation.conjunct_images import NoImageError
+from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.symmetry import (
     InternedPermutation,
     LazyMap,
@@ -258,10 +259,20 @@ class SymmetryChecker:
                 return evaluation
         self._builder.evaluator.poll()
         if conjunct is None:
-            earlier.append(self._summarize(self._builder.evaluate(tree, ids), None))
+            earlier.append(self._summarize(self._evaluate_whole(tree, ids), None))
         else:
             earlier.append(self._summarize(*self._builder.evaluate_image(tree, ids, conjunct)))
         return earlier[-1]
+
+    def _evaluate_whole(self, tree: int, ids: StateIds) -> list[tuple[Path, int]]:
+        """Evaluate an instance in an image. That state may be unreachable, so an error shows only an asymmetry."""
+        try:
+            return self._builder.evaluate(tree, ids)
+        except DictOrderError:
+            raise
+        except ContractError as error:
+            label = self._builder.get_declaration(tree).label
+            raise make_asymmetry_error(label, f"after a permutation, {error.message}") from error
 
     def _summarize(self, outcomes: list[tuple[Path, int]], conjunct: LabeledConjunct | None) -> _Evaluation:
         order = tuple(chain.from_iterable([_list_reads(path) for path, _ in outcomes]))

@@ -9,9 +9,13 @@ from itertools import product
 import pytest
 
 from tests.checker import invariant_forms as forms
+from tests.checker import random_invariants as messages
+from tests.checker import set_invariant_forms as set_forms
 from tests.checker.agreement import agree, facts, interpreted, native, needs_core
 from tests.checker.invariant_forms import Scope, build
 from zabcheck.checker import ContractError, Limits, Model, Simulation, simulate
+from zabcheck.checker.evaluation.conjuncts import ConjunctEvaluator
+from zabcheck.checker.native_engine.state_layout import Layout
 
 pytestmark = needs_core
 
@@ -76,6 +80,47 @@ def test_simulation_finds_a_violated_conjunct():
 def test_symmetry_accepts_an_invariant_whose_conjuncts_are_not_symmetric():
     result = native(forms.symmetric, Scope(), symmetry=True)
     assert (result.verdict, result.symmetric_states) == ("holds", 3**4)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("symmetry", [False, True])
+@pytest.mark.parametrize("predicate", set_forms.SPLIT, ids=get_name)
+def test_misses_grow_with_the_members_not_the_sets(predicate, symmetry):
+    result = native(messages.build(predicate), messages.Scope(5), symmetry=symmetry)
+    assert result.verdict == "holds"
+    assert count_property_misses(result) < result.distinct_states / 2
+
+
+@pytest.mark.parametrize("symmetry", [False, True])
+@pytest.mark.parametrize("predicate", set_forms.IN_VAIN, ids=get_name)
+def test_stops_splitting_if_each_conjunct_reads_the_whole_set(predicate, symmetry, monkeypatch):
+    model, scope = messages.build(predicate), messages.Scope(4)
+    result = native(model, scope, symmetry=symmetry)
+    monkeypatch.setattr(ConjunctEvaluator, "should_split", lambda *_: False)
+    unsplit = native(model, scope, symmetry=symmetry)
+    assert facts(result) == facts(unsplit)
+    assert count_property_misses(result) < count_property_misses(unsplit) + 50
+
+
+def test_stops_splitting_after_more_evaluations_than_states(monkeypatch):
+    monkeypatch.setattr("zabcheck.checker.native_engine.table_builder.MAX_FREE_CONJUNCT_EVALUATIONS", 0)
+    result = agree(messages.build(set_forms.pairs), messages.Scope(3), configurations=ONE_CONFIGURATION)
+    assert (
+        count_property_misses(native(messages.build(set_forms.pairs), messages.Scope(3)))
+        < 2 * result.distinct_states
+    )
+
+
+@pytest.mark.parametrize("symmetry", [False, True])
+@pytest.mark.parametrize("predicate", [set_forms.operand, set_forms.matching], ids=get_name)
+def test_checkpoint_from_before_sets_were_split_resumes(predicate, symmetry, tmp_path, monkeypatch):
+    model, scope, path = messages.build(predicate), messages.Scope(3), tmp_path / "run.ckpt"
+    with monkeypatch.context() as patch:
+        patch.setattr("zabcheck.checker.native_engine.session.Layout", lambda **_: Layout())
+        native(model, scope, checkpoint=path, limits=Limits(depth=3), symmetry=symmetry)
+    assert facts(native(model, scope, resume=path, symmetry=symmetry)) == facts(
+        native(model, scope, symmetry=symmetry)
+    )
 
 
 @pytest.mark.parametrize("was_split", [False, True])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import comb
 from typing import TYPE_CHECKING, Any
 
@@ -185,19 +185,15 @@ def test_rejects_symmetry_with_the_interpreted_engine(golden: Any) -> None:
     golden(raised.value)
 
 
-@pytest.mark.parametrize("culprit", ["initial", "transition", "invariant"])
-def test_rejects_an_asymmetric_initial_state_or_domain(culprit: str) -> None:
+@pytest.mark.parametrize("culprit", ["transition", "invariant"])
+def test_rejects_an_asymmetric_domain(culprit: str) -> None:
     model = Model("lopsided", "clocks of which one is special", Size)
     model.identities(names)
     some = {
         name: (lambda scope: names(scope)[:1]) if name == culprit else names
         for name in ("transition", "invariant")
     }
-
-    @model.initial
-    def initial(scope: Size) -> Clocks:
-        first, *others = names(scope)
-        return Clocks({first: Clock(hours=int(culprit == "initial")), **{name: Clock() for name in others}})
+    model.initial(midnight)
 
     @model.transition(over=some["transition"])
     def strike(s: Clocks, name: Id) -> None:
@@ -210,6 +206,74 @@ def test_rejects_an_asymmetric_initial_state_or_domain(culprit: str) -> None:
 
     assert native(model, Size()).verdict == "holds"
     with pytest.raises(CheckerError, match="symmetr"):
+        native(model, Size(), symmetry=True)
+
+
+@dataclass
+class Led:
+    leader: Id
+    hours: dict[Id, int]
+
+
+def make_led_model(limit: int = 2) -> Model[Size]:
+    """Return a model in which the last clock leads from the start, and the others catch up with it."""
+    model = Model("led", "clocks that follow a leader", Size)
+    model.identities(names)
+    model.initial(lambda scope: Led(names(scope)[-1], dict.fromkeys(names(scope), 0)))
+
+    @model.transition(over=names)
+    def strike(s: Led, name: Id) -> None:
+        require(s.hours[name] < (limit if name == s.leader else s.hours[s.leader]))
+        s.hours[name] += 1
+
+    model.invariant(name="early")(lambda s: sum(s.hours.values()) <= 6)
+    model.invariant(name="led")(lambda s: s.leader is not None)
+    return model
+
+
+def test_accepts_an_asymmetric_initial_state() -> None:
+    model = make_led_model()
+    model.recoverable(name="level")(lambda s: len(set(s.hours.values())) == 1)
+    full, reduced = interpreted(model, Size()), native(model, Size(), symmetry=True)
+    assert (reduced.verdict, reduced.properties) == ("holds", full.properties)
+    assert reduced.properties["led"].vacuous
+    assert (full.distinct_states, reduced.distinct_states, reduced.symmetric_states) == (14, 10, 3 * 14)
+    assert any("initial states are not symmetric" in remark for remark in reduced.remarks)
+
+
+def test_counterexample_starts_in_the_asymmetric_initial_state() -> None:
+    model = make_led_model(limit=3)
+    full, reduced = interpreted(model, Size()), native(model, Size(), symmetry=True, workers=2)
+    assert len(reduced.counterexample.steps) == len(full.counterexample.steps)
+    assert reduced.counterexample.initial == full.counterexample.initial
+
+
+def test_eventually_stays_undecided_with_an_asymmetric_initial_state() -> None:
+    model = make_led_model()
+    model.eventually(name="late")(lambda s: s.hours[s.leader] == 2)
+    assert verdicts(native(model, Size(), symmetry=True))["late"] == "incomplete"
+
+
+@pytest.mark.parametrize(
+    "predicate",
+    [lambda s: s.leader == Id("c2"), lambda s: {Id("c2"): True}[s.leader]],
+    ids=["false", "error"],
+)
+def test_rejects_an_invariant_that_relies_on_the_initial_leader(predicate) -> None:
+    """The invariant is true in every reachable state, so only their images show the asymmetry."""
+    model = make_led_model()
+    model.invariant(name="fixed")(predicate)
+    assert native(model, Size()).verdict == "holds"
+    with pytest.raises(UsageError, match="'fixed' is not symmetric"):
+        native(model, Size(), symmetry=True)
+
+
+def test_rejects_fields_that_only_some_ids_have() -> None:
+    model = Model("followers", "the leader has no clock", Size)
+    model.identities(names)
+    model.initial(lambda scope: Led(names(scope)[0], dict.fromkeys(names(scope)[1:], 0)))
+    model.transition(name="wait")(lambda _: None)
+    with pytest.raises(UsageError, match=r"'hours\[c1\]' has no counterpart when c0 and c1 are swapped"):
         native(model, Size(), symmetry=True)
 
 
@@ -292,10 +356,12 @@ def compare(program: Program, states: int) -> None:
     goal = first_goal(model)
     full = interpreted(model, scope, limits=limits, witness=goal)
     reduced = native(model, scope, limits=limits, witness=goal, symmetry=True)
-    assert reduced.symmetric_states == full.distinct_states
-    assert reduced.states_by_depth == tuple(
-        len(compute_orbits(level, IDS[: program.nodes])) for level in list_levels(model, scope, limits)
-    )
+    seen, new_orbits = set(), []
+    for level in list_levels(model, scope, limits):
+        new_orbits.append(compute_orbits(level, IDS[: program.nodes]) - seen)
+        seen |= new_orbits[-1]
+    assert reduced.symmetric_states == (sum(map(len, seen)) if program.has_leader else full.distinct_states)
+    assert reduced.states_by_depth == tuple(filter(None, map(len, new_orbits)))
     assert (reduced.verdict, reduced.reason) == (full.verdict, full.reason)
     assert verdicts(reduced) == verdicts(full)
     assert reduced.properties == full.properties
@@ -306,6 +372,13 @@ def compare(program: Program, states: int) -> None:
 @given(programs())
 def test_reduced_search_matches_the_full_search_on_random_models(program: Program) -> None:
     compare(program, 150)
+
+
+@pytest.mark.slow
+@settings(max_examples=60, derandomize=True, database=None)
+@given(programs())
+def test_reduced_search_matches_the_full_search_from_an_asymmetric_state(program: Program) -> None:
+    compare(replace(program, has_leader=True), 300)
 
 
 @pytest.mark.slow
