@@ -16,7 +16,7 @@ NODES = (Id("n1"), Id("n2"), Id("n3"))
 class Scope:
     """The bounds of the model."""
 
-    terms: int = option(4, "the highest term")
+    terms: int = option(5, "the highest term")
 
 
 @dataclass(frozen=True)
