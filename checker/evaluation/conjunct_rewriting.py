@@ -6,7 +6,7 @@ The rewritten function asks a *selector* wherever the original forms a conjuncti
     a and b                       a or b alone, according to selector.choose(2)
     for n in nodes: if ...        for n in selector.select(nodes): if ...
     several such statements       one of them, after the assignments and early returns that precede it
-    a loop over messages.of(Ack)  a loop over selector.select(selector.defer(messages.of)(Ack))
+    messages.of(Ack) in a loop    selector.defer(messages.of)(Ack)
     helper(s)                     selector.resolve(helper)(s)
 
 ``not any(...)`` and ``not (a or b)`` are the duals. The rewriting guarantees one implication: if the function returns

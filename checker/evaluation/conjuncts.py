@@ -111,6 +111,7 @@ class ConjunctEvaluator:
         self._is_splitting = False
         # The mutable containers that conjuncts share, each with its earlier content.
         self._watched: list[tuple[Any, list[Any]]] = []
+        # Whether the current invariant may be split over sets.
         self._splits_sets = False
         # The parts of the sets that this run has split, and the positions in its path of the reads that did so.
         self._split_parts: set[int] = set()
@@ -143,7 +144,8 @@ class ConjunctEvaluator:
         if total > 1 and len(read_sets) > 1:
             return max(map(len, read_sets)) < total
         # A guard may skip the loop, or most of its body, in this state.
-        may_loop = not {"select", "resolve"}.isdisjoint(function.__code__.co_names)
+        names = function.__code__.co_names
+        may_loop = "select" in names or (self._splits_sets and "resolve" in names)
         return may_loop and len(read_sets) <= MAX_GUARDED_CONJUNCTS
 
     def evaluate(self, prop: Property, instance: Instance, branch: Sequence[int]) -> object:

@@ -21,7 +21,7 @@ from zabcheck.checker.diagnostics import (
     StopReason,
 )
 from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.dsl.values import Exact
+from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
 from zabcheck.checker.exploration.bfs import InterpretedSearch
@@ -563,10 +563,10 @@ class NativeSearch:
         builder, owner = self.builder, self.builder.partitions.owner
         changing = {index for slot, index in enumerate(owner) if len(builder.values[slot]) > 1}
         if self.problem.starts_asymmetric:  # the images of a constant field's value are values too
-            columns = zip(*self.problem.evaluator.initial, strict=True)
-            changing = {
-                index for index, column in enumerate(columns) if len({Exact((v,)) for v in column}) > 1
-            } | (changing & {owner[slot] for writes in builder.leaf_writes.values() for slot, _, _ in writes})
+            changing &= {owner[slot] for writes in builder.leaf_writes.values() for slot, _, _ in writes}
+            for index, (first, *others) in enumerate(zip(*self.problem.evaluator.initial, strict=True)):
+                if not all(is_same_value(first, other) for other in others):
+                    changing.add(index)
         permutations = map(self.problem.schema.permute_fields, self.session.mappings)
         return {permutation[index] for permutation in permutations for index in changing}
 

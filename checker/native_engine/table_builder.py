@@ -168,12 +168,8 @@ class TableBuilder(ValueInterner):
         )
         if not parts and self._observed_reads == self._watched and not in_vain:
             return None
-        return Layout(
-            parts or self.layout.parts,
-            self._observed_reads,
-            (),
-            self.layout.finely_split - in_vain,
-        )
+        finely_split = self.layout.finely_split - in_vain
+        return Layout(parts or self.layout.parts, self._observed_reads, finely_split=finely_split)
 
     @property
     def unwatched_fields(self) -> set[int]:
