@@ -112,6 +112,15 @@ REFUSED = {
             "        self.slots = [hash(name) % 8]\nring = Ring()"
         ),
     ),
+    "decorator": ("N", "N = []\ndef job(f):\n    N.append(hash(f.__name__) % 2)\n@job\ndef one(): pass"),
+    "decorator with arguments": (
+        "N",
+        "N = []\ndef job(x):\n    def add(f):\n        N.append(hash(x))\n    return add\n@job('a')\ndef f():0",
+    ),
+    "local object at import": (
+        "N",
+        "class A:\n    def get(self):\n        return hash('a')\ndef f():\n    a = A()\n    return a.get()\nN = f()",
+    ),
     "id at import": ("NAME", "NAME = id(object)"),
 }
 
@@ -153,11 +162,19 @@ def test_hashes_that_stay_in_one_process_are_accepted(tmp_path):
         @functools.lru_cache
         def double(job):
             return job.key * 2
+        def remember(function):
+            def wrapper(key):
+                return hash(key), function(key)
+            return wrapper
+        @remember
+        def identity(key):
+            return key
         if __name__ == '__main__':
             print(hash('a'))
     """)
     body = """
         import copy
+        assert identity('a') == identity('a')
         jobs = [Job('a'), Cached('a'), Reduced('a'), Delegating('a')]
         seen = {id(job): hash(job) for job in sorted(jobs, key=id)}
         client.create(f'/{shard(3)}')

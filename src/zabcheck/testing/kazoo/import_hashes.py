@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 
 STABLE_HASH_REMEDY = "use a hash that is the same in every process, such as zlib.crc32(text.encode())"
 
+# The value of a local variable before its first assignment.
+_LOCAL = object()
+
 # These call the functions that are passed to them.
 _HIGHER_ORDER_FUNCTIONS = frozenset({"map", "filter", "sorted", "sort", "min", "max", "groupby"})
 
@@ -43,7 +46,7 @@ def reject_hashes_at_import(namespaces: Iterable[Namespace]) -> None:
 
 def reject_hash_method_calls(function: FunctionType) -> None:
     """Raise `ContractError` if a function of the user calls ``__hash__``, except for hashing or equality."""
-    if _is_own(function.__globals__) and (definition := _find_definition(function)):
+    if _is_own_function(function) and (definition := _find_definition(function)):
         search = _Search("__hash__() is called, and its result may differ between processes", is_import=False)
         search.visit([definition], function.__globals__, set())
 
@@ -51,6 +54,10 @@ def reject_hash_method_calls(function: FunctionType) -> None:
 def _is_own(namespace: Namespace) -> bool:
     file = namespace.get("__file__")
     return isinstance(file, str) and is_user_module(str(namespace.get("__name__"))) and not is_installed(file)
+
+
+def _is_own_function(value: Any) -> bool:
+    return type(value) is FunctionType and _is_own(value.__globals__)
 
 
 def _parse(file: str) -> ast.Module:
@@ -149,12 +156,25 @@ class _Search:
                     continue
                 case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.Lambda() if self._is_import:
                     children = [node.args, *getattr(node, "decorator_list", ())]
+                    for decorator in getattr(node, "decorator_list", ()):
+                        self._visit_decorator(decorator, namespace)
+                case ast.Assign(targets=[ast.Name(id=name)], value=value) if namespace.get(name, 0) is _LOCAL:
+                    namespace[name] = _resolve(value, namespace)
                 case ast.Call():
                     self._visit_call(node, namespace, numeric)
             loops = [loop for loop in getattr(node, "generators", [node]) if hasattr(loop, "iter")]
             targets = (loop.target for loop in loops if _is_numeric(loop.iter, namespace, numeric))
             counters = {name.id for target in targets for name in _list_nodes(target, ast.Name)}
             self.visit(children, namespace, numeric | counters)
+
+    def _visit_decorator(self, decorator: ast.expr, namespace: Namespace) -> None:
+        """Visit a decorator or, if it has arguments, the functions that it defines, one of which is applied."""
+        if not isinstance(decorator, ast.Call):
+            self._visit_call(ast.Call(decorator, [], []), namespace, set())
+        elif _is_own_function(factory := _resolve(decorator.func, namespace)):
+            for node in ast.iter_child_nodes(_find_definition(factory) or ast.Pass()):
+                if isinstance(node, ast.FunctionDef):
+                    self._visit_body(node, factory.__globals__, is_numeric=False)
 
     def _visit_call(self, call: ast.Call, namespace: Namespace, numeric: set[str]) -> None:
         callees, arguments = [call.func], [*call.args, *(keyword.value for keyword in call.keywords)]
@@ -185,8 +205,7 @@ class _Search:
             return
         self._followed.add((id(function), is_numeric))
         self._follow(inspect.getattr_static(function, "__wrapped__", None), owner, is_numeric=is_numeric)
-        is_own = type(function) is FunctionType and _is_own(function.__globals__)
-        if is_own and (definition := _find_definition(function)):
+        if _is_own_function(function) and (definition := _find_definition(function)):
             self._visit_body(definition, function.__globals__, owner, is_numeric=is_numeric)
 
     def _visit_body(
@@ -199,6 +218,6 @@ class _Search:
     ) -> None:
         parameters = {argument.arg for argument in _list_nodes(definition.args, ast.arg)}
         assigned = {node.id for node in _list_nodes(definition, ast.Name) if isinstance(node.ctx, ast.Store)}
-        scope = namespace | dict.fromkeys(parameters | assigned) | {"self": owner, "cls": owner}
+        scope = namespace | dict.fromkeys(parameters | assigned, _LOCAL) | {"self": owner, "cls": owner}
         body = definition.body if isinstance(definition.body, list) else [definition.body]
         self.visit(body, scope, parameters - assigned - {"self", "cls"} if is_numeric else set())
