@@ -22,6 +22,7 @@ from zabcheck.model.recipes.heartbeat import (
     read_live_status,
 )
 from zabcheck.model.recipes.lifecycle import summarize_client
+from zabcheck.model.recipes.narration import CRASHED
 from zabcheck.model.recipes.requests import (
     Belief,
     ConnectionLoss,
@@ -60,8 +61,6 @@ if TYPE_CHECKING:
     from collections.abc import Generator
 
     from zabcheck.checker import Id
-
-CRASHED = "crashed"  # the value of `Client.ended` after a crash
 
 
 @dataclass(frozen=True)

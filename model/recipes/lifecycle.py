@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Standing
-from zabcheck.model.recipes.narration import describe_ending
+from zabcheck.model.recipes.narration import CRASHED, describe_ending
 from zabcheck.model.recipes.requests import NextEvent
 
 if TYPE_CHECKING:
@@ -21,6 +21,8 @@ def summarize_client(s: State, c: Id) -> Standing:
     )
     activity, owned = _describe_role(client), nodes and f"owns {nodes}"
     role = f"{activity} ({owned})" if activity and owned else activity or owned
+    if client.ended == CRASHED:
+        return Standing(role, is_implied=True)
     lost = "" if client.open or not role else ", but its session has expired"
     return Standing(role + lost, active=bool(client.beliefs), is_implied=bool(owned) and not activity)
 

@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 
 # Starts the final state of a client that raised an unexpected exception.
 FAILURE_PREFIX = "failed:"
+# The value of `Client.ended` after a crash.
+CRASHED = "crashed"
 
 # Watcher.Event.EventType, by `Event.kind`.
 EVENT_TYPE_NAMES = {
@@ -127,4 +129,6 @@ def describe_ending(ended: str) -> str:
     """Return a predicate that says how a client finished, given `Client.ended`."""
     if ended == "returned":
         return "has finished"
+    if ended == CRASHED:
+        return "has crashed"
     return f"has failed with {ended.removeprefix(FAILURE_PREFIX).strip()}"

@@ -136,6 +136,9 @@ def print_trace_summary(console: Console, trace: Trace, ending: str, title: str 
         console.print()
         for line in format_trace_table(trace.steps, lifecycle, console.width, title):
             print_wrapped(console, Text(line, style="bold red" * isinstance(line, CauseLine)), indent=0)
+        if trace.cycle_from is not None and trace.cycle_from < total:
+            cycle = f"The steps from {trace.cycle_from + 1} on repeat forever."
+            print_wrapped(console, Text(cycle), indent=0)
         if trace.clause not in ("", lifecycle.reason):
             print_wrapped(console, Text(ending), indent=0, hanging=2)
         console.print()

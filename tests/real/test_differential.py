@@ -8,6 +8,7 @@ import pytest
 
 from tests.real.differential.cases import CASES, LIBRARIES, PROGRAMS
 from tests.real.differential.comparison import (
+    NO_FAULTS,
     get_fixed_program,
     run_in_checker,
     run_on_server,
@@ -35,19 +36,21 @@ def test_every_program_has_an_expected_answer() -> None:
 
 @needs_server
 @pytest.mark.servers
-@pytest.mark.parametrize("name", ["pause_expiry", "never_suspended", "lost_reply", "two_threads"])
+@pytest.mark.parametrize(
+    "name", ["pause_expiry", "never_suspended", "lost_reply", "two_threads", "crash_between_writes"]
+)
 def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path: Path, name: str) -> None:
     program = get_fixed_program(name)
     comparison = run_on_server(program, hosts, tmp_path, rounds=20)
     run_in_checker(program, comparison)
     assert CASES[name].violated in comparison.observed
-    assert bool(comparison.missed_without_faults) == bool(CASES[name].losses + CASES[name].expiries)
+    assert bool(comparison.missed_without_faults) == any(CASES[name].bounds[fault] for fault in NO_FAULTS)
     assert (comparison.refusal, comparison.missed) == ("", set())
 
 
 @needs_server
 @pytest.mark.servers
-@pytest.mark.parametrize("seed", [1, 0, 8])
+@pytest.mark.parametrize("seed", [1, 0, 8, 2])
 def test_checker_reaches_every_outcome_on_the_server(hosts: str, tmp_path: Path, seed: int) -> None:
     program = write_random_program(seed, tmp_path)
     comparison = run_on_server(program, hosts, tmp_path, rounds=6)

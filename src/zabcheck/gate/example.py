@@ -56,6 +56,7 @@ TEMPLATES = """
 #
 # [[check]]
 # model = "my_lock.py"
+# crashes = 1  # only for a kazoo function
 # expect = "holds"
 
 # Validate recordings of your ensembles. Each matching path is one recording:
@@ -71,20 +72,21 @@ EXAMPLE = HEADER + BUILT_IN_CHECKS + TEMPLATES
 def build_example(directory: Path) -> str:
     """Return a gate file that checks the user's files in ``directory``, or `EXAMPLE` if there are none."""
     tables = [
-        f'\n[[check]]\nmodel = {json.dumps(name, ensure_ascii=False)}\nexpect = "holds"\n'
-        for name in _find_models(directory)
+        f'\n[[check]]\nmodel = {json.dumps(name, ensure_ascii=False)}\n{options}expect = "holds"\n'
+        for name, options in _find_models(directory)
     ]
     return "".join((HEADER, *tables, TEMPLATES)) if tables else EXAMPLE
 
 
-def _find_models(directory: Path) -> Iterator[str]:
-    """Yield the model files and kazoo client functions. Files are only read, because an import would run them."""
+def _find_models(directory: Path) -> Iterator[tuple[str, str]]:
+    """Yield each model file and kazoo function with its options. Files are only read: an import would run them."""
     names = (name for pattern in SOURCE_PATTERNS for name in glob(pattern, root_dir=directory))  # noqa: PTH207
     for name in sorted(names):
         with suppress(OSError):
             if name.isprintable() and (directory / name).is_file():
                 text = (directory / name).read_text(encoding="utf-8-sig", errors="replace")
                 if "zabcheck" in text and MODEL_PATTERN.search(text):
-                    yield name
+                    yield name, ""
                 else:
-                    yield from (f"{name}:{function}" for function in CLIENT_FUNCTION_PATTERN.findall(text))
+                    for function in CLIENT_FUNCTION_PATTERN.findall(text):
+                        yield f"{name}:{function}", "crashes = 1\n"

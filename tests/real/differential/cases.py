@@ -17,6 +17,7 @@ class Case:
     clients: int = 2
     losses: int = 0
     expiries: int = 0
+    crashes: int = 0
     # Part of the reason why the checker gives no verdict, if that is the right answer.
     refusal: str = ""
     # Whether the server must show the violation. The others need a long delay, or chance.
@@ -24,7 +25,7 @@ class Case:
 
     @property
     def bounds(self) -> dict[str, int]:
-        return {"clients": self.clients, "losses": self.losses, "expiries": self.expiries}
+        return {name: getattr(self, name) for name in ("clients", "losses", "expiries", "crashes")}
 
 
 CASES = {
@@ -34,6 +35,11 @@ CASES = {
     "never_suspended": Case("AsExpected", losses=1),
     "lost_reply": Case("AsExpected", losses=1),
     "story_without_fault": Case("AsExpected", clients=1, losses=1),
+    "crash_between_writes": Case("AsExpected", clients=1, crashes=1),
+    "crash_skips_finally": Case("AsExpected", crashes=1),
+    "crash_keeps_lock": Case("Deadlock", crashes=1),
+    "crash_leaves_member": Case("AsExpected", crashes=1),
+    **dict.fromkeys(("crash_in_transaction", "crash_releases_lock"), Case(crashes=1)),
     "request_timeout": Case("AsExpected"),
     "children_unsorted": Case("MutualExclusion"),
     "nested_exclusive": Case("MutualExclusion"),

@@ -24,7 +24,7 @@ STATE_LIMIT = 100_000
 # Seconds, after which a program's rounds are cancelled.
 TIME_LIMIT = 600
 RANDOM_PROPERTIES = ("AsExpected", "NoFailure", "Deadlock")
-NO_FAULTS = {"losses": 0, "expiries": 0}
+NO_FAULTS = {"losses": 0, "expiries": 0, "crashes": 0}
 
 
 @dataclass(frozen=True)
@@ -90,7 +90,7 @@ def run_on_server(program: Program, hosts: str, folder: Path, rounds: int) -> Co
         with RoundRunner(str(program.file), hosts, log, cancelled, bounds["clients"]) as runner:
             for number in range(rounds):
                 faults = NO_FAULTS if number < bounds["clients"] else bounds
-                observed = runner.run_round(faults["losses"], faults["expiries"])
+                observed = runner.run_round(faults["losses"], faults["expiries"], faults["crashes"])
                 comparison.observed.update(_list_violated(observed))
                 comparison.rounds += observed.is_complete
                 comparison.faults += sum(len(report.faults) for report in observed.clients.values())

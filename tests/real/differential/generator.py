@@ -158,5 +158,7 @@ def generate_program(seed: int) -> tuple[str, dict[str, int]]:
     helpers = "\n".join(code for name, code in HELPERS.items() if f"{name}(" in first + second)
     losses = random.randint(0, 1)
     source = TEMPLATE.format(helpers=helpers, first=first, second=second, prefix=OUTCOME_PREFIX)
-    timeouts = source.count("timeout=")
-    return source, {"clients": 2, "losses": losses, "expiries": 1 - losses, "request_timeouts": timeouts}
+    # Half of the programs have a crash, and half of those have no other fault.
+    crashes, others = int(seed % 4 >= 2), int(seed % 4 != 2)
+    faults = {"losses": others * losses, "expiries": others * (1 - losses), "crashes": crashes}
+    return source, {"clients": 2, **faults, "request_timeouts": source.count("timeout=")}

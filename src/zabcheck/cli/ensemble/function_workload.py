@@ -21,6 +21,7 @@ from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.summary import Field, Summary
 from zabcheck.testing import exclusive
 from zabcheck.testing.live.client_process import Ending
+from zabcheck.testing.live.faults import FaultKind
 from zabcheck.testing.live.rounds import Round, RoundRunner
 
 if TYPE_CHECKING:
@@ -55,6 +56,8 @@ class FunctionWorkload(Workload):
         self._expiries = default if args.expiries is None else args.expiries
         # Server faults cause any number of connection losses and expiries.
         self._has_server_faults = args.losses is None and args.expiries is None
+        # A command that bounds the other faults gets no crashes that it did not ask for.
+        self._crashes = default * self._has_server_faults if args.crashes is None else args.crashes
         self._imports_exclusive = any(value is exclusive for value in work.__globals__.values())
         self._cancelled = threading.Event()
         self._log = Path()
@@ -88,8 +91,9 @@ class FunctionWorkload(Workload):
 
     def _run_rounds(self, runner: RoundRunner) -> None:
         # One fault alone exposes most bugs, and a second one often hides them.
-        losses, expiries = self._losses, self._expiries
-        choices = dict.fromkeys([(0, 0), (0, min(expiries, 1)), (min(losses, 1), 0), (losses, expiries)])
+        losses, expiries, crashes = self._losses, self._expiries, self._crashes
+        single = [(0, min(expiries, 1), 0), (min(losses, 1), 0, 0), (0, 0, min(crashes, 1))]
+        choices = dict.fromkeys([(0, 0, 0), *single, (losses, expiries, 0), (losses, expiries, crashes)])
         for bounds in cycle(choices):
             self._rounds.append(observed := runner.run_round(*bounds))
             self._faults.update(
@@ -112,18 +116,18 @@ class FunctionWorkload(Workload):
         workload = f"{format_count(self._clients, 'client')}, {format_count(count, 'round')}"
         headline = violations[0] if violations else doubt or f"no violation with {workload}"
         details = [Field("Violated", violation) for violation in violations[1:]]
-        if violations:
+        if violations or not all(report.ending for report in last.clients.values()):
             details += [Field("Fault", fault) for fault in _describe_faults(last)]
         if violations or doubt:
             details.append(Field("Workload", workload))
         bounds = f"--clients {self._clients} --losses {self._losses} --expiries {self._expiries}"
-        check = f"zabcheck check {quote(self._source)} {bounds}"
+        check = f"zabcheck check {quote(self._source)} {bounds} --crashes {self._crashes}"
         self._print_summary(
             Summary(
                 VERDICTS[status],
                 f"{self._title}: {headline}",
                 details=tuple(details),
-                caveats=tuple(self._list_statistics()),
+                caveats=(*self._list_statistics(), *self._list_omissions(status)),
                 next_commands=(("Check", check),),
             )
         )
@@ -146,6 +150,11 @@ class FunctionWorkload(Workload):
         if self._imports_exclusive and not any(report.sections for report in reports):
             return "no client ever entered an exclusive() block"
         return ""
+
+    def _list_omissions(self, status: ExitStatus) -> Iterator[Field]:
+        if status is ExitStatus.HOLDS and not self._faults[FaultKind.CRASH.value]:
+            remedy = "raise `--seconds`" if self._crashes else "`--crashes 1` kills clients with SIGKILL"
+            yield Field("Not covered", f"no client crashed; {remedy}")
 
     def _list_statistics(self) -> Iterator[Field]:
         yield Field("Faults", _format_counts(self._faults) or "none")

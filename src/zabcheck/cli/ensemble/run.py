@@ -88,6 +88,11 @@ def build_parser() -> CommandParser:
         )
         add_option(recipe, flag, help_text, type=IntegerParser(0, 99))
     help_text = (
+        "for a kazoo function: kill at most N clients per round with SIGKILL "
+        "(default: 1, or 0 with --hosts, --losses or --expiries)"
+    )
+    add_option(recipe, "--crashes N", help_text, type=IntegerParser(0, 99))
+    help_text = (
         "use existing servers, such as a:2181,b:2181, and inject no faults into them; "
         "the clients work under one new znode, which is deleted afterward"
     )
@@ -177,9 +182,9 @@ def _check_option_conflicts(args: Namespace) -> None:
             hint="choose a directory with --data DIR",
         )
     given = [name for name, value in vars(args).items() if value not in (None, [], False)]
-    client_faults = [name for name in ("losses", "expiries") if getattr(args, name) is not None]
+    client_faults = [name for name in ("losses", "expiries", "crashes") if getattr(args, name) is not None]
     given += client_faults
-    for name in ("clients", "variant", "seconds", "seed", "hosts", "losses", "expiries"):
+    for name in ("clients", "variant", "seconds", "seed", "hosts", *client_faults):
         if args.recipe is None and name in given:
             raise UsageError(f"--{name} requires --recipe", hint="add a recipe, such as `--recipe lock`")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed", "insecure"):

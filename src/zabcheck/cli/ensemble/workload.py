@@ -122,7 +122,7 @@ class WorkloadRunner(Workload):
 
     def __init__(self, args: Namespace) -> None:
         self._model, self._scope = load_recipe(args.recipe, args.clients, args.variant)
-        for name in ("losses", "expiries"):
+        for name in ("losses", "expiries", "crashes"):
             if getattr(args, name, None) is not None:
                 raise UsageError(
                     f"--{name} applies only to a kazoo client function", hint="remove the option"

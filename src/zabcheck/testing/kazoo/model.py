@@ -17,12 +17,12 @@ from zabcheck.checker.errors import locate_function
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.recipes import service
 from zabcheck.model.recipes.lifecycle import summarize_client
-from zabcheck.model.recipes.narration import FAILURE_PREFIX, describe_ending, format_request
+from zabcheck.model.recipes.narration import CRASHED, FAILURE_PREFIX, describe_ending, format_request
 from zabcheck.model.recipes.replica import Replica, Server, answer_read
 from zabcheck.model.recipes.requests import WRITES
 from zabcheck.model.recipes.service import Session, clients
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS, FAULT_ASSUMPTION
+from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS, CRASH_ASSUMPTION, FAULT_ASSUMPTION, NO_CRASHES
 from zabcheck.testing.kazoo.exclusion import (
     is_exclusive_across_expiry,
     is_mutually_exclusive,
@@ -46,8 +46,11 @@ from zabcheck.testing.kazoo.transitions import (
     KazooState,
     answer,
     arrive,
+    crash,
     decide,
     expire,
+    expire_crashed,
+    list_crashable_clients,
     list_options,
     list_thread_slots,
     listen,
@@ -82,8 +85,8 @@ OPEN_SESSIONS_ONLY = (
 
 # The steps that a counterexample's summary always shows: all but thread switches and responses to writes.
 SUMMARIZED_STEPS = (
-    *(decide, read, read_latest, listen, arrive, time_out, notice, reconnect, reap),
-    *(lose, expire, reset, time_out_request),
+    *(decide, read, read_latest, listen, arrive, time_out, notice, reconnect, reap, expire_crashed),
+    *(lose, expire, reset, time_out_request, crash),
 )
 
 # A client that runs alone is blocked once it has been in one state this often, which lets each thread take turns.
@@ -99,7 +102,7 @@ def build_kazoo_model(
         work: the code of one client. It must terminate.
         before: creates the initial nodes, as ``before(client)``.
         after: checks the final nodes once all clients have ended, as ``after(client, results)``. ``results`` maps each
-            client's name to the value that ``work`` returned, or to ``None`` if it ended with an error.
+            client's name to the value that ``work`` returned, or to ``None`` if it ended with an error or crashed.
     """
     if work.__code__.co_flags & (inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
         raise ContractError(
@@ -147,6 +150,8 @@ def build_kazoo_model(
         for tasks in product(*first_tasks):
             s = KazooState(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
             s.request_timeouts = scope.request_timeouts
+            if scope.crashes:
+                s.crashes = scope.crashes
             for c, task in zip(clients(scope), tasks, strict=True):
                 s.clients[c] = client = ClientState(task, Session(c), Server(Replica(tree.nodes)), c)
                 set_task(client, task)
@@ -158,8 +163,8 @@ def build_kazoo_model(
 
         @model.invariant(name="AsExpected")
         def as_expected(s: KazooState) -> bool | because:
-            """Once all clients have finished, the assertions in after() pass."""
-            if not all(client.ended for client in s.clients.values()):
+            """Once all clients have finished or crashed, the assertions in after() pass."""
+            if not all(map(_is_settled, s.clients.values())):
                 return True
             ends = {c.name: get_final_task(client.task) for c, client in s.clients.items()}
             results = {name: process.load_result(end) if end.answers else None for name, end in ends.items()}
@@ -184,6 +189,8 @@ def _declare_transitions(model: Model[Any]) -> None:
         model.transition(over=list_thread_slots)(thread_step)
     for fault in (lose, expire, reset, time_out_request):
         model.transition(over=clients, fault=True)(fault)
+    model.transition(over=list_crashable_clients, fault=True)(crash)
+    model.transition(over=list_crashable_clients)(expire_crashed)
 
 
 def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[], Tree]) -> None:
@@ -212,8 +219,19 @@ def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[]
             )
         if scope.losses or scope.expiries or scope.resets:
             yield Remark(RemarkKind.ASSUMPTION, FAULT_ASSUMPTION)
+        if scope.crashes:
+            yield Remark(RemarkKind.ASSUMPTION, CRASH_ASSUMPTION)
+        else:
+            yield Remark(RemarkKind.NOT_COVERED, NO_CRASHES)
         for text in (*ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
             yield Remark(RemarkKind.ASSUMPTION, text)
+
+
+def _is_settled(client: ClientState) -> bool:
+    """Return whether a client has finished, or has crashed and its sessions have expired."""
+    if client.ended == CRASHED:
+        return not client.open and client.old is None
+    return bool(client.ended)
 
 
 def _describe_stop(task: Task) -> str:
@@ -281,7 +299,7 @@ def _answer_in_isolation(task: Any, leader: Leader, me: Id, turn: int) -> Answer
 
 
 def has_finished(s: KazooState, c: Id) -> bool:
-    """Every client's function and non-daemon threads eventually end, with or without an error."""
+    """Every client's function and non-daemon threads eventually end, with or without an error, or it crashes."""
     return get_final_task(s.clients[c].task) is not None
 
 

@@ -13,15 +13,17 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import Answer, Id, choose, narrate, option, require
+from zabcheck.checker import Answer, Id, Task, choose, narrate, option, optional, require
 from zabcheck.checker.dsl.report_data import ImportantNarration
 from zabcheck.model.recipes.narration import (
+    CRASHED,
     describe_connection_loss,
     describe_reply,
     describe_request,
     describe_response,
     describe_write,
     format_event,
+    format_request,
 )
 from zabcheck.model.recipes.requests import READS, WRITES, Event
 from zabcheck.model.recipes.service import (
@@ -65,6 +67,7 @@ class KazooBounds(Bounds):
     """The number of clients and the fault budgets."""
 
     request_timeouts: int = option(1, "maximum number of timeouts while waiting for a response", minimum=0)
+    crashes: int = option(0, "maximum number of clients whose process stops without any cleanup", minimum=0)
 
 
 @dataclass
@@ -91,11 +94,17 @@ class KazooState(State):
 
     clients: dict[Id, ClientState]  # type: ignore[assignment] # never used as a recipe's state
     request_timeouts: int = 0
+    crashes: int = optional()
 
 
 def list_thread_slots(scope: Bounds) -> list[tuple[Id, int]]:
     """Return each client with each thread number up to `THREAD_SLOTS`."""
     return [(c, number + 1) for c in clients(scope) for number in range(THREAD_SLOTS)]
+
+
+def list_crashable_clients(scope: KazooBounds) -> tuple[Id, ...]:
+    """Return the clients, or none if the scope has no crashes."""
+    return clients(scope) if scope.crashes else ()
 
 
 def _choose_thread(names: Iterable[str], slot: int) -> str:
@@ -169,6 +178,11 @@ def _get_connected(s: KazooState, c: Id) -> ClientState:
 
 def _list_write_positions(requests: tuple[Any, ...]) -> list[int]:
     return [position for position, request in enumerate(requests) if isinstance(request, WRITES)]
+
+
+def _count_processed(requests: tuple[Any, ...], asked: int) -> int:
+    """Return the number of requests up to the last write that the leader has processed."""
+    return max(_list_write_positions(requests)[:asked], default=-1) + 1
 
 
 def decide(s: KazooState, c: Id) -> None:
@@ -300,7 +314,7 @@ def _disconnect(s: KazooState, client: ClientState, *, may_arrive: bool) -> None
     messages = take(client) if take else ()
     answered = take in (_take_read_response, _take_write_response)
     requests, origins = task.under_way[answered:], task.origins[answered:]
-    processed = max(_list_write_positions(requests)[: client.asked], default=-1) + 1
+    processed = _count_processed(requests, client.asked)
     unsent = choose(range(min(task.retractable, len(requests) - processed) + 1))
     sent = len(requests) - unsent
     if sent:
@@ -388,3 +402,41 @@ def reset(s: KazooState, c: Id) -> None:
 def reap(s: KazooState, c: Id) -> None:
     """The leader expires an abandoned session."""
     commit(s, end_abandoned_session(s, c))
+
+
+def crash(s: KazooState, c: Id) -> None:
+    """A client's process stops and runs no cleanup. Its session stays open for now."""
+    # Other clients cannot tell a crashed client from a slow one. So a write that reaches the leader after the crash
+    # is explored as one that reaches it just before. A crash of a client that has finished, has lost its session or
+    # only waits for an event is explored as an earlier crash, which also keeps a deadlocked state terminal.
+    require(s.crashes)
+    client = s.clients[c]
+    require(client.open and not client.ended and (client.task.is_busy or client.task.timers))
+    s.crashes -= 1
+    narrate(lambda: f"{c} crashes{_describe_crash_point(client)}")
+    set_task(client, Task(None, CRASHED))
+
+
+def _describe_crash_point(client: ClientState) -> str:
+    """Return a suffix that says which resources a client holds, and what it was about to do."""
+    task = client.task
+    held = " and ".join(dict.fromkeys(section.resource for section in task.sections))
+    text = held and f" while it holds {held}"
+    if (position := _count_processed(task.under_way, client.asked)) < len(task.under_way):
+        text += f"{',' * bool(held)} before it can {format_request(task.under_way[position])}"
+        return text + format_origin(task.origins[position])
+    if task.under_way:
+        text += f"{',' * bool(held)} with no response to its request to {format_request(task.under_way[-1])}"
+        return text + format_origin(task.origins[-1])
+    places = (*task.sections[::-1], *task.timers, task.request)
+    return text + format_origin(getattr(places[0], "where", ""))
+
+
+def expire_crashed(s: KazooState, c: Id) -> None:
+    """The leader expires the session of a crashed client. This is no fault, and it happens eventually."""
+    client = s.clients[c]
+    require(client.ended == CRASHED and client.open)
+    client.open = False
+    change = s.leader.end(client.session)
+    narrate(lambda: f"the leader expires the session of the crashed client {c}{change.loss}")
+    commit(s, change)

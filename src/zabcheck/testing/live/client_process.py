@@ -39,7 +39,7 @@ HOLD_SECONDS = 0.03
 class Command(Enum):
     """A message to a client process.
 
-    The process sends a `ClientReport` once it has connected, and in response to REPORT and PROBE.
+    The process sends a `ClientReport` once it has connected, in response to REPORT and PROBE, and when it crashes.
     """
 
     # Start the function, or end its current pauses.
@@ -65,6 +65,7 @@ class Ending(Enum):
     # With an error that NoFailure exempts.
     GAVE_UP = auto()
     FAILED = auto()
+    CRASHED = auto()
     # The function cannot be run; `ClientReport.error` says why.
     INVALID = auto()
 
@@ -117,6 +118,7 @@ class ClientReport:
     sections: list[Section] = field(default_factory=list)
     faults: list[InjectedFault] = field(default_factory=list)
     open_until: dict[int, float] = field(default_factory=dict)
+    passwords: dict[int, bytes] = field(default_factory=dict, repr=False)  # by session id
     points: list[Point] = field(default_factory=list)
     request_count: int = 0
     # After a PROBE: whether only another client can make this one continue.
@@ -146,7 +148,7 @@ class _ClientProcess:
         self._pipe = pipe
         self._lock = threading.RLock()
         self._report = ClientReport()
-        self._injector = FaultInjector(plan.hosts, plan.faults, self._on_fault, self._pause)
+        self._injector = FaultInjector(plan.hosts, plan.faults, self._on_fault, self._pause, self._crash)
         self._hooks = Instrumentation(plan.hosts, self._injector, plan.seed)
         # RESUME sets and replaces this event.
         self._resumed = threading.Event()
@@ -234,6 +236,13 @@ class _ClientProcess:
             self._pipe.send(Notice.PAUSED)
         resumed.wait()
 
+    def _crash(self) -> None:
+        """Send the last report, and stop all threads without any cleanup."""
+        with self._lock:
+            if self._record_ending(Ending.CRASHED):
+                self._send_report(is_blocked=False)
+                os.kill(os.getpid(), signal.SIGKILL)
+
     def _observe_errors(self) -> None:
         """Report the exceptions that end a thread, and those of callbacks, which kazoo only logs."""
         log_exception = logging.Logger.exception
@@ -259,15 +268,19 @@ class _ClientProcess:
 
     def _end(self, ending: Ending, error: str = "", result: bytes | None = None) -> None:
         """Record and report the first ending."""
-        with self._lock:
-            if self._report.ending:
-                return
-            self._injector.is_armed = False
-            for section in self._report.sections:
-                section.left = min(section.left, monotonic())
-            self._report = replace(self._report, ending=ending, error=error, result=result)
-            with suppress(OSError):
+        with self._lock, suppress(OSError):
+            if self._record_ending(ending, error, result):
                 self._pipe.send(Notice.ENDED)
+
+    def _record_ending(self, ending: Ending, error: str = "", result: bytes | None = None) -> bool:
+        """Record an ending, and return whether it is the first. The caller holds the lock."""
+        if self._report.ending:
+            return False
+        self._injector.is_armed = False
+        for section in self._report.sections:
+            section.left = min(section.left, monotonic())
+        self._report = replace(self._report, ending=ending, error=error, result=result)
+        return True
 
     def _send_report(self, *, is_blocked: bool) -> None:
         hooks = self._hooks
@@ -275,6 +288,7 @@ class _ClientProcess:
             report = replace(
                 self._report,
                 open_until=hooks.list_open_times(),
+                passwords=dict(hooks.passwords),
                 points=list(self._injector.points),
                 is_polling=self._injector.is_polling,
                 request_count=hooks.request_count,

@@ -23,6 +23,8 @@ class FaultKind(Enum):
 
     LOSS = "connection loss"
     EXPIRY = "session expiry"
+    # The process gets SIGKILL, and its sessions expire once the other clients have run.
+    CRASH = "crash"
     # The thread waits for the other clients, and stays connected.
     PAUSE = "thread pause"
 
@@ -82,6 +84,7 @@ class RoundPlan:
 RESUME_STATES = {
     FaultKind.LOSS: (KazooState.SUSPENDED, KazooState.CONNECTED),
     FaultKind.EXPIRY: (KazooState.CONNECTED, KazooState.SUSPENDED, KazooState.LOST),
+    FaultKind.CRASH: (KazooState.CONNECTED,),  # unused, because no thread resumes
     FaultKind.PAUSE: (KazooState.CONNECTED,),
 }
 
@@ -98,7 +101,7 @@ class FaultPlanner:
         self._random = random
         # By client and point: the values of `RoundPlan.first` with which the point was reached.
         self._starts: dict[tuple[str, Point], list[str | None]] = {}
-        # The points of rounds with a loss or expiry. Those in error handlers can only get a second fault.
+        # The points of rounds with a loss, expiry or crash. Those in error handlers can only get a second fault.
         self._late_targets: dict[tuple[str, Point], None] = {}
         self._attempts: Counter[tuple[FaultKind, str, Point]] = Counter()
         self._fault_free_rounds = 0
@@ -113,10 +116,10 @@ class FaultPlanner:
             if plan.first not in starts:
                 starts.append(plan.first)
 
-    def plan(self, losses: int, expiries: int) -> RoundPlan:
+    def plan(self, losses: int, expiries: int, crashes: int = 0) -> RoundPlan:
         """Plan a round. Rounds without these faults try each start order, and then a pause at each point."""
         random, orders = self._random, [*self._clients, None]
-        kinds = [FaultKind.LOSS] * losses + [FaultKind.EXPIRY] * expiries
+        kinds = [FaultKind.LOSS] * losses + [FaultKind.EXPIRY] * expiries + [FaultKind.CRASH] * crashes
         if not self._starts or (not kinds and self._fault_free_rounds < len(orders)):
             self._fault_free_rounds += 1
             return RoundPlan(orders[(self._fault_free_rounds - 1) % len(orders)], {})

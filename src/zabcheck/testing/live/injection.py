@@ -36,6 +36,7 @@ class FaultInjector:
         faults: the planned faults.
         on_fault: called with each injected fault and the description of its point.
         pause: blocks the calling thread while the other clients run.
+        crash: kills the process, unless its function has ended meanwhile.
     """
 
     def __init__(
@@ -44,6 +45,7 @@ class FaultInjector:
         faults: tuple[Fault, ...],
         on_fault: Callable[[Fault, str], None],
         pause: Callable[[], None],
+        crash: Callable[[], None],
     ) -> None:
         # Fault points count only while this is set.
         self.is_armed = False
@@ -56,6 +58,7 @@ class FaultInjector:
         self._faults = {fault.point: fault for fault in faults}
         self._on_fault = on_fault
         self._pause = pause
+        self._crash = crash
         self._lock = threading.Lock()
         self._visits: Counter[tuple[Phase, str, str]] = Counter()
 
@@ -80,11 +83,13 @@ class FaultInjector:
             if not (fault and client and client.connected and self.reachable.is_set()):
                 return False
             del self._faults[point]
-            if fault.kind is not FaultKind.PAUSE:
+            if fault.kind in (FaultKind.LOSS, FaultKind.EXPIRY):
                 self.reachable.clear()
         self._on_fault(fault, phase.value.format(subject))
         if fault.kind is FaultKind.PAUSE:
             self._pause()
+        elif fault.kind is FaultKind.CRASH:
+            self._crash()
         else:
             self._disconnect(client, fault)
         return True
@@ -112,9 +117,7 @@ class FaultInjector:
         try:
             _wait_until(lambda: client.state != KazooState.CONNECTED)
             if fault.kind is FaultKind.EXPIRY:
-                closer = MonitorClient(self._hosts, client_id=credentials, logger=SILENT_LOGGER)
-                closer.start_async().wait(CONNECT_TIMEOUT)
-                stop_client(closer)
+                close_session(self._hosts, credentials)
             if fault.yields:
                 self._pause()
             if fault.resumes_when == KazooState.SUSPENDED:
@@ -123,6 +126,18 @@ class FaultInjector:
         finally:
             ready.set()
             self.reachable.set()
+
+
+def close_session(hosts: str, credentials: tuple[int, bytes]) -> int | None:
+    """Resume a session through a new connection and close it.
+
+    Return the id of the closed session, which is a new one if the given one had ended, or None if no server responded.
+    """
+    closer = MonitorClient(hosts, client_id=credentials, logger=SILENT_LOGGER)
+    closer.start_async().wait(CONNECT_TIMEOUT)
+    session, _ = closer.client_id or (None, None)
+    stop_client(closer)
+    return session
 
 
 def _wait_until(condition: Callable[[], bool], timeout: float = CONNECT_TIMEOUT) -> None:

@@ -53,6 +53,8 @@ class Instrumentation:
         self.session: int | None = None
         # Whether a client has closed because its connection_retry was exhausted.
         self.has_given_up = False
+        # By session id, for every session that the process has had.
+        self.passwords: dict[int, bytes] = {}
         self._hosts = hosts
         self._injector = injector
         self._random = Random(seed)
@@ -209,6 +211,8 @@ class Instrumentation:
 
     def _on_state_change(self, callback: Any, client: Any, state: str) -> None:
         session = client._session_id
+        if session:
+            self.passwords[session] = client._session_passwd
         if self._record_if_open(client):
             self._ended_by[session] = time.monotonic() + client._session_timeout / 1000 + EXPIRY_MARGIN
         if state in (KeeperState.CONNECTED, KeeperState.EXPIRED_SESSION):

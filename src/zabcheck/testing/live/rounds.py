@@ -19,7 +19,7 @@ from zabcheck.conformance.recipes.driver import create_client, start_client, sto
 from zabcheck.model_loader import load_client_function
 from zabcheck.testing.kazoo.signatures import require_hook_signatures
 from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Ending
-from zabcheck.testing.live.faults import FaultPlanner
+from zabcheck.testing.live.faults import FaultPlanner, RoundPlan
 from zabcheck.testing.live.scheduling import (
     EXIT_TIMEOUT,
     PROBE_INTERVAL,
@@ -140,7 +140,7 @@ class RoundRunner:
         self._delete_tree(self._root)
         stop_client(self._admin)
 
-    def run_round(self, losses: int = 0, expiries: int = 0) -> Round:
+    def run_round(self, losses: int = 0, expiries: int = 0, crashes: int = 0) -> Round:
         """Run ``before``, the clients and ``after`` once, with at most the given numbers of faults.
 
         Faults are placed at points that earlier rounds reached, so the first round has none.
@@ -164,19 +164,18 @@ class RoundRunner:
                     + (f"raised {before.error}" if before.ending else f"blocks forever at {before.where}"),
                     hint="before() runs alone on an empty data tree, and must return",
                 )
-            observed.clients, observed.is_deadlocked = self._run_work(stack, root, losses, expiries)
-            if all(report.ending for report in observed.clients.values()):
+            plan = self._planner.plan(losses, expiries, crashes)
+            observed.clients, observed.is_deadlocked = self._run_work(stack, root, plan)
+            # After a cancellation, the session of a crashed client may still be open.
+            if all(report.ending for report in observed.clients.values()) and not self._cancelled.is_set():
                 results = {name: report.result for name, report in observed.clients.items()}
                 observed.after = self._run_hook("after", root, results=results)
                 observed.is_complete = True
             observed.is_complete |= observed.is_deadlocked
         return observed
 
-    def _run_work(
-        self, stack: ExitStack, root: str, losses: int, expiries: int
-    ) -> tuple[dict[str, ClientReport], bool]:
+    def _run_work(self, stack: ExitStack, root: str, plan: RoundPlan) -> tuple[dict[str, ClientReport], bool]:
         """Run the clients, whose sessions stay open until ``stack`` closes. Return the result of `run_clients`."""
-        plan = self._planner.plan(losses, expiries)
         clients = [
             stack.enter_context(self._spawn("work", name, root, faults=plan.faults.get(name, ())))
             for name in self._names

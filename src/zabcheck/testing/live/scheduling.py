@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import multiprocessing
 from contextlib import suppress
+from dataclasses import replace
 from multiprocessing.connection import wait
 from time import monotonic
 from typing import TYPE_CHECKING, Self
 
 from zabcheck.checker import UsageError
 from zabcheck.testing.live import client_process
-from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Command, Notice
+from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Command, Ending, Notice
+from zabcheck.testing.live.injection import close_session
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +30,10 @@ class Cancelled(Exception):  # noqa: N818 - not an error
 
 
 class ClientHandle:
-    """The parent's handle of a client process. Leaving the context closes the client's sessions."""
+    """The parent's handle of a client process. Leaving the context closes the client's sessions.
+
+    A crashed client counts as paused, so that the others run while its sessions are open. Resuming it expires them.
+    """
 
     def __init__(self, plan: ClientPlan, is_cancelled: Callable[[], bool]) -> None:
         # Forking this process, which has threads, would be unsafe.
@@ -38,6 +43,8 @@ class ClientHandle:
         self.has_ended = False
         # When the client paused, or None while it runs. It waits for RESUME before it starts.
         self.paused_at: float | None = monotonic()
+        # The last report of a process that has crashed.
+        self.crash_report: ClientReport | None = None
         self.pipe, remote = context.Pipe()
         self._is_cancelled = is_cancelled
         self._process = context.Process(target=client_process.run_client_process, args=(plan, remote))
@@ -60,7 +67,15 @@ class ClientHandle:
 
     def resume(self) -> None:
         self.paused_at = None
-        self.send(Command.RESUME)
+        if not self.crash_report:
+            self.send(Command.RESUME)
+            return
+        for session, password in self.crash_report.passwords.items():
+            # A server fault can drop the request, so repeat it until the servers refuse to resume the session.
+            while close_session(self.plan.hosts, (session, password)) in (session, None):
+                if self._is_cancelled():
+                    raise Cancelled
+        self.has_ended = True
 
     def receive(self) -> ClientReport | None:
         """Read the next message, which must be available. Return it if it is a report."""
@@ -72,7 +87,9 @@ class ClientHandle:
                 hint=f"see its output in {self.plan.log}",
             ) from None
         self.has_ended |= message is Notice.ENDED
-        if message is Notice.PAUSED:
+        if isinstance(message, ClientReport) and message.ending is Ending.CRASHED:
+            self.crash_report = message
+        if message is Notice.PAUSED or self.crash_report:
             self.paused_at = self.paused_at or monotonic()
         return None if isinstance(message, Notice) else message
 
@@ -85,6 +102,8 @@ class ClientHandle:
                 raise Cancelled
 
     def request_report(self, command: Command = Command.REPORT) -> ClientReport:
+        if self.crash_report:
+            return replace(self.crash_report, is_blocked=self.has_ended)
         self.send(command)
         return self.wait_for_report()
 
@@ -128,7 +147,7 @@ def run_clients(
 
 def _receive(clients: list[ClientHandle], timeout: float) -> bool:
     """Wait for notices, and return whether any arrived."""
-    ready = wait([client.pipe for client in clients], timeout)
+    ready = wait([client.pipe for client in clients if not client.crash_report], timeout)
     for client in clients:
         if client.pipe in ready:
             client.receive()
