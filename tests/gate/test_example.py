@@ -47,6 +47,7 @@ def test_init_finds_models_and_kazoo_functions_without_running_them():
     assert main(["gate", "project/zabcheck.toml", "--init"]) == 0
     checks = tomllib.loads(Path("project/zabcheck.toml").read_text(encoding="utf-8"))["check"]
     assert [check["model"] for check in checks] == ["app/locks.py:a", "app/locks.py:b", 'my "é" spec.py']
+    assert [check.get("crashes") for check in checks] == [1, 1, None]
     assert not list(Path().rglob("ran"))
 
 

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.servers import ServerProcess
-from zabcheck.testing.live.client_process import ClientReport, Section
+from tests.real.differential.cases import PROGRAMS
+from zabcheck.testing.live.client_process import ClientReport, Ending, Section
 from zabcheck.testing.live.faults import FaultPlanner, Phase, Point
 from zabcheck.testing.live.rounds import Round, RoundRunner
 
@@ -150,6 +151,37 @@ def test_losses_drop_both_a_request_and_its_response(server: ServerProcess, tmp_
     }
 
 
+@pytest.mark.servers
+def test_a_crash_kills_the_process_and_its_session_outlives_it(server: ServerProcess, tmp_path: Path) -> None:
+    source = """
+        import time
+        def work(client, me):
+            if me == "c2":
+                return bool(client.exists("/member"))
+            client.create("/member", ephemeral=True)
+            try:
+                time.sleep(0.01)
+            finally:
+                client.create("/cleaned")
+        def after(client, results):
+            assert client.get_children("/") == []
+        """
+    program = write_program(tmp_path, source)
+    with RoundRunner(program, server.hosts, tmp_path / "log", threading.Event()) as runner:
+        runner.run_round()
+        observed = runner.run_round(crashes=1)
+    assert (observed.clients["c1"].ending, observed.after.ending) == (Ending.CRASHED, Ending.RETURNED)
+    assert observed.clients["c2"].result == pickle.dumps(True)
+
+
+@pytest.mark.servers
+def test_reports_the_crash_behind_a_violation(zabcheck, server: ServerProcess, tmp_path: Path) -> None:
+    options = ("--hosts", server.hosts, "--crashes", 1, "--data", tmp_path / "run")
+    outcome = zabcheck("run", "--recipe", PROGRAMS / "crash_keeps_lock.py", *options)
+    assert (outcome.status, outcome.out.split()[:3]) == (1, ["violates:", "work:", "Deadlock:"])
+    assert "crash of c1 inside exclusive('the printer')" in outcome.out
+
+
 def test_planner_tries_sleeps_first_and_every_point_before_it_repeats_one() -> None:
     planner = FaultPlanner(["c1", "c2"], Random(0))
     points = [Point(phase, "", "program.py:1", 1) for phase in Phase]
@@ -186,6 +218,8 @@ def test_classifies_overlaps(first: tuple, second: tuple, expected: list[bool]) 
     [
         "--losses 0",
         "--recipe lock --expiries 1",
+        "--crashes 0",
+        "--recipe lock --crashes 1",
         "--recipe program.py --variant x",
         "--recipe program.py:other",
     ],
