@@ -31,6 +31,7 @@ from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.recipes import collectors, requests, service
 from zabcheck.model.recipes.narration import (
+    CRASHED,
     describe_ending,
     describe_response,
     describe_wait,
@@ -293,7 +294,7 @@ class _RecipeReplay:
         for client_id, client in self._clients.items():
             if client.claims:
                 description = " and ".join(f"{client_id} {claim}" for claim in client.claims)
-            elif client.task.place == collectors.CRASHED:
+            elif client.task.place == CRASHED:
                 description = f"{client_id} has crashed"
             elif client_id not in waiting:
                 description = f"{client_id} {describe_ending(client.task.place)}"
