@@ -63,6 +63,7 @@ class GateResult:
     command: str = ""  # reproduces that from the gate file's directory
     summary: str = ""  # the main part of the explanation
     labels: PropertyLabels = field(default_factory=PropertyLabels)
+    not_covered: Sequence[str] = ()  # what a pass leaves out
 
     @property
     def reason_with_hint(self) -> str:
@@ -203,6 +204,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
             entry,
             f"{entry.title}: {entry.result.description}{', as expected' * entry.expects_failure}",
         )
+        print_fields(console, [Field("Not covered", text) for text in entry.result.not_covered])
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
     if any(entry.result.status == "failed" for entry in entries):

@@ -51,6 +51,7 @@ class GateReport:
                 "reason": result.reason_with_hint,
                 "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
                 "vacuous": list(result.vacuous),
+                "not_covered": list(result.not_covered),
                 "bounds": dict(result.bounds),
             }
             for number, (check, result) in enumerate(self._results, 1)

@@ -90,6 +90,7 @@ class ModelAssertions:
             _fail_check(self, query, result, "all checked properties to hold")
         if result.vacuous:  # appears in pytest's JUnit XML
             self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
+        self.item.user_properties += [("not_covered", text) for text in result.not_covered]
         return result
 
     def violated_by(self, name: str) -> CheckResult:

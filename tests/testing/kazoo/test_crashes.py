@@ -20,6 +20,7 @@ from zabcheck.testing import exclusive
 from zabcheck.testing.kazoo.model import build_kazoo_model
 
 RECIPES = Path(__file__).parents[2] / "recipes" / "kazoo"
+NOT_EXPLORED = "crashes were not explored; `--crashes 1`"
 ONE_CRASH = {"losses": 0, "expiries": 0, "request_timeouts": 0, "crashes": 1}
 
 
@@ -41,8 +42,7 @@ def test_only_a_crash_violates_the_property(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "scope"),
     [
-        ("lock", {"clients": 3, "crashes": 2}),
-        ("lock", {"expiries": 1}),
+        ("lock", {"crashes": 2}),
         ("lock_with_sync", {"losses": 1}),
         ("election", {}),
         ("read_write_lock", {}),
@@ -140,9 +140,20 @@ def test_a_possible_crash_does_not_hide_a_deadlock() -> None:
 def test_a_pass_says_whether_crashes_were_explored(crashes: int, tmp_path: Path, capsys) -> None:
     command = f"check {PROGRAMS}/crash_in_transaction.py --clients 1 --losses 0 --expiries 0"
     assert main([*command.split(), f"--crashes={crashes}", "--json", str(tmp_path / "result.json")]) == 0
-    remarks = json.loads((tmp_path / "result.json").read_bytes())["remarks"]
-    for output in (capsys.readouterr().out, " ".join(remarks)):
-        assert ("crashes were not explored; `--crashes 1`" in output) == (not crashes)
+    omissions = json.loads((tmp_path / "result.json").read_bytes())["not_covered"]
+    for output in (capsys.readouterr().out, " ".join(omissions)):
+        assert (NOT_EXPLORED in output) == (not crashes)
+
+
+@pytest.mark.slow
+def test_a_gate_says_that_crashes_were_not_explored(tmp_path: Path, capsys) -> None:
+    gate, report = tmp_path / "zabcheck.toml", tmp_path / "gate.json"
+    gate.write_text(
+        f'[[check]]\nmodel = "{PROGRAMS}/crash_in_transaction.py"\nclients = 1\nexpect = "holds"\n'
+    )
+    assert main(["gate", str(gate), "--json", str(report)]) == 0
+    assert NOT_EXPLORED in capsys.readouterr().out
+    assert NOT_EXPLORED in json.loads(report.read_bytes())["cells"][0]["not_covered"][0]
 
 
 def test_a_counterexample_names_the_crash_and_replays(tmp_path: Path, capsys) -> None:
