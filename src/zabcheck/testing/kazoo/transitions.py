@@ -43,6 +43,7 @@ from zabcheck.testing.kazoo.tasks import (
     CONTINUE,
     DISCONNECT,
     EXPIRE,
+    IN_LISTENER,
     LOST,
     RECONNECT,
     RUN,
@@ -407,11 +408,12 @@ def reap(s: KazooState, c: Id) -> None:
 def crash(s: KazooState, c: Id) -> None:
     """A client's process stops and runs no cleanup. Its session stays open for now."""
     # Other clients cannot tell a crashed client from a slow one. So a write that reaches the leader after the crash
-    # is explored as one that reaches it just before. A crash of a client that has finished, has lost its session or
-    # only waits for an event is explored as an earlier crash, which also keeps a deadlocked state terminal.
+    # is explored as one that reaches it just before. A crash of a client that has finished, has lost its session, is
+    # in a listener or only waits for an event is explored as an earlier crash. So a deadlocked state stays terminal.
     require(s.crashes)
     client = s.clients[c]
-    require(client.open and not client.ended and (client.task.is_busy or client.task.timers))
+    require(client.open and not client.ended and client.phase != IN_LISTENER)
+    require(client.task.is_busy or client.task.timers)
     s.crashes -= 1
     narrate(lambda: f"{c} crashes{_describe_crash_point(client)}")
     set_task(client, Task(None, CRASHED))
