@@ -1,4 +1,4 @@
-"""Rejects writes to an object after it was assigned to the state.
+"""Rejects writes to an object after it was assigned to the state, and notes assignments that may share an object.
 
 Assignment copies, because a state is a tree. In Python, a later write to the assigned object would change the state;
 here it would be lost. A detached proxy rejects such a write at once. An ordinary object cannot, so it is compared with
@@ -8,12 +8,15 @@ its earlier content when the transition ends.
 from __future__ import annotations
 
 import dis
+import gc
 import sys
 from collections import deque
 from dataclasses import dataclass
+from functools import cached_property
 from operator import is_
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import ATOMIC_TYPES, get_field_names, is_record, is_same_value
@@ -27,17 +30,51 @@ if TYPE_CHECKING:
 
 _REMEDY = "assignment copies; modify the object before assigning it, or read it back from the state first"
 
-# One log for each running transition. It maps the id of each assigned proxy to the proxy, and (id, destination) of
-# each assigned ordinary object to a `_Copy`.
-# A mutable constant that was read has the destination None.
-assignment_logs: list[dict[Any, Any]] = []
+# Ordinary mutable objects, each with its members by name or key.
+Contents = list[tuple[Any, dict[Any, Any]]]
+
+
+class AssignmentLog(dict[Any, Any]):
+    """The assignments of one running transition.
+
+    It maps the id of each assigned proxy to the proxy, and (id, destination) of each assigned ordinary object to a
+    `_Copy`. A mutable constant that was read has the destination None.
+    """
+
+    # Whether the step may still reach an assigned object in another way than through its new place.
+    may_share = False
+    # Whether assignments store the object itself, as in Python, instead of a copy. See `sharing_probe`.
+    keeps_references = False
+
+    @cached_property
+    def originals(self) -> Contents:
+        """With references: the assigned ordinary objects as they were, since they may outlive the step."""
+        return []
+
+    @cached_property
+    def locations(self) -> dict[int, str]:
+        """With references: the line that last assigned each object, by its id."""
+        return {}
+
+    @cached_property
+    def cells(self) -> dict[int, Any]:
+        """With references: the cell that stands for each assigned set or dict, by its id."""
+        return {}
+
+
+assignment_logs: list[AssignmentLog] = []
+
+
+def keeps_references() -> bool:
+    """Return whether the running function's assignments store references."""
+    return bool(assignment_logs) and assignment_logs[-1].keeps_references
 
 
 @dataclass(slots=True)
 class _Copy:
     """The content of an ordinary object and its descendants when it was assigned, and the assigning instruction."""
 
-    contents: list[tuple[Any, dict[Any, Any]]]
+    contents: Contents
     code: CodeType
     offset: int
     line: int
@@ -54,12 +91,31 @@ def find_model_frame() -> FrameType:
 
 def log_assignment(value: Any, destination: object) -> None:
     """Note that the mutable object ``value`` is being copied to the place that ``destination`` identifies."""
-    if assignment_logs:
-        log = assignment_logs[-1]
-        if contents := list(_capture(value, log)):
-            frame = find_model_frame()
-            # Assigning the object to the same place again stores the writes made in between.
-            log[id(value), destination] = _Copy(contents, frame.f_code, frame.f_lasti, frame.f_lineno)
+    if not assignment_logs:
+        return
+    log, frame = assignment_logs[-1], find_model_frame()
+    proxies: dict[int, Any] = {}
+    contents = list(_capture(value, proxies))
+    ids = [id(member) for member, _ in contents]
+    if log.keeps_references:
+        log.originals.extend(contents)
+        log.locations.update(dict.fromkeys((*proxies, *ids), f"{frame.f_code.co_filename}:{frame.f_lineno}"))
+        return
+    # The tests check the sharing in zabcheck's own models.
+    if not log.may_share and not is_shipped_module(frame.f_globals.get("__name__", "")):
+        log.may_share = bool(proxies) or _has_other_references(ids, log, frame)
+    log.update(proxies)
+    if contents:
+        # Assigning the object to the same place again stores the writes made in between.
+        log[id(value), destination] = _Copy(contents, frame.f_code, frame.f_lasti, frame.f_lineno)
+
+
+def _has_other_references(ids: list[int], log: AssignmentLog, frame: FrameType) -> bool:
+    """Return whether one of these objects is assigned twice, or is a variable of ``frame`` or a member of one."""
+    variables = list(frame.f_locals.values())
+    assigned = (value for copy in log.values() if type(copy) is _Copy for value, _ in copy.contents)
+    others = map(id, (*variables, *gc.get_referents(*variables), *assigned))
+    return len(set(ids)) < len(ids) or not set(ids).isdisjoint(others)
 
 
 def guard_constant(label: str, value: Any) -> property | None:
@@ -87,9 +143,13 @@ def _capture(
     if isinstance(value, StateProxy):
         log[id(value)] = value
         children = value._list_children_()
-    elif (members := _list_members(value)) is not None:
+    elif (members := list_members(value)) is not None:
         yield value, members
-        children = members.values()
+        children = (
+            (*members.values(), *getattr(value, "_references", {}).values())
+            if isinstance(value, Cell)
+            else members.values()
+        )
     else:
         return
     for child in children:
@@ -97,7 +157,7 @@ def _capture(
             yield from _capture(child, log, (*ancestors, id(value)))
 
 
-def _list_members(value: Any) -> dict[Any, Any] | None:
+def list_members(value: Any) -> dict[Any, Any] | None:
     """Return the members of an ordinary mutable object by name or key, or ``None`` for an immutable value."""
     if is_record(value):
         return {name: getattr(value, name) for name in get_field_names(type(value))}
@@ -110,11 +170,23 @@ def _list_members(value: Any) -> dict[Any, Any] | None:
     return dict.fromkeys(value) if isinstance(value, set) else None
 
 
+def restore_members(contents: Contents) -> None:
+    """Give each record, dict and cell its earliest members in ``contents``."""
+    for value, members in reversed(contents):
+        if isinstance(value, dict):
+            value.clear()
+            for key, member in members.items():
+                value[key] = member
+        elif isinstance(value, Cell) or is_record(value):
+            for name, member in members.items():
+                object.__setattr__(value, name, member)
+
+
 def reject_lost_writes(log: dict[Any, Any]) -> None:
     """Raise `ContractError` if an ordinary object in ``log`` has changed since it was assigned."""
     for copy in log.values():
         for value, before in copy.contents if type(copy) is _Copy else ():
-            after = _list_members(value) or {}
+            after = list_members(value) or {}
             if (
                 len(after) == len(before)
                 and all(map(is_, after.values(), before.values()))

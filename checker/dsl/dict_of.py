@@ -7,11 +7,13 @@ from collections.abc import Iterator, Mapping, MutableMapping
 from copy import copy
 from dataclasses import dataclass
 from functools import cached_property, lru_cache, reduce
+from types import MappingProxyType
 from typing import Any, Self, TypeVar
 
-from zabcheck.checker.dsl.assignments import log_assignment, require_unassigned
+from zabcheck.checker.dsl.assignments import keeps_references, log_assignment, require_unassigned
 from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.proxy_classes import (
+    StateProxy,
     assign_non_field,
     instantiate,
     make_record_class,
@@ -146,12 +148,26 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
     takes = (dict,)
     _detached_ = False
     _no_items: Items = frozenset()
+    # The records that were stored as objects, by key. They replace the items only if `keeps_references`.
+    _references: Mapping[Any, Any] = MappingProxyType({})
 
     def __init__(self, value: Mapping[K, V] | None = None) -> None:
         if isinstance(value, DictOf):
             super().__init__(frozenset(value.value))
         else:
             super().__init__(frozenset((key, freeze_record(given)) for key, given in (value or {}).items()))
+            if records := {key: given for key, given in (value or {}).items() if is_record(given)}:
+                vars(self)["_references"] = records
+
+    @property
+    def value(self) -> Items:
+        """The whole value."""
+        self._store_references_()
+        return self._value
+
+    @value.setter
+    def value(self, value: Items) -> None:
+        self._value = value
 
     @staticmethod
     def member_of(item: Any) -> Any:
@@ -178,8 +194,22 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         """Return a cell with the current items, which later writes do not affect. Proxies override this."""
         return copy(self)
 
+    def _list_records_(self) -> list[tuple[Any, Any]]:
+        """Return the keys and records that have been stored or handed out as objects."""
+        return list({**self._entries, **self._references}.items())
+
+    def _set_reference_(self, key: Any, record: Any) -> None:
+        vars(self)["_references"] = {**self._references, key: record}  # a copy of the cell has the old dict
+
+    def _store_references_(self) -> None:
+        """Copy the current fields of the referenced records to the items."""
+        for key, record in self._references.items() if keeps_references() else ():
+            self.apply(_put, key, freeze_record(record))
+
     def _detach_entries(self, *keys: Any) -> None:
         """Rebind the record proxies at ``keys`` to a snapshot, before those keys are overwritten or removed."""
+        if self._references:
+            vars(self)["_references"] = {k: v for k, v in self._references.items() if k not in keys}
         if proxies := [self._entries.pop(key) for key in keys if key in self._entries]:
             past = self._take_snapshot()
             object.__setattr__(past, "_detached_", True)
@@ -191,6 +221,8 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         kind = self.view(_get_record_class_name, key)
         if not kind:
             return default if kind is None else self.view(_get, key)
+        if self._references and key in self._references and keeps_references():
+            return self._references[key]
         cls = _find_record_class(kind)
         proxy: Any = self._entries.get(key)
         if proxy.__class__ is not cls:
@@ -211,7 +243,8 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         return self.view(_get_record_class_name, key) is not None
 
     def __setitem__(self, key: K, value: V) -> None:
-        if is_record(value):
+        record = value if is_record(value) else None
+        if record is not None:
             if value is self._entries.get(key):
                 return
             log_assignment(value, (id(self), key))
@@ -222,9 +255,11 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
                     where=locate_caller(),
                     remedy="define each record class once, at module level, with its own name",
                 )
-        if key in self._entries:
+        if key in self._entries or self._references:
             self._detach_entries(key)
         self.apply(_put, key, value)
+        if record is not None and (not isinstance(self, StateProxy) or keeps_references()):
+            self._set_reference_(key, record)
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
@@ -250,7 +285,7 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
 
     def clear(self) -> None:
         """Remove all keys."""
-        self._detach_entries(*self._entries)
+        self._detach_entries(*self._entries, *self._references)
         self.value = self._no_items
 
     def _sort_keys(self) -> list[K]:

@@ -28,6 +28,7 @@ from zabcheck.checker.errors import CheckerError, ContractError, is_model_frame,
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
 from zabcheck.checker.evaluation.model_calls import call_property, call_transition
+from zabcheck.checker.evaluation.sharing import tracked_model
 from zabcheck.checker.evaluation.state_schema import StateSchema
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 
@@ -335,7 +336,12 @@ class Evaluator:
         roots = model.initial_states(scope)
         root = call_model_function(subject, lambda: next(roots), where)
         self.schema = schema_class(
-            root, scope, where, ignores=ignores, ordered_paths=get_ordered_paths(model)
+            root,
+            scope,
+            where,
+            ignores=ignores,
+            ordered_paths=get_ordered_paths(model),
+            tracks_sharing=tracked_model.get() is model,
         )
         self._remaining_initial = iter(
             lambda: call_model_function(subject, lambda: next(roots, None), where), None

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.assignments import assignment_logs, reject_lost_writes
+from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs, reject_lost_writes
+from zabcheck.checker.dsl.primitives import choose, set_step_context
 from zabcheck.checker.evaluation.dict_order import DictOrderError, iteration_logs
+from zabcheck.checker.evaluation.sharing_probe import SharingProbe
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -15,24 +17,61 @@ if TYPE_CHECKING:
 
 def call_transition(instance: Instance, state: Any) -> Any:
     """Call a transition instance on the root proxy ``state``."""
-    probe = getattr(state, "_order_probe_", None)
-    log: dict[Any, Any] = {}
+    probe = getattr(state, "_probe_", None)
+    log = AssignmentLog()
     assignment_logs.append(log)
     try:
         if probe is None:
             return instance.function(state, *instance.arguments)
+        if type(probe) is SharingProbe:
+            return _call_with_tracking(instance, state, probe)
         return _call_with_order_test(instance, (state,), (probe.accessor.snapshot(),))
     finally:
         assignment_logs.pop()
         if log:  # also after a false guard, which may have read the field that a write did not reach
+            if log.may_share and hasattr(state, "_sharing_"):
+                state._sharing_.is_possible = True
             reject_lost_writes(log)
 
 
 def call_property(instance: Instance, states: Sequence[Any]) -> Any:
     """Call a property instance on the read-only root proxies ``states``."""
-    if getattr(states[0], "_order_probe_", None) is None:
+    if (probe := getattr(states[0], "_probe_", None)) is None:
         return instance.function(*states, *instance.arguments)
-    return _call_with_order_test(instance, states, [state._order_probe_.accessor for state in states])
+    accessors = [state._probe_.accessor for state in states]
+    if type(probe) is not SharingProbe:
+        return _call_with_order_test(instance, states, accessors)
+    probe.require_same_behavior(instance, accessors)
+    return instance.function(*states, *instance.arguments)
+
+
+class _ChoiceRecorder:
+    """A step context that notes the choices of the context that it replaces, while the ``with`` block runs."""
+
+    def __enter__(self) -> list[int]:
+        self._context: Any = set_step_context(self)
+        self._taken: list[int] = []
+        return self._taken
+
+    def __exit__(self, *_: object) -> None:
+        set_step_context(self._context)
+
+    def choose(self, count: int) -> int:
+        self._taken.append(self._context.choose(count))
+        return self._taken[-1]
+
+    def fail(self, name: str) -> None:
+        self._context.fail(name)
+
+
+def _call_with_tracking(instance: Instance, state: Any, probe: SharingProbe) -> Any:
+    """Test and call a transition instance, and store which objects are shared after it."""
+    groups_after = probe.require_same_behavior(instance, (probe.accessor,))
+    with _ChoiceRecorder() as taken:
+        result = instance.function(state, *instance.arguments)
+    options = groups_after[tuple(taken)]
+    probe.accessor.write(probe.index, choose(options) if len(options) > 1 else next(iter(options)))
+    return result
 
 
 def _call_with_order_test(instance: Instance, states: Sequence[Any], accessors: Sequence[Any]) -> Any:
@@ -47,4 +86,4 @@ def _call_with_order_test(instance: Instance, states: Sequence[Any], accessors: 
     finally:
         iteration_logs.pop()
         if log:  # also after a false guard or an error, which may be due to the order
-            states[0]._order_probe_.require_order_independence(instance, accessors)
+            states[0]._probe_.require_order_independence(instance, accessors)

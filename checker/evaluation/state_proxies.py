@@ -15,10 +15,14 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.assignments import (
     DetachedAccessor,
+    assignment_logs,
     guard_constant,
+    keeps_references,
     log_assignment,
     require_unassigned,
 )
+from zabcheck.checker.dsl.dict_of import DictOf
+from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.proxy_classes import (
     StateProxy,
     assign_non_field,
@@ -33,13 +37,14 @@ from zabcheck.checker.dsl.proxy_classes import (
 from zabcheck.checker.dsl.values import get_field_names, is_same_value, render
 from zabcheck.checker.errors import ContractError, locate_caller
 from zabcheck.checker.evaluation.dict_proxies import DictCell, DictViews, has_same_class
+from zabcheck.checker.evaluation.sharing import set_member
 
 if TYPE_CHECKING:
-    from zabcheck.checker.dsl.primitives import Cell, StateAccessor
+    from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.evaluation.dict_order import UnknownOrder
 
 # The instance attributes of the checker's own cell classes.
-CELL_ATTRIBUTES = ("_value", "_detached_", "_stored_classes")
+CELL_ATTRIBUTES = ("_value", "_detached_", "_stored_classes", "_references")
 
 FIXED_KEYS_REMEDY = (
     "keep the keys of the initial state, or use DictOf or an initially empty dict for changing keys"
@@ -97,13 +102,27 @@ class SchemaNode:
             require_unassigned(proxy)
             return value
         log_assignment(value, (id(self), name))
-        return self.children[name].assign(old, value, proxy._accessor_)
+        child = self.children[name]
+        return child.adopt(value) if keeps_references() else child.assign(old, value, proxy._accessor_)
 
-    def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
-        """Yield ``(accessor, field index, new value)`` for each write that assigning ``value`` requires."""
+    def adopt(self, value: Any) -> Any:
+        """Return ``value`` for a place that keeps a reference to it, with cells in place of its ordinary sets."""
+        if not isinstance(value, StateProxy):
+            for name, child in self.children.items():
+                member = self.get_member(value, name)
+                if (adopted := child.adopt(member)) is not member:
+                    set_member(value, name, adopted)
+        return value
+
+    def list_own_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
+        """Yield ``(accessor, field index, new value)`` for each field of this node, if it is assigned ``value``."""
         self.require_same_shape(value)
         for name, index in self.fields.items():
             yield proxy._accessor_, index, self.get_member(value, name)
+
+    def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
+        """Yield the writes to this node and its descendants that assigning ``value`` requires."""
+        yield from self.list_own_writes(proxy, value)
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             if new is not old:
@@ -212,9 +231,12 @@ class CellNode(SchemaNode):
         self._cls = cls
         self._index = index
         self._wrap_accessor = wrap_accessor
+        value = make_field_property(index)
+        if issubclass(cls, DictOf):
+            value = value.getter(lambda proxy: proxy._store_references_() or proxy._accessor_.read(index))
         namespace = {
-            "value": make_field_property(index),
-            "_value": make_field_property(index),
+            "value": value,
+            "_value": value,
             "view": lambda proxy, function, /, *args: proxy._accessor_.project(index, function, args),
             "apply": lambda proxy, function, /, *args: proxy._accessor_.apply(index, function, args),
             "__setattr__": _set_cell_attribute,
@@ -240,8 +262,14 @@ class CellNode(SchemaNode):
     def bind(self, proxy: Any, accessor: StateAccessor) -> None:
         super().bind(proxy, self._wrap_accessor(accessor, self._index))
 
-    def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
-        return super().list_writes(proxy, self._convert(value))
+    def adopt(self, value: Any) -> Any:
+        if isinstance(value, Cell) or issubclass(self._cls, DictCell):
+            return value
+        cell = self._convert(value)
+        return assignment_logs[-1].cells.setdefault(id(value), cell) if type(value) in (set, dict) else cell
+
+    def list_own_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
+        return super().list_own_writes(proxy, self._convert(value))
 
     def _convert(self, value: Any) -> Any:
         """Convert an ordinary set or dict that the cell class accepts to a cell."""

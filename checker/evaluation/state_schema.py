@@ -38,6 +38,8 @@ from zabcheck.checker.evaluation.dict_proxies import (
 from zabcheck.checker.evaluation.ignored_fields import IgnoringAccessor
 from zabcheck.checker.evaluation.order_probe import OrderProbe
 from zabcheck.checker.evaluation.replacements import suggest_replacement
+from zabcheck.checker.evaluation.sharing import SHARED_OBJECTS, Sharing, find_groups
+from zabcheck.checker.evaluation.sharing_probe import SharingProbe
 from zabcheck.checker.evaluation.state_proxies import (
     CELL_ATTRIBUTES,
     CellNode,
@@ -113,7 +115,7 @@ class StateSchema:
     """The numbered fields of one model's states in one scope, derived from the first initial state.
 
     The schema also validates and interns the values that are written to the fields. ``ordered_paths`` are the paths of
-    the dicts whose order is known to matter; see `dict_order`.
+    the dicts whose order is known to matter; see `dict_order`. For ``tracks_sharing``, see `sharing`.
     """
 
     def __init__(
@@ -124,6 +126,7 @@ class StateSchema:
         *,
         ignores: bool = True,
         ordered_paths: set[tuple[Any, ...]] | None = None,
+        tracks_sharing: bool = False,
     ) -> None:
         self._where = where
         self._scope = scope
@@ -153,6 +156,13 @@ class StateSchema:
         for path, block, node in self._walk_fields(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
             self.fields.append(StateField(path, block, cell, self._is_marked("durable", path)))
+        self._declared_fields = tuple(self.fields)
+        compared = {
+            path: node for path, node in self._templates.items() if not self._is_marked("ignored", path)
+        }
+        self.sharing = Sharing(compared, where, is_tracked=tracks_sharing)
+        if tracks_sharing:
+            self.fields.append(StateField((SHARED_OBJECTS,), (SHARED_OBJECTS,)))
         self.fields.append(StateField((FAILED_ASSERTIONS,), (FAILED_ASSERTIONS,)))
         self.failed_index = len(self.fields) - 1
         self.index = {f.path: i for i, f in enumerate(self.fields)}
@@ -287,7 +297,7 @@ class StateSchema:
         An image of another object (``is_image``), as under a refinement mapping, may have other classes and key orders.
         """
         values: list[Any] = []
-        expected = iter(self.fields[:-1])
+        expected = iter(self._declared_fields)
         remedy = "all states must have the same fields and dict keys, in the same order, as the first initial state"
         for path, _, node in self._walk_fields(state, (), (), is_image=is_image):
             value = node.value if isinstance(node, Cell) else node
@@ -303,6 +313,10 @@ class StateSchema:
             )
         for index in self.ignored:
             values[index] = self._ignored_values.setdefault(index, values[index])
+        groups = frozenset(() if is_image else find_groups(self.sharing.list_places(state)))
+        self.sharing.is_possible |= bool(groups)
+        if self.sharing.is_tracked:
+            values.append(self.check_value(len(values), groups))
         return Exact((*values, _NO_FAILURES))
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
@@ -366,12 +380,23 @@ class StateSchema:
 
     def build_proxy(self, accessor: StateAccessor) -> Any:
         """Return an object that has the attributes of a state and is backed by ``accessor``."""
-        proxy = self._build_node(self._root, ()).build_proxy(
-            IgnoringAccessor(accessor, self.ignored) if self.ignored else accessor
-        )
+        proxy = self.build_root_node().build_proxy(self.hide_ignored(accessor))
         # Each root proxy has a class of its own. See `model_calls`.
-        type(proxy)._order_probe_ = OrderProbe(self, accessor) if self._has_unknown_order else None
+        cls = type(proxy)
+        cls._sharing_ = self.sharing
+        if self.sharing.is_tracked:  # the search without tracking has tested the orders
+            cls._probe_ = SharingProbe(self, accessor)
+        else:
+            cls._probe_ = OrderProbe(self, accessor) if self._has_unknown_order else None
         return proxy
+
+    def build_root_node(self) -> SchemaNode:
+        """Build the schema node of the whole state, with new proxy classes."""
+        return self._build_node(self._root, ())
+
+    def hide_ignored(self, accessor: StateAccessor) -> StateAccessor:
+        """Return the accessor for a proxy that is backed by ``accessor``."""
+        return IgnoringAccessor(accessor, self.ignored) if self.ignored else accessor
 
     def _build_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
         """Build the schema node of the record, dict or cell at ``path``."""

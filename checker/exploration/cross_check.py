@@ -23,6 +23,7 @@ from zabcheck.checker.exploration.plain_comparison import BudgetExhausted, Plain
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import PathStep, State
@@ -54,6 +55,11 @@ def has_user_code(model: Model[Any]) -> bool:
     return not all(str(getattr(d.function, "__module__", "")).startswith("zabcheck.") for d in declarations)
 
 
+def is_urgent(reason: StopReason | None) -> bool:
+    """Return whether a search that stopped for ``reason`` must not be followed by further work."""
+    return reason is not None and reason.cause in _URGENT_CAUSES
+
+
 def cross_check(
     problem: Problem, stats: SearchStats, result: CheckResult, simulation: Simulation | None
 ) -> int:
@@ -64,8 +70,7 @@ def cross_check(
     """
     traces = (result.counterexample, result.witness, *result.other_violations)
     paths = [stats.hits[trace.property].build_path() for trace in traces if trace]
-    is_urgent = stats.stop_reason is not None and stats.stop_reason.cause in _URGENT_CAUSES
-    if is_urgent and not paths:
+    if is_urgent(stats.stop_reason) and not paths:
         return 0
     # Beyond the levels that the search reached, the model's functions need not be well behaved.
     is_complete = stats.stop_reason is None and not result.counterexample
@@ -77,7 +82,7 @@ def cross_check(
     with suppress(BudgetExhausted):
         for pair, steps in sampler.pair_initial_states(paths):
             sampler.follow_path(pair, steps)
-        if not is_urgent:
+        if not is_urgent(stats.stop_reason):
             sampler.explore(BASE_WORK + result.generated_states // GENERATED_STATES_PER_WORK)
     return sampler.comparison.count
 
@@ -194,11 +199,11 @@ class _Sampler:
                 del self._starts[index]
 
     def _add_node(self, pair: StatePair) -> _Node | None:
-        """Queue a state unless it was seen with the same order of all dict keys."""
-        orders = tuple(tuple(mapping) for _, mapping in self.comparison.states.list_dicts(pair.plain))
-        if (pair.state, orders) in self._seen:
+        """Queue a state unless it was seen with the same shared objects and the same order of all dict keys."""
+        key = pair.state, self.comparison.states.describe_structure(pair.plain)
+        if key in self._seen:
             return None
-        self._seen.add((pair.state, orders))
+        self._seen.add(key)
         node = _Node(pair, self._list_tasks(pair))
         heappush(self._by_level, (pair.level, len(self._seen), node))
         self._starts.append(node)

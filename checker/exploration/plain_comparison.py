@@ -6,6 +6,7 @@ import traceback
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
+from zabcheck.checker.dsl.assignments import restore_members
 from zabcheck.checker.dsl.primitives import Cell, NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
@@ -29,7 +30,7 @@ WORK_PER_CALL = 80
 ORDER_REMEDY = "make the dict a collections.OrderedDict, or iterate over sorted(...)"
 GENERAL_REMEDY = (
     "use isinstance() instead of `type(x) is`, compare values with == instead of `is`, "
-    "and keep all mutable data in the fields of the state"
+    "and keep each mutable object in exactly one field of the state"
 )
 
 
@@ -188,9 +189,10 @@ class PlainComparison:
     def _run_plain(self, pair: StatePair, instance: Instance, limit: float) -> tuple[list[_Outcome], bool]:
         """Return the outcomes of at most ``limit`` runs on plain objects, and whether those were all runs."""
         substitutions = self.states.substitutions
+        self.states.outside_objects.clear()
         outcomes, is_complete = self._run_on_copies(pair, instance, limit, "guarded")
         if self.states.substitutions == substitutions:
-            # The guards changed nothing, so the step is safe on the exact classes, which type() can tell apart.
+            # The step needs no guards, so it can run on the exact classes and on the objects that it assigns.
             outcomes, is_complete = self._run_on_copies(pair, instance, limit, "before")
         for outcome in outcomes:
             for prop, step_instance in self.selection.step_properties:
@@ -206,6 +208,7 @@ class PlainComparison:
     ) -> tuple[list[_Outcome], bool]:
         outcomes: list[_Outcome] = []
         context = _PlainContext(self._poll)
+        outside = [] if role == "guarded" else self.states.outside_objects
         for number, _ in enumerate(context.iterate_runs()):
             if number >= limit:
                 return outcomes, False
@@ -214,11 +217,14 @@ class PlainComparison:
             previous = set_step_context(context)
             try:
                 instance.function(after, *instance.arguments)
+                del self._scratches[role]  # now belongs to the outcome
+                if outside:
+                    after = self.states.copy(after).state
             except NotEnabled:
                 continue
             finally:
                 set_step_context(previous)
-            del self._scratches[role]  # now belongs to the outcome
+                restore_members(outside)
             outcomes.append(_Outcome(after, context.failed & self.selection.assertions))
         return outcomes, True
 

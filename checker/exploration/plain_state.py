@@ -15,6 +15,7 @@ from itertools import chain
 from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from zabcheck.checker.dsl.assignments import list_members
 from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.values import (
     ATOMIC_TYPES,
@@ -26,6 +27,8 @@ from zabcheck.checker.dsl.values import (
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from zabcheck.checker.dsl.assignments import Contents
 
 # Stands for a dict key that only one of two states has.
 MISSING: Any = object()
@@ -78,9 +81,10 @@ class Scratch:
 class PlainStates:
     """Copies and compares the plain states of one model.
 
-    Two documented rules differ from Python, and a *guarded* copy applies both. Assignment copies a mutable object; on
-    unguarded objects, a step could instead modify a module-level template and corrupt the model. A frozenset has no
-    defined order, so ``intern`` supplies the equal set over which the checker iterates.
+    Two documented rules differ from Python, and a *guarded* copy applies both. A set or dict that is assigned to a cell
+    becomes a cell. A frozenset has no defined order, so ``intern`` supplies the equal set over which the checker
+    iterates. A guarded copy also copies and lists the objects from outside the state that are assigned to it: on
+    unguarded objects, a step could modify a module-level template, which must then be restored.
     """
 
     def __init__(self, scope: object, intern: Callable[[Any], Any]) -> None:
@@ -92,22 +96,26 @@ class PlainStates:
         self._equal_values = IdentityCache()
         # The objects that the latest guarded copy has contained, by id().
         self._attached: dict[int, object] = {}
-        # The number of assigned values that a guard has replaced.
+        # The objects from outside the state that the guards have copied.
+        self.outside_objects: Contents = []
+        # The number of assigned values that a guard has replaced under the two rules.
         self.substitutions = 0
         # The number of members copied or compared, as a machine-independent measure of cost.
         self.work = 0
 
     def copy(self, state: Any, *, is_guarded: bool = False) -> Scratch:
-        """Return a copy of ``state`` that shares no mutable part with it, and has no object in two places."""
-        nodes: list[Any] = []
+        """Return a copy of ``state`` that shares no mutable part with it, and shares objects within it as it does."""
+        copies: dict[int, Any] = {}
 
         def copy_member(value: Any, _key: object) -> Any:
             if not self._is_mutable(value):
                 return value
-            nodes.append(self._copy_node(value, copy_member, is_guarded=is_guarded))
-            return nodes[-1]
+            if id(value) not in copies:
+                copies[id(value)] = self._copy_node(value, copy_member, is_guarded=is_guarded)
+            return copies[id(value)]
 
         copy_member(state, None)
+        nodes = list(copies.values())
         if is_guarded:
             self._attached = dict(zip(map(id, nodes), nodes, strict=True))
         slotted = [node for node in nodes if (layout := self._layouts.get(node.__class__)) and layout.slots]
@@ -174,11 +182,13 @@ class PlainStates:
         if value is current or type(value) in ATOMIC_TYPES:
             return value
         if isinstance(current, Cell) and isinstance(value, current.takes):
-            value = current.__class__(value)
-        if self._is_mutable(value):
             self.substitutions += 1
+            value = current.__class__(value)
+        if id(value) in self._attached:
+            return value
+        if self._is_mutable(value):
+            self.outside_objects.append((value, list_members(value) or {}))
 
-            # A member that stays in its place is not copied, so references to it remain valid.
             def copy_member(member: Any, key: Any) -> Any:
                 return self._substitute(member, _get_member(current, key))
 
@@ -249,22 +259,32 @@ class PlainStates:
                 return difference._replace(label=template.format(key) + difference.label)
         return None
 
-    def list_dicts(self, node: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, ...], Any]]:
-        """Yield the path and the value of each dict in a state or proxy, except in cells and ignored fields."""
+    def describe_structure(self, state: Any) -> tuple[Any, ...]:
+        """Return what the checker does not store: which objects of a state are the same, and the order of dict keys."""
+        numbers: dict[int, int] = {}
+        return tuple(
+            (numbers.setdefault(id(node), len(numbers)), *(node if isinstance(node, dict) else ()))
+            for _, node in self._list_nodes(state)
+        )
+
+    def _list_nodes(self, node: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, ...], Any]]:
+        """Yield the path and the value of each dict, record and cell, except in cells and ignored fields."""
+        yield path, node
         members: Iterator[tuple[Any, Any]]
         if isinstance(node, dict):
-            yield path, node
             members = iter(node.items())
         else:
             layout = None if isinstance(node, Cell) else self._get_layout(node.__class__)
             members = ((name, getattr(node, name)) for name in (layout.compared if layout else ()))
         for key, value in members:
             if type(value) not in self._value_classes and self._is_mutable(value):
-                yield from self.list_dicts(value, (*path, key))
+                yield from self._list_nodes(value, (*path, key))
 
     def find_reordered_dict(self, plain: Any, checked: Any) -> Difference | None:
         """Return a dict whose keys have another order in ``plain`` than in the equal proxy ``checked``."""
-        for path, mapping in self.list_dicts(plain):
+        for path, mapping in self._list_nodes(plain):
+            if not isinstance(mapping, dict):
+                continue
             other, label = checked, ""
             for key in path:
                 label += f"[{key!r}]" if isinstance(other, Mapping) else f".{key}"

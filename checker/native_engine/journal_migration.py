@@ -72,7 +72,7 @@ class _Migration:
                 return None if (path := self._translate_path(subject)) is None else (tag, path)
             case "members":
                 return None if subject in self._split else record
-            case "checked" | "discarded":
+            case "checked" | "discarded" | "shared":
                 return record
         return (
             None  # "watched" is now part of the layout; the other records describe a resumed search's states

@@ -114,6 +114,7 @@ class TableBuilder(ValueInterner):
         self.may_hide_steps = False
         # The (tree, set) pairs for which a step wrote to the set and was then disabled.
         self.discarded_writes: set[tuple[int, int]] = set()
+        self._has_recorded_sharing = False
         self._mappings = mappings
         self._block_of = block_of
         self._hasher = ValueHasher(schema, mappings)
@@ -319,6 +320,11 @@ class TableBuilder(ValueInterner):
         self.journal.append(("checked", names))
         self.checked_assertions |= names
 
+    def _add_shared(self, tree: int) -> None:
+        """Record that sharing was possible after an evaluation of ``tree``, which a later run does not repeat."""
+        self.journal.append(("shared", tree))
+        self._has_recorded_sharing = self.schema.sharing.is_possible = True
+
     def _add_watched(self, number: int, fields: frozenset[int]) -> None:
         """Record the fields that a step property reads. Once leaves exist, watching them requires a restart."""
         self.journal.append(("watched", number, fields))
@@ -380,6 +386,8 @@ class TableBuilder(ValueInterner):
                 outcomes.append((tuple(tracker.path), leaf))
         finally:
             set_step_context(previous)
+        if self.schema.sharing.is_possible and not self._has_recorded_sharing:
+            self._add_shared(tree)
         return outcomes
 
     def _check_step_properties(self) -> None:

@@ -70,6 +70,8 @@ def _is_valid(record: tuple[Any, ...], fields: int, max_options: int) -> bool:
             valid = _are_indexes((number,)) and _are_indexes(indexes, fields)
         case ("bound", tuple(path)):
             valid = _is_path(path, max_options)
+        case ("shared", tree):
+            valid = _are_indexes((tree,))
         case ("checked", set(names)):
             valid = all(type(name) is str for name in names)
         case _:

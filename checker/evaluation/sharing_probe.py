@@ -1,0 +1,184 @@
+"""Tests whether a model function behaves as in Python although the checker copies shared objects.
+
+The function runs twice: on the usual proxies, and *with references*. In the second run, all places of a shared object
+hold one proxy, and an assignment stores the object itself. See `sharing`.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property, partial, reduce
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from zabcheck.checker.dsl.assignments import assignment_logs, restore_members
+from zabcheck.checker.dsl.dict_of import DictOf
+from zabcheck.checker.dsl.values import Exact, encode_canonical
+from zabcheck.checker.errors import ContractError, locate_caller
+from zabcheck.checker.evaluation.probe import Probe, ScratchAccessor
+from zabcheck.checker.evaluation.sharing import SHARED_OBJECTS, find_groups, get_member, set_member
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from zabcheck.checker.dsl.declarations import Instance
+    from zabcheck.checker.dsl.primitives import StateAccessor
+    from zabcheck.checker.evaluation.probe import Choices
+    from zabcheck.checker.evaluation.sharing import Group, Path, Place
+    from zabcheck.checker.evaluation.state_proxies import SchemaNode
+    from zabcheck.checker.evaluation.state_schema import StateSchema
+
+REMEDY = (
+    "keep the object in one place and store its key in the others; for independent objects, "
+    "create one for each place or assign copy.deepcopy(...)"
+)
+
+
+class _LocatingAccessor(ScratchAccessor):
+    """Notes the line of each write, for error messages."""
+
+    def begin(self, ids: tuple[int, ...]) -> None:
+        super().begin(ids)
+        self.locations: dict[int, str] = {}
+
+    def write(self, index: int, value: Any) -> None:
+        self.locations[index] = locate_caller()
+        super().write(index, value)
+
+    def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
+        self.locations[index] = locate_caller()
+        super().apply(index, function, args)
+
+
+class SharingProbe(Probe):
+    """Runs the test, and finds the objects that are shared after a step."""
+
+    accessor_class = _LocatingAccessor
+
+    def __init__(self, schema: StateSchema, accessor: StateAccessor) -> None:
+        super().__init__(schema, accessor)
+        self.index = schema.index[SHARED_OBJECTS,]
+        self._sharing = schema.sharing
+        # From the latest runs with references: the groups after each, the modified fields, and the sharing lines.
+        self._groups_after: dict[Choices, frozenset[Group]] = {}
+        self._modified: dict[int, str] = {}
+        self._assignments: list[str] = []
+
+    @cached_property
+    def _root(self) -> SchemaNode:
+        return self._schema.build_root_node()
+
+    def require_same_behavior(
+        self, instance: Instance, states: Sequence[StateAccessor]
+    ) -> dict[Choices, frozenset[frozenset[Group]]]:
+        """Raise `ContractError` if copying changes the outcomes of ``instance`` in ``states``.
+
+        Return the possible groups after each enabled run. There are several if runs differ only in what they share.
+        """
+        return self._run_memoized(self._compare, instance, states)
+
+    def _compare(self, instance: Instance) -> dict[Choices, frozenset[frozenset[Group]]]:
+        groups = [self._read((n, self.index, None, Exact())) for n in range(len(self._states))]
+        matches = self._match_references(instance, groups)
+        if matches is None:
+            self._reject(instance, groups)
+        return {
+            choices: frozenset(self._groups_after.get(other, groups[0]) for other in others)
+            for choices, others in matches.items()
+        }
+
+    def _match_references(
+        self, instance: Instance, groups: Sequence[Iterable[Group]]
+    ) -> dict[Choices, list[Choices]] | None:
+        self._groups_after, self._modified, self._assignments = {}, {}, []
+        run = partial(self._run_with_references, instance, groups)
+        return self._match(self._list_outcomes(instance), self._list_outcomes(instance, run))
+
+    def _run_with_references(
+        self, instance: Instance, groups: Sequence[Iterable[Group]], get_choices: Callable[[], Choices]
+    ) -> Any:
+        """Call ``instance`` with the given groups in each state, then store the first state's objects as a tree."""
+        sharing, log = self._sharing, assignment_logs[-1]
+        log.keeps_references = True
+        accessors: list[Any] = [accessor for accessor, _ in self._scratch[: len(groups)]]
+        roots = [self._root.build_proxy(self._schema.hide_ignored(accessor)) for accessor in accessors]
+        homes = {place.path: place.value for place in sharing.list_places(roots[0])}
+        for root, shared in zip(roots, groups, strict=True):
+            for group in sorted(shared, key=encode_canonical):
+                _link(root, group)
+        try:
+            try:
+                result = bool(instance.function(*roots, *instance.arguments))
+            finally:
+                self._modified |= accessors[0].locations
+                self._assignments += log.locations.values()
+            places = list(sharing.list_places(roots[0]))
+            after = find_groups(places)
+            for group, value in after.items():
+                if id(value) in log.locations:
+                    sharing.locations |= dict.fromkeys(group, log.locations[id(value)])
+            self._groups_after[get_choices()] = frozenset(after)
+            if accessors[0].locations or log.locations:
+                self._store(places, homes)
+            return result
+        finally:
+            restore_members(log.originals)
+
+    def _store(self, places: list[Place], homes: dict[Path, Any]) -> None:
+        """Copy each object to the fields of its place. ``homes`` are the proxies that have those fields."""
+        for place in places:
+            if isinstance(place.value, DictOf):
+                place.value._store_references_()
+        # Read everything before the first write: an object may have the fields of another place.
+        writes = [
+            write
+            for path, value, _ in places
+            if path in homes and value is not homes[path]
+            for write in reduce(lambda node, key: node.children[key], path, self._root).list_own_writes(
+                homes[path], value
+            )
+        ]
+        for accessor, index, content in writes:
+            accessor.write(index, content)
+
+    def _reject(self, instance: Instance, groups: Sequence[frozenset[Group]]) -> NoReturn:
+        """Raise `ContractError` for the first object whose sharing alone changes the outcomes."""
+        sharing, where = self._sharing, self._sharing.initial_location
+        if self._match_references(instance, [() for _ in groups]) is None:
+            suspects = sorted(frozenset().union(*self._groups_after.values()), key=encode_canonical)
+            if not suspects:
+                raise ContractError(
+                    f"the result of {instance} depends on the assigned object being the same as the original, "
+                    "but zabcheck stores a copy",
+                    where=next(iter(self._assignments), where),
+                    remedy="after the assignment, use only the object in its new place; or assign copy.deepcopy(...)",
+                )
+            group = next((group for group in suspects if self._locate_write(group)), suspects[0])
+        else:
+            for group in sorted(frozenset().union(*groups), key=encode_canonical):
+                if self._match_references(instance, [shared & {group} for shared in groups]) is None:
+                    break
+        first, second, *_ = paths = sorted(group, key=sharing.format_path)
+        where = next((sharing.locations[path] for path in paths if path in sharing.locations), where)
+        write = self._locate_write(group)
+        use = f"modifies it at {write}" if write else "modifies it or tests its identity"
+        raise ContractError(
+            f"'{sharing.format_path(first)}' and '{sharing.format_path(second)}' are the same object, and "
+            f"{instance} {use}, but zabcheck stores a separate copy in each place",
+            where=where,
+            remedy=REMEDY,
+        )
+
+    def _locate_write(self, group: Group) -> str:
+        """Return the line of a write to a field of the shared object, or to the dict that holds it."""
+        for index, where in self._modified.items():
+            field = self._schema.fields[index].path
+            if any(field[: len(path)] == path[: len(field)] for path in group):
+                return where
+        return ""
+
+
+def _link(root: Any, group: Group) -> None:
+    """Put the object at one path of ``group`` in all the others."""
+    first, *others = sorted(group, key=encode_canonical)
+    value = reduce(get_member, first, root)
+    for *parents, key in others:
+        set_member(reduce(get_member, parents, root), key, value)
