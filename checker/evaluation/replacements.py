@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections import deque
+from typing import Any
 
+from zabcheck.checker.dsl.primitives import Cell, Channel, SetOf
 from zabcheck.checker.dsl.values import is_record
 
 
-def suggest_replacement(value: object) -> str | None:
-    """Return how to model the same data as ``value``, or ``None`` if there is no specific advice."""
+def suggest_replacement(value: object, cell: type[Cell[Any]] = Cell) -> str | None:
+    """Return how to model the same data as ``value`` in a ``cell``, or ``None`` if there is no specific advice."""
+    if isinstance(value, dict) and issubclass(cell, (Channel, SetOf)):
+        return "make the message a @dataclass(frozen=True) with a field for each key, or use tuple(d.items())"
     if isinstance(value, deque):
         return "use a Channel for a queue, with send() and receive(), or a tuple"
     if isinstance(value, list) and any(map(is_record, value)):

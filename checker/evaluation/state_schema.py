@@ -329,7 +329,7 @@ class StateSchema:
             raise ContractError(
                 f"field '{self.fields[index].label}' cannot hold {reason}",
                 where=where or locate_caller(),
-                remedy=suggest_replacement(value) or f"use {VALUE_TYPES}",
+                remedy=suggest_replacement(value, self.fields[index].cell) or f"use {VALUE_TYPES}",
             ) from None
 
     def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:

@@ -11,6 +11,7 @@ import textwrap
 from collections import deque
 from copy import copy, deepcopy
 from dataclasses import dataclass, field, is_dataclass, replace
+from functools import partial
 from random import Random
 
 from zabcheck import checker
@@ -199,6 +200,10 @@ def _require(condition):
         raise _DisabledError
 
 
+def _choose(taken, options):
+    return options[next(taken)]
+
+
 def _unshare(value):
     """Return a deep copy in which no object is in two places."""
     if is_dataclass(value):
@@ -237,7 +242,7 @@ def explore(source: str) -> Exploration:
     def list_successors(state, arguments, copier, ref):
         successors, names["ref"] = [], ref
         for choices in ((0, 0), (0, 1), (1, 0), (1, 1)) if "choose" in source else ((),):
-            names["choose"] = lambda options, taken=iter(choices): options[next(taken)]
+            names["choose"] = partial(_choose, iter(choices))
             successor = copier(state)
             try:
                 names["step"](successor, *arguments)
