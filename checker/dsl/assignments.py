@@ -101,7 +101,7 @@ def log_assignment(value: Any, destination: object) -> None:
         log.originals.extend(contents)
         log.locations.update(dict.fromkeys((*proxies, *ids), f"{frame.f_code.co_filename}:{frame.f_lineno}"))
         return
-    # The tests check the sharing in zabcheck's own models.
+    # zabcheck's own models do not depend on copying, and must not pay for a second search.
     if not log.may_share and not is_shipped_module(frame.f_globals.get("__name__", "")):
         log.may_share = bool(proxies) or _has_other_references(ids, log, frame)
     log.update(proxies)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.evaluation.sharing import track_sharing
 from zabcheck.checker.exploration.cross_check import has_user_code, is_urgent
 from zabcheck.checker.exploration.problem import Problem
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.exploration.problem import SearchStats
 
-SHARING_RESTART = "the model may share an object, so a second search tests that copying it changes nothing"
+SHARING_RESTART = "the model may keep an object in two places, which needs a test"
 
 
 def needs_tracking(evaluator: Evaluator) -> bool:
@@ -48,7 +49,9 @@ def search_and_test_sharing(problem: Problem, search: Callable[[Problem], Search
             coverage=bool(problem.coverage_goals),
         )
         tracked.started = problem.started
-        reason = search(tracked).stop_reason
-    if is_urgent(reason):
-        stats.stop_reason = reason
+        second = search(tracked)
+    if is_urgent(second.stop_reason):
+        stats.stop_reason = second.stop_reason
+        repeated = sum(second.states_by_depth)
+        stats.search_notes.append(SearchNote(NoteKind.RESTARTED, detail=SHARING_RESTART, states=repeated))
     return stats

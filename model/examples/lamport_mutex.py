@@ -74,8 +74,9 @@ def links(scope: Scope) -> list[tuple[int, int]]:
 def initial(scope: Scope) -> State:
     """No process has made a request."""
     ids = processes(scope)
-    requests = dict.fromkeys(ids, 0)
-    return State(scope, {me: Process(requests, {i: Channel() for i in ids if i != me}) for me in ids})
+    return State(
+        scope, {me: Process(dict.fromkeys(ids, 0), {i: Channel() for i in ids if i != me}) for me in ids}
+    )
 
 
 def broadcast(s: State, me: int, message: Request | Release) -> None:

@@ -1,7 +1,7 @@
 """Generates the source code of small models from ordinary Python idioms.
 
 In a template, ``KEY`` stands for an expression with the value 1 or 2, and ``VALUE`` for one with a value in 0..2. No
-statement raises an exception or leaves an object in two places, so the documented copy on assignment has no effect.
+statement raises an exception or leaves an object in two places; `sharing_oracle` covers that.
 """
 
 from __future__ import annotations

@@ -332,18 +332,6 @@ def test_step_has_the_same_effect_as_in_plain_python(function: Callable[[State],
     assert reaches(function, expected, engine)
 
 
-@pytest.mark.parametrize("engine", ENGINES)
-def test_assignment_copies_instead_of_aliasing(engine: str) -> None:
-    """This is the only difference: a state is a tree, so no object is in two places."""
-
-    def share(s: State) -> None:
-        node = Node()
-        s.a = s.b = node
-        s.a.x = 6
-
-    assert reaches(share, State(Scope(), a=Node(6), b=Node(), done=True), engine)
-
-
 def forget(s: State) -> None:
     s.a = Node(1)
     s.nodes[P], s.flags, s.net = Node(), dict.fromkeys(s.flags, False), Channel()

@@ -49,8 +49,16 @@ def count_states(initial: Any, update: Any) -> int:
     ("refused", "hint", "accepted"),
     [
         ((deque(), lambda s: s.d.append(1)), "Channel", (Channel(), lambda s: s.d.send(1))),
-        ((Channel(), lambda s: s.d.send({"x": 1})), "message.*frozen", (Channel(), lambda s: s.d.send(Frozen(1)))),
-        ((SetOf(), lambda s: s.d.add({"x": 1})), r"tuple\(d.items", (SetOf(), lambda s: s.d.add(tuple({"x": 1}.items())))),
+        (
+            (Channel(), lambda s: s.d.send({"x": 1})),
+            "message.*frozen",
+            (Channel(), lambda s: s.d.send(Frozen(1))),
+        ),
+        (
+            (SetOf(), lambda s: s.d.add({"x": 1})),
+            r"tuple\(d.items",
+            (SetOf(), lambda s: s.d.add(tuple({"x": 1}.items()))),
+        ),
         (({}, lambda s: s.d.setdefault(1, {})), "tuple keys", ({}, lambda s: s.d.setdefault((1, 2), 0))),
         (({}, lambda s: s.d.setdefault(1, {})), "fixed outer", ({1: {}}, lambda s: s.d[1].update({2: 0}))),
         (

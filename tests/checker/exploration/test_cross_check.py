@@ -233,6 +233,37 @@ def test_reaches_a_transition_that_is_enabled_only_in_deep_states():
 # -- faults of the checker --
 
 
+def share_then_write(s, i):
+    if s.steps == 1:
+        s.b = s.a
+    else:
+        s.a.x = i
+
+
+def share_a_new_object(s, i):
+    s.a = s.table[i] = Node()
+    s.a.x = i
+
+
+def read_the_original(s, i):
+    s.a = node = Node()
+    s.a.x = i
+    s.out = node.x
+
+
+@pytest.mark.parametrize(
+    ("step", "state"),
+    [
+        *((step, State) for step in (share_then_write, share_a_new_object, read_the_original)),
+        (lambda s, i: setattr(s.a, "x", i), lambda: State(a=TEMPLATES[0], b=TEMPLATES[0])),
+    ],
+)
+def test_catches_a_shared_object_without_the_second_search(monkeypatch, step, state):
+    monkeypatch.setattr("zabcheck.checker.exploration.tracked_search.needs_tracking", lambda _: False)
+    expect_rejection(make_model(step, state=state))
+    assert TEMPLATES[0] == Node(7)
+
+
 def test_catches_a_lost_write(monkeypatch):
     write = DirectAccessor.write
     monkeypatch.setattr(
@@ -336,24 +367,24 @@ def test_catches_a_state_that_the_search_missed(monkeypatch, kind):
 
 # -- documented behavior --
 
-TEMPLATE, NO_FLAGS = Node(7), {1: 0, 2: 0}
+TEMPLATES, NO_FLAGS = [Node(7) for _ in range(4)], {1: 0, 2: 0}
 
 
 def assign_then_write_the_copy(s, i):
-    s.b = s.a
+    s.b = replace(s.a)
     s.b.x += i
 
 
 def assign_then_write_the_source(s, i):
-    s.b = s.a
+    s.b = replace(s.a)
     s.a.x += i
     s.a = Node(s.a.x + s.b.x)
 
 
 def assign_templates(s, i):
-    s.a, s.flags, s.table[i] = TEMPLATE, NO_FLAGS, TEMPLATE
-    s.table.update({3: TEMPLATE})
-    s.table.setdefault(4, TEMPLATE).x += 1
+    s.a, s.flags, s.table[i] = TEMPLATES[0], NO_FLAGS, TEMPLATES[1]
+    s.table.update({3: TEMPLATES[2]})
+    s.table.setdefault(4, TEMPLATES[3]).x += 1
     for node in (s.a, s.table[i], s.table[3]):
         node.x += i
     s.flags[i] += 1
@@ -423,13 +454,14 @@ def test_accepts_documented_behavior(step):
     result = run_check(make_model(step))
     assert result.verdict == "holds"
     assert result.plain_evaluations >= 6
-    assert (Node(7), {1: 0, 2: 0}) == (TEMPLATE, NO_FLAGS)
+    assert ([Node(7)] * 4, {1: 0, 2: 0}) == (TEMPLATES, NO_FLAGS)
 
 
-def test_initial_state_may_share_an_object():
-    model = make_model(lambda s, i: setattr(s.a, "x", i), state=lambda: State(a=TEMPLATE, b=TEMPLATE))
+def test_initial_state_may_share_an_object_that_is_only_replaced():
+    model = make_model(
+        lambda s, i: setattr(s, "a", Node(i)), state=lambda: State(a=TEMPLATES[0], b=TEMPLATES[0])
+    )
     assert run_check(model).plain_evaluations == 10
-    assert Node(7) == TEMPLATE
 
 
 def test_ignores_an_error_beyond_the_first_violation():
