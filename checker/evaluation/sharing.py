@@ -73,7 +73,7 @@ class Sharing:
             members = [(key, get_member(value, key)) for key in self._keys[path]]
         elif isinstance(value, DictOf):
             members = value._list_records_()
-        elif isinstance(value, dict):
+        elif issubclass(type(value), dict):  # excludes the proxy of a dict of immutable values
             members = [(key, member) for key, member in value.items() if is_record(member)]
         for key, member in members:
             yield from self.list_places(member, (*path, key), value)

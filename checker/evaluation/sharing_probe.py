@@ -17,7 +17,7 @@ from zabcheck.checker.evaluation.probe import Probe, ScratchAccessor
 from zabcheck.checker.evaluation.sharing import SHARED_OBJECTS, find_groups, get_member, set_member
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.primitives import StateAccessor
@@ -104,6 +104,7 @@ class SharingProbe(Probe):
         for root, shared in zip(roots, groups, strict=True):
             for group in sorted(shared, key=encode_canonical):
                 _link(root, group)
+        before = {place.path: place.value for place in sharing.list_places(roots[0])}
         try:
             try:
                 result = bool(instance.function(*roots, *instance.arguments))
@@ -116,8 +117,14 @@ class SharingProbe(Probe):
                 if id(value) in log.locations:
                     sharing.locations |= dict.fromkeys(group, log.locations[id(value)])
             self._groups_after[get_choices()] = frozenset(after)
-            if accessors[0].locations or log.locations:
-                self._store(places, homes)
+            if not any(map(self._locate_write, groups[0])):
+                # Storing an object reads its fields, and every read makes memoization less effective.
+                places = [
+                    place
+                    for place in places
+                    if place.value is not before.get(place.path) or self._locate_write([place.path])
+                ]
+            self._store(places, homes)
             return result
         finally:
             restore_members(log.originals)
@@ -167,11 +174,11 @@ class SharingProbe(Probe):
             remedy=REMEDY,
         )
 
-    def _locate_write(self, group: Group) -> str:
-        """Return the line of a write to a field of the shared object, or to the dict that holds it."""
+    def _locate_write(self, paths: Collection[Path]) -> str:
+        """Return the line of a write to a field of an object at one of ``paths``, or to the dict that holds it."""
         for index, where in self._modified.items():
             field = self._schema.fields[index].path
-            if any(field[: len(path)] == path[: len(field)] for path in group):
+            if any(field[: len(path)] == path[: len(field)] for path in paths):
                 return where
         return ""
 

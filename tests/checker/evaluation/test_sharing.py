@@ -201,7 +201,7 @@ class Cluster:
 
 
 def make_cluster(ticks, *, writes):
-    """Return a symmetric model that shares a record early, and may modify it only in the deepest states."""
+    """Return a symmetric model that shares a record early, and may modify it only many steps later."""
     model, ids = Model("cluster", "an election among clocks", Scope), [Id(name) for name in "pqr"]
     model.identities(lambda scope: ids)
     model.initial(lambda scope: Cluster({i: Node() for i in ids}, Node(), dict.fromkeys(ids, 0)))
@@ -218,7 +218,7 @@ def make_cluster(ticks, *, writes):
 
     @model.transition(over=lambda scope: ids)
     def write(s, i):
-        require(writes and all(s.clocks[other] == ticks for other in ids))
+        require(writes and s.clocks[i] == ticks)
         s.nodes[i].x = 1
 
     return model
