@@ -56,9 +56,7 @@ PLACES = {
 }
 SHARING = (
     *(f"{kind} = ref({kind})" for kind in ("NODE", "NODE", "TABLE", "QUEUE", "SET", "FLAGS", "HOST")),
-    "TABLE[KEY] = ref(NODE)",
     "s.nodes = ref(dict.fromkeys((1, 2), Node()))",
-    "TABLE = ref(dict(enumerate([Node()] * 2, 1)))",
     "TABLE = ref(dict(TABLE))",
     "TABLE = ref({k: n for k, n in TABLE.items() if n.x == 0})",
     "HOST = ref(copy(HOST))",
@@ -67,7 +65,10 @@ SHARING = (
     "n = Node()\nNODE = ref(n)\nNODE.x = i\ns.out = n.x",
     "n = SetOf()\nSET = ref(n)\nSET = ref(n)",
 )
+# Not for an initial state, in which a dict with entries has fixed keys.
 SHARING_IN_STEPS = (
+    "TABLE[KEY] = ref(NODE)",
+    "TABLE = ref(dict(enumerate([Node()] * 2, 1)))",
     "NODE = ref(s.nodes[choose((1, 2))])",
     "if i in s.jobs:\n    s.running[KEY] = ref(s.jobs[i])",
     "if i in s.jobs:\n    NODE = ref(s.jobs[i])",
