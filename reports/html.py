@@ -21,6 +21,7 @@ from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
+from zabcheck.reports.diagram.history_svg import render_history_svg
 from zabcheck.reports.diagram.incident_timeline import render_timeline_svg
 from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.text.humanize import format_count
@@ -212,6 +213,7 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         needs_attention=needs_attention(outcome),
         is_recording=True,
         timeline_svg=render_timeline_svg(outcome.timeline),
+        history_svg=render_history_svg(outcome.history),
     )
 
 

@@ -12,7 +12,8 @@ Terms:
 `ingest` finds the files of a recording and `readers` parse them into events. `rule_engine` passes the events to
 `history`, which reconstructs each server's states, and to `rules`, which append findings. `decide` and `incidents`
 derive the verdicts and the status, and `diagnosis` explains them. The entry points are `validate` and, for logs that
-are still being written, `live`. `step_matching` validates recordings of a model's own steps.
+are still being written, `live`. `step_matching` validates recordings of a model's own steps, and `linearizability`
+checks histories against a consistency model.
 
 May import `checker`, `model`, `formats` and msgspec.
 """

@@ -18,6 +18,7 @@ from zabcheck.reports.ci_formats.suite import (
 from zabcheck.reports.commands.validate_trace import describe_match
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.lifecycle import format_lifecycle
+from zabcheck.reports.text.linearization import format_prefix
 from zabcheck.reports.text.losses import describe_unchecked
 from zabcheck.reports.text.status import (
     describe_outcome,
@@ -25,6 +26,7 @@ from zabcheck.reports.text.status import (
     format_status_line,
     list_other_remarks,
 )
+from zabcheck.traces.results.details.clients import OperationCannotFollow
 from zabcheck.traces.results.status import Status as OverallStatus
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
+_PREFIX_OPERATIONS = 10
 _STATUS_BY_VERDICT: dict[str, Status] = {
     "holds": "passed",
     "violated": "failed",
@@ -163,6 +166,7 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     first, *others = group
     is_main = first is outcome.first
     lifecycle = outcome.followed if is_main else None
+    history = outcome.history if isinstance(first.detail, OperationCannotFollow) else None
     own = list_finding_facts(
         first, with_observation=not lifecycle, with_expectation=not lifecycle, with_bug=not is_main
     )
@@ -174,6 +178,7 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     explanation = (
         wrap_sentences(describe_outcome(outcome)) if is_main else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
+        format_prefix(history.violations[0], _PREFIX_OPERATIONS) if history else (),
     )
     return join_paragraphs(*explanation, () if lifecycle else wrap_sentences(facts)), join_paragraphs(
         *explanation,

@@ -22,7 +22,7 @@ from markupsafe import Markup
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports import json_keys
-from zabcheck.reports.diagram import ensemble_svg, incident_timeline, lifecycle_svg
+from zabcheck.reports.diagram import ensemble_svg, history_svg, incident_timeline, lifecycle_svg
 from zabcheck.reports.diagram.data import SAME_AS_BASELINE
 from zabcheck.reports.diagram.notation import explain_trace_notation
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
@@ -82,6 +82,7 @@ class ReportPage:
     needs_attention: bool = False  # shows the title as an alert
     is_recording: bool = False  # `verdict` is the overall status, which also starts the window title
     timeline_svg: str = ""
+    history_svg: str = ""
 
 
 # Concatenated into one script in this order.
@@ -93,7 +94,7 @@ def render_page(page: ReportPage) -> bytes:
     diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
     style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE + incident_timeline.STYLE * bool(page.timeline_svg)
     frames = _render_frames(diagram) if diagram and diagram.views else None
-    style += ensemble_svg.STYLE * bool(frames)
+    style += ensemble_svg.STYLE * bool(frames) + history_svg.STYLE * bool(page.history_svg)
     sequence_svg = render_sequence_svg(diagram, standalone=False, style=False) if diagram else ""
     return (
         TEMPLATES.get_template("page.html")
@@ -118,6 +119,7 @@ def render_page(page: ReportPage) -> bytes:
             sequence_svg=Markup(sequence_svg),  # noqa: S704 - escaped by the SVG renderer
             lane_header=Markup(render_lane_header_svg(diagram)) if diagram else "",  # noqa: S704 - likewise
             timeline_svg=Markup(page.timeline_svg),  # noqa: S704 - likewise
+            history_svg=Markup(page.history_svg),  # noqa: S704 - likewise
             legend=_TRACE_LEGEND if diagram is None or diagram.is_model_trace else _RECORDING_LEGEND,
             tables=[_sanitize_table(table) for table in (*_build_step_table(diagram), *page.tables)],
             charts=[(chart.title, Markup(chart.svg)) for chart in page.charts],  # noqa: S704 - likewise

@@ -32,6 +32,7 @@ LOG_LINE_LENGTH = InputLimit("log line length", 64 * KIB)
 JSON_LINE_LENGTH = InputLimit("JSON line length", 16 * MIB)
 HISTORY_ARRAY_SIZE = InputLimit("JSON array size", 256 * MIB)
 LOG_EXPORT_SIZE = InputLimit("log export size", 128 * MIB)
+JEPSEN_HISTORY_SIZE = InputLimit("Jepsen history size", 256 * MIB)
 # An ITF trace is decoded by one call, which neither a time limit nor Ctrl-C can interrupt.
 ITF_FILE_SIZE = InputLimit("ITF file size", 64 * MIB)
 ITF_CONTAINERS = InputLimit("ITF objects and arrays", 5_000_000, is_bytes=False)

@@ -28,6 +28,7 @@ from zabcheck.traces.ingest.duplicate_ids import (
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, FolderOwners, get_basename, get_dirname
 from zabcheck.traces.readers.client_history import is_client_history
 from zabcheck.traces.readers.four_letter_words import is_server_report
+from zabcheck.traces.readers.jepsen_format import JepsenFormat, decode_text, detect_jepsen_format
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.excerpts import find_excerpt
 from zabcheck.traces.readers.logs.export_rows import ExportedLog, split_export
@@ -92,6 +93,8 @@ class DiscoveredFiles:
     server_reports: dict[int, list[Source]] = field(default_factory=dict)
     captures: list[Source] = field(default_factory=list)
     histories: list[Source] = field(default_factory=list)
+    # These do not count as evidence of an ensemble.
+    jepsen_histories: dict[Source, JepsenFormat] = field(default_factory=dict)
     # JSON Lines in the schema of `zabcheck.traces.event`.
     event_files: list[Source] = field(default_factory=list)
     itf_traces: list[Source] = field(default_factory=list)
@@ -380,6 +383,8 @@ def _classify_file(
         reports.append(source)
     elif is_client_history(head):
         files.histories.append(source)
+    elif form := detect_jepsen_format(decode_text(head)):
+        files.jepsen_histories[source] = form
     elif is_export(head):
         exported = split_export(source)
         logs += exported

@@ -69,7 +69,7 @@ def infer_members(
     if sids <= observers:
         observers = frozenset()  # an ensemble needs a voter
     voters = (sids - observers) or _find_client_servers(files)
-    if not voters and files.histories and not files.captures:
+    if not voters and (files.histories or files.jepsen_histories) and not files.captures:
         # Client histories alone suffice: the client properties do not depend on the membership.
         return build_recorded_ensemble(frozenset(), release=release_name)
     if not voters:

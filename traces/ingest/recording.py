@@ -52,6 +52,7 @@ from zabcheck.traces.membership.config_events import (
 )
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
+from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
 from zabcheck.traces.readers.record_runs import merge_disks
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
@@ -258,12 +259,13 @@ def open_recording(
     redaction: Redactor | None = None,
     *,
     allow_bundled: bool = False,
+    allow_jepsen: bool = False,
 ) -> OpenRecording:
     """Discover the files at ``paths`` and determine the ensemble's membership and release.
 
     ``release`` and ``configuration`` (the path of a zoo.cfg) override the detected values. With ``redaction``, all
     events and messages have identifying data replaced. With ``allow_bundled``, a single path that does not exist may
-    name a bundled example.
+    name a bundled example. With ``allow_jepsen``, a Jepsen history may be the only evidence.
 
     Raises:
         UsageError: the paths contain no evidence, or the voters cannot be determined.
@@ -274,7 +276,7 @@ def open_recording(
     sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors))
     may_lack_files = bool(read_errors)
     files = discover_files(sources, read_errors)
-    if files.is_empty:
+    if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
     configs = (
@@ -366,6 +368,8 @@ def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_error
     """Return the error for an input without evidence: the first read error, or else a list of the files found."""
     if read_errors:
         return next((e for e in files.errors if str(e) == read_errors[0]), UsageError(read_errors[0]))
+    if history := next(iter(files.jepsen_histories), None):
+        return make_jepsen_error(history)
     inputs = join_with_and(f"'{name}'" for name in names)
     others = [other for other in files.unrecognized if other not in names]
     found = f" (unrecognized: {', '.join(others[:3])}{', …' * (len(others) > 3)})" if others else ""

@@ -44,6 +44,7 @@ class _OperationArguments(msgspec.Struct):
     # Any type is accepted, because a harness may use these keys in its own way.
     ephemeral: Any = None
     ops: Any = None
+    version: Any = None
 
 
 class _HistoryEntry(msgspec.Struct):
@@ -196,6 +197,14 @@ def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | Ses
     fields |= {name: _parse_hex(fields[name]) for name in ("zxid", "seen", "mzxid", "czxid", "session")}
     fields["path"] = arguments.path if entry.path is None else entry.path
     fields["value"] = arguments.value if entry.value is None else entry.value
+    if (
+        entry.op == "set"
+        and entry.ok
+        and entry.version is None
+        and type(arguments.version) is int
+        and arguments.version >= 0
+    ):
+        fields["version"] = arguments.version + 1
     fields["ephemeral"] = arguments.ephemeral is True
     fields["gone"] = tuple(_list_deleted_paths(arguments.ops)) if isinstance(arguments.ops, list) else ()
     return track.create_event(Operation, at, wall=entry.end, **fields)

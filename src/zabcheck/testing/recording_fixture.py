@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import shlex
 import warnings
 from functools import cached_property
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import pytest
 
 from zabcheck.api import validate
+from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
 from zabcheck.option_parsing import as_tuple, parse_limits, require_known_options
 from zabcheck.reports.ci_formats.suite import describe_problems
@@ -26,18 +27,11 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.outcome import Outcome
 
+LIMIT_OPTIONS = ("max_states", "max_seconds", "max_memory")
+# The marker's options without a model, which are arguments of `validate`.
+RECORDING_OPTIONS = ("release", "config", "consistency", "initial", "complete_history")
 # The marker's options for a trace of a model, besides the model's bounds.
-MODEL_OPTIONS = (
-    "model",
-    "variant",
-    "bug",
-    "unlogged",
-    "logged",
-    "clock_skew",
-    "max_states",
-    "max_seconds",
-    "max_memory",
-)
+MODEL_OPTIONS = ("model", "variant", "bug", "unlogged", "logged", "clock_skew", *LIMIT_OPTIONS)
 
 
 def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
@@ -67,9 +61,9 @@ class RecordingFixture:
         with fail_on_checker_error():
             if self._options.get("model") is not None:
                 return self._validate_with_model()
-            require_known_options(self._options, ("release", "config", "model", "max_seconds", "max_memory"))
-            release, config = (self._options.get(name) for name in ("release", "config"))
-            return validate(self.path, release, config=config, limits=parse_limits(self._options))
+            require_known_options(self._options, (*RECORDING_OPTIONS, "model", *LIMIT_OPTIONS))
+            options = {name: self._options[name] for name in RECORDING_OPTIONS if name in self._options}
+            return validate(self.path, limits=parse_limits(self._options), **options)
 
     def _validate_with_model(self) -> Outcome:
         """Validate against the option ``model``. A relative path starts at the test file's directory."""
@@ -119,10 +113,13 @@ class RecordingFixture:
     def _fail(self, claim: str, *, undecided: bool) -> NoReturn:
         """Fail the test with the validation report."""
         outcome = self.outcome
-        command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
+        words = ["zabcheck", "validate", os.path.relpath(self.path)]
+        for name in RECORDING_OPTIONS:
+            if (value := self._options.get(name)) is not None and value is not False:
+                words += [format_flag(name)] if value is True else [format_flag(name), str(value)]
         # A model may be an object, which no command line can name.
         suite = build_validation_suite(
-            outcome, (self.path.name,), "" if "model" in self._options else command
+            outcome, (self.path.name,), "" if "model" in self._options else shlex.join(words)
         )
         reason = format_status_line(outcome)
         if undecided:

@@ -280,3 +280,20 @@ class DuplicateName(FindingDetail, frozen=True):
             allowed=f"a different number, because client {self.first_client} already has {self.token}",
             guard=f"number {self.token} is assigned at most once",
         )
+
+
+class OperationCannotFollow(FindingDetail, frozen=True):
+    """A read or compare-and-set that cannot follow any valid order of the earlier operations."""
+
+    operation: str
+    expected: str  # the value that it read or compared
+    actual: str  # the value after the longest prefix
+    is_written: bool  # whether `expected` is the initial value, or a write of it was invoked in time
+
+    def describe(self) -> FindingText:
+        reason = "no valid order provides at that point" if self.is_written else "nothing had written"
+        return FindingText(
+            observed=f"{self.operation} needs the value {self.expected}, which {reason}",
+            allowed=f"{self.actual}, the value after the longest valid prefix, or the value of a concurrent write",
+            guard="a read or compare-and-set observes the last write before it in the order",
+        )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.argument_types import IntegerParser, parse_seconds
+from zabcheck.argument_types import parse_seconds
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from zabcheck.cli.arguments import CommandParser
 
 # By argparse destination.
-MODEL_ONLY_OPTIONS = ("variant", "unlogged", "logged", "clock_skew", "max_states")
+MODEL_ONLY_OPTIONS = ("variant", "unlogged", "logged", "clock_skew")
 # Options for recordings of ZooKeeper, with their defaults. A model's scope may use these names.
 ENSEMBLE_ONLY_OPTIONS: dict[str, Any] = {
     "release": None,
@@ -25,6 +25,9 @@ ENSEMBLE_ONLY_OPTIONS: dict[str, Any] = {
     "jsonl": False,
     "silence": None,
     "recipe": (),
+    "consistency": None,
+    "initial": None,
+    "complete_history": False,
 }
 
 
@@ -40,8 +43,6 @@ def add_model_options(parser: CommandParser) -> None:
     add_option(group, "--logged ACTION...", "never infer steps of this action, or of `all` (repeatable)")
     help_text = "do not order lines of different nodes whose times differ by at most this much (default: 0)"
     add_option(group, "--clock-skew S", help_text, type=parse_skew)
-    help_text = "maximum number of states to search (default: stop after 200,000, or a minute, without a further match)"
-    add_option(group, "--max-states N", help_text, type=IntegerParser(1))
 
 
 def parse_skew(text: str) -> float:
@@ -64,7 +65,11 @@ def reject_ensemble_options(parser: CommandParser, arguments: Sequence[str]) -> 
     known = {name for action in parser.option_actions for name in action.option_strings}
     for word in takewhile("--".__ne__, arguments):
         name = word.partition("=")[0]
-        if name.startswith("--") and name[2:] in ENSEMBLE_ONLY_OPTIONS and name not in known:
+        if (
+            name.startswith("--")
+            and name[2:].replace("-", "_") in ENSEMBLE_ONLY_OPTIONS
+            and name not in known
+        ):
             raise UsageError(
                 f"--model cannot be combined with {name}", hint=f"{name} applies to recordings of ZooKeeper"
             )

@@ -1,0 +1,4 @@
+"""Checks histories of operations on registers for linearizability, or against ZooKeeper's consistency model.
+
+May import the events, the results, the readers, `ingest` and the base of the rules.
+"""

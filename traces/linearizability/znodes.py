@@ -1,0 +1,132 @@
+"""Converts a complete client history to operations on registers, whose values are the data of znodes.
+
+A create is a compare-and-set from ``nil``, a delete writes ``nil``, and the end of a session may delete its ephemeral
+znodes at any time. ZooKeeper's own compare-and-set uses versions. It becomes one on data where the history shows the
+data of the replaced version.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.event import Operation, SessionState
+from zabcheck.traces.readers.client_history import is_no_node_error
+from zabcheck.traces.results.linearization import NIL, RegisterHistory, RegisterOperation
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from zabcheck.traces.event import Base
+
+WRITES = ("create", "set", "delete")
+READS = ("get", "exists")
+# These neither change the data of a znode nor return it.
+OTHER_OPERATIONS = ("children", "sync", "connect", "close")
+# After these errors a write may still take effect, even if the harness recorded a failure.
+UNKNOWN_OUTCOME_PATTERN = re.compile(
+    r"connection|time[d_ ]*out|session[_ ]*(?:has )?(?:expired|moved)", re.IGNORECASE
+)
+SEQUENCE_NUMBER_PATTERN = re.compile(r"[0-9]{10}$")
+
+
+def convert_client_history(events: Iterable[Base], initial: str | None) -> RegisterHistory:
+    """Return the operations on registers. Each znode starts with the data ``initial``, or does not exist.
+
+    Raises:
+        UnreadableError: an operation is not supported, or lacks a field that the check needs.
+    """
+    requests = list(_assign_sessions(events))
+    effective = [(event, session) for event, session in requests if _has_effect_or_result(event)]
+    data_by_version = _map_versions_to_data(
+        [event for event, _ in effective], has_initial=initial is not None
+    )
+    sequential_paths: dict[str, list[str]] = {}
+    for path in dict.fromkeys(event.path or "" for event, _ in effective):
+        if number := SEQUENCE_NUMBER_PATTERN.search(path):
+            sequential_paths.setdefault(path[: number.start()], []).append(path)
+    operations = []
+    for event, session in effective:
+        operation = _convert_operation(event, session, data_by_version)
+        paths = [operation.key]
+        if event.op == "create" and not event.ok:  # the reply would have had the sequence number
+            paths += sequential_paths.get(operation.key, ())
+        for path in paths:
+            operations.append(operation._replace(key=path))
+            if event.op == "create" and event.ephemeral:
+                operations.append(operation._replace(key=path, expected=None, written=NIL, returned=math.inf))
+    start = NIL if initial is None else _quote(initial)
+    return RegisterHistory(tuple(operations), start, len(requests) - len(effective))
+
+
+def _assign_sessions(events: Iterable[Base]) -> Iterator[tuple[Operation, str]]:
+    """Yield each request with a name for its session, which need not have a recorded id."""
+    ended = Counter[str]()
+    for event in events:
+        if isinstance(event, SessionState):
+            ended[event.client] += event.state == "LOST"
+        elif isinstance(event, Operation):
+            ended[event.client] += event.op in ("connect", "close")
+            yield event, f"{event.client}/{event.session or ended[event.client]}"
+
+
+def _has_effect_or_result(event: Operation) -> bool:
+    """Return whether a request returned data or NoNode, or may have changed data."""
+    if event.op in OTHER_OPERATIONS:
+        return False
+    if event.op in READS:
+        return is_no_node_error(event.error or "") or (bool(event.ok) and event.op == "get")
+    if event.ok is False and not UNKNOWN_OUTCOME_PATTERN.search(event.error or ""):
+        return False
+    if event.op not in WRITES:
+        reason = f"the operation '{event.op}' is not supported with --complete-history"
+        raise UnreadableError(
+            event.at, None, reason, hint="only create, set, delete and reads can be checked"
+        )
+    return True
+
+
+def _map_versions_to_data(events: list[Operation], *, has_initial: bool) -> dict[tuple[str | None, int], str]:
+    """Return the data of each version of a znode. A znode that may be deleted is omitted: its versions can repeat."""
+    deleted = {event.path for event in events if event.op == "delete" or event.ephemeral}
+    versions = ((event, 0 if event.op == "create" and not has_initial else event.version) for event in events)
+    return {
+        (event.path, version): _quote(event.value)
+        for event, version in versions
+        if event.ok and version is not None and event.value is not None and event.path not in deleted
+    }
+
+
+def _convert_operation(
+    event: Operation, session: str, data_by_version: dict[tuple[str | None, int], str]
+) -> RegisterOperation:
+    is_absent = event.op == "delete" or (event.op in READS and not event.ok) or event.op == "exists"
+    fields = {
+        "path": event.path,
+        "start": event.start,
+        "end": event.end if event.ok or event.op in READS else math.inf,
+        "value": NIL if is_absent else event.value,
+    }
+    if missing := [name for name, value in fields.items() if value is None]:
+        reason = f"the {event.op} has no '{missing[0]}'"
+        raise UnreadableError(event.at, None, reason, hint="--complete-history needs paths, values and times")
+    invoked, returned = event.start or 0, (event.end or 0) if event.ok or event.op in READS else math.inf
+    if returned < invoked:
+        raise UnreadableError(event.at, None, "'end' is before 'start'", hint="record all times on one clock")
+    value = NIL if is_absent else _quote(event.value or "")
+    expected: str | None = value if event.op in READS else NIL if event.op == "create" else None
+    if event.op == "set" and event.ok and event.version:
+        expected = data_by_version.get((event.path, event.version - 1))
+    written = None if event.op in READS else value
+    client = f"client {event.client}"
+    return RegisterOperation(
+        client, session, event.path or "", expected, written, invoked, returned, event.at
+    )
+
+
+def _quote(data: str) -> str:
+    return json.dumps(data, ensure_ascii=False)

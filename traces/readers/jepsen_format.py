@@ -1,0 +1,66 @@
+"""Recognizes the files in which Jepsen stores a history, without loading their parsers."""
+
+from __future__ import annotations
+
+import re
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+from enum import IntEnum
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.lazy_pattern import compile_lazily
+
+if TYPE_CHECKING:
+    from zabcheck.formats.streams.source import Source
+
+_OPERATION = r"(?P<process>\d++|:[\w-]++)[ \t]++:\w++.*"
+# Each layout of the log has the logger's name directly before the message.
+LOG_LINE_PATTERN = compile_lazily(rf"\bjepsen\.(?:util|print)(?::| +-)?[ \t]++{_OPERATION}")
+BARE_LINE_PATTERN = compile_lazily(rf"(?m)^[ \t]*+{_OPERATION}")
+# The operations of a log may start after a long setup.
+_LOG_PATTERN = compile_lazily(r"\bINFO\b.{0,200}\sjepsen\.(?:cli|core|util|print):?\s")
+_TEXT_PATTERN = compile_lazily(r"\s*+(?:\d++|:nemesis)[ \t]++:(?:invoke|ok|fail|info)[ \t]")
+# The first map of the file, which may be in a vector or list, and may be a tagged record.
+_EDN_PATTERN = compile_lazily(r"(?:[\s,\[(]|;.*+)*+(?:#[\w./-]++\s*+)?\{[\s,]*+:")
+_JSON_PATTERN = compile_lazily(r'[\s\[]*+\{\s*+"')
+# In characters.
+_SEARCHED_LENGTH = 1 << 16
+
+
+class JepsenFormat(IntEnum):
+    """The forms of a history. A test's folder has several, of which the lowest is read."""
+
+    EDN = 1
+    JSON = 2
+    TEXT = 3
+    LOG = 4
+
+
+def decode_text(content: bytes) -> str:
+    """Decode UTF-8 or UTF-16, and end all lines with a line feed. Invalid bytes of UTF-8 stay distinct."""
+    if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+        text = content.decode("utf-16", "replace")
+    else:
+        text = content.decode("utf-8-sig", "surrogateescape")
+    return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+def detect_jepsen_format(text: str) -> JepsenFormat | None:
+    """Return the form of a history, or ``None`` if ``text`` is not the start of one."""
+    head = text[:_SEARCHED_LENGTH]
+    if "process" in head:
+        if _EDN_PATTERN.match(head) and re.search(r":type[\s,]++:(?:invoke|info|ok|fail)\b", head):
+            return JepsenFormat.EDN
+        if _JSON_PATTERN.match(head) and re.search(r'":?type"\s*+:\s*+":?invoke"', head):
+            return JepsenFormat.JSON
+    if ":invoke" in head and _TEXT_PATTERN.match(head):
+        return JepsenFormat.TEXT
+    return JepsenFormat.LOG if "jepsen." in head and _LOG_PATTERN.search(head) else None
+
+
+def make_jepsen_error(source: Source) -> UsageError:
+    """Return the error for a Jepsen history that is given to a command or option that cannot read it."""
+    return UsageError(
+        f"'{source.name}' is a Jepsen history",
+        hint="check it for linearizability with `zabcheck validate FILE`, without --model and --redact",
+    )

@@ -1,0 +1,107 @@
+"""A history of operations on registers, and the result of checking it against a consistency model."""
+
+from __future__ import annotations
+
+import math
+from enum import StrEnum
+from typing import NamedTuple
+
+# The value of a register that was never written, and of a znode that does not exist.
+NIL = "nil"
+
+
+class Consistency(StrEnum):
+    """The consistency models. The values are those of ``--consistency``."""
+
+    LINEARIZABLE = "linearizable"
+    ZOOKEEPER = "zookeeper"
+
+    @property
+    def property_name(self) -> str:
+        return "Linearizability" if self is Consistency.LINEARIZABLE else "ZooKeeperConsistency"
+
+
+class HistoryOptions(NamedTuple):
+    """The arguments of `zabcheck.validate` that apply to a history."""
+
+    consistency: Consistency | None = None
+    initial: str | None = None
+    is_complete: bool = False
+
+
+class RegisterOperation(NamedTuple):
+    """A read, write or compare-and-set that took effect, or may have. Equal values have equal text."""
+
+    client: str
+    session: str
+    key: str
+    """empty if the history has one unnamed register"""
+    expected: str | None
+    """the value that was read or compared; ``None`` for a write"""
+    written: str | None
+    """``None`` for a read"""
+    invoked: float
+    returned: float
+    """on the same clock as `invoked`; infinite if the outcome is unknown"""
+    at: str
+    """the file and line of the result"""
+
+    @property
+    def is_acknowledged(self) -> bool:
+        return self.returned < math.inf
+
+    @property
+    def function(self) -> str:
+        return "read" if self.written is None else "write" if self.expected is None else "cas"
+
+    def describe(self) -> str:
+        """Return the operation without its client, such as ``read 3`` or ``cas /a: 1 → 2``."""
+        values = " → ".join(value for value in (self.expected, self.written) if value is not None)
+        return f"{self.function} {f'{self.key}: ' * bool(self.key)}{values}"
+
+
+class RegisterHistory(NamedTuple):
+    """The operations that constrain the registers. Failed operations and unanswered reads are only counted."""
+
+    operations: tuple[RegisterOperation, ...]
+    initial: str
+    """the value of every register before the first operation"""
+    ignored: int = 0
+
+
+class LongestPrefix(NamedTuple):
+    """The evidence for a violation: no valid order has ``blocked`` and all operations that returned before it."""
+
+    order: tuple[RegisterOperation, ...]
+    """a valid order of the operations that returned before `blocked`, with the concurrent ones that it needs"""
+    blocked: RegisterOperation
+    operations: tuple[RegisterOperation, ...]
+    """the operations that were searched together: those of one key, or of all"""
+
+    def find_writes(self) -> tuple[RegisterOperation | None, RegisterOperation | None]:
+        """Return the last write of the blocked operation's key in `order`, and the last that could supply its value."""
+        blocked = self.blocked
+        writes = (
+            each for each in reversed(self.order) if each.key == blocked.key and each.written is not None
+        )
+        sources = (
+            each
+            for each in self.operations
+            if (each.key, each.written) == (blocked.key, blocked.expected)
+            and each.invoked <= blocked.returned
+            and each != blocked
+        )
+        return next(writes, None), max(sources, key=lambda each: each.invoked, default=None)
+
+
+class HistoryCheck(NamedTuple):
+    """The result of checking a history against a consistency model."""
+
+    consistency: Consistency
+    history: RegisterHistory
+    states: int
+    """the number of states that were searched"""
+    violations: tuple[LongestPrefix, ...] = ()
+    """one for each key that violates the model, or one for the order across keys"""
+    unfinished: str = ""
+    """the reason why a search stopped, with what remains unchecked"""
