@@ -51,6 +51,7 @@ FILES = {  # the input files that a page shows, identified by their first charac
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
+    "docs/guides/histories.md": {"history.edn": "; history.edn"},
     "docs/guides/kazoo.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
     "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
 }

@@ -5,12 +5,13 @@ yet in the order. An operation may come next if it was invoked before the fronti
 operations of its session are in the order. ZooKeeper's model differs in one point: a read need not wait for its
 invocation, so it may see an earlier prefix of the writes.
 
-Three reductions preserve the furthest frontier that can be reached:
+These reductions preserve the furthest frontier that can be reached:
 
 - A read enters the order as soon as it can, since it changes no value.
 - A write with unknown outcome enters only directly before an operation that observes it.
 - Equal writes with unknown outcome form a group, and are used in the order of their invocation. A state that has used
   fewer of them subsumes an otherwise equal state.
+- A read calls for a write with unknown outcome only once the search has reached it. Until then, it blocks no state.
 """
 
 from __future__ import annotations
@@ -179,7 +180,8 @@ class Search:
                 stack.pop()
                 continue
             is_unobserved = self._take(move) and move >= history.size
-            state = self._fingerprint ^ (history.move_tokens[move] if is_unobserved else 0)
+            # Unobserved writes can form a cycle, whose states fail only under the moves that the horizon then allowed.
+            state = self._fingerprint ^ (history.move_tokens[move] + self.furthest if is_unobserved else 0)
             used, masks = self._used_mask, visited.get(state, ())
             if any(mask & used == mask for mask in masks):
                 continue
@@ -241,15 +243,21 @@ class Search:
             filter(can_follow, pending),
             key=lambda move: (move != first, history.written[move] != needed, key[move] != key[first]),
         )
-        if history.groups_by_written_cell:
-            yield from filter(can_follow, self._list_observable_groups(pending))
         if history.optional:
             yield from (~move for move in pending if move in history.optional)
+        horizon = NONE
+        while history.groups_by_written_cell and horizon < self.furthest:
+            horizon = self.furthest
+            yield from filter(can_follow, self._list_observable_groups(pending, horizon))
 
-    def _list_observable_groups(self, pending: list[int]) -> Iterator[int]:
+    def _list_observable_groups(self, pending: list[int], horizon: int) -> Iterator[int]:
         """Yield the available groups whose value could be observed next, directly or through other groups."""
         history, frontier = self._history, self._frontier
-        reads = (read for read in self._next_reads if history.first_frontiers[read][0] <= frontier)
+        reads = (
+            read
+            for read in self._next_reads
+            if history.first_frontiers[read][0] <= frontier and read <= horizon
+        )
         observers, seen, overused = sorted((*pending, *reads)), {NONE}, []
         for observer in observers:  # grows during the loop
             cell = history.expected[observer]
@@ -274,7 +282,8 @@ class Search:
         cell = self._cells[history.key[move]] if is_left_out else history.written[move]
         candidates = self._append(move, cell)
         step = self._last
-        self._add_reads([*candidates, *(self._next_reads & history.reads_by_cell[cell])])
+        candidates += self._next_reads & history.reads_by_cell[cell]
+        self._add_reads(candidates)
         return self._last is step
 
     def _add_reads(self, candidates: list[int]) -> None:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.validation.test_histories import STALE
 from tests.traces.story import legal
 from zabcheck.cli.main import main
 from zabcheck.traces import jsonl
@@ -38,6 +39,11 @@ def write_recording(folder: Path, *, rejected: bool = False, silent: bool = Fals
     return str(path)
 
 
+def write_history(folder: Path) -> str:
+    (folder / "history.edn").write_text(STALE, encoding="utf-8")
+    return str(folder / "history.edn")
+
+
 # By kind of report: the command that writes it, and its exit status.
 KINDS: dict[str, tuple[Callable[[Path], tuple[str, ...]], int]] = {
     "violated": (
@@ -49,6 +55,7 @@ KINDS: dict[str, tuple[Callable[[Path], tuple[str, ...]], int]] = {
     "demo": (lambda _: ("demo", "orphan-discarded"), 0),
     "incident": (lambda _: ("validate", LOST_WRITE, "--quiet"), 1),
     "rejected": (lambda folder: ("validate", write_recording(folder, rejected=True), "--quiet"), 1),
+    "history": (lambda folder: ("validate", write_history(folder), "--quiet"), 1),
     "conforming": (lambda folder: ("validate", write_recording(folder), "--quiet"), 0),
     "inconclusive": (lambda folder: ("validate", write_recording(folder, silent=True), "--quiet"), 3),
 }

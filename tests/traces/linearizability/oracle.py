@@ -43,7 +43,9 @@ def explains(order, reads, *, is_strict):
     return True
 
 
-def simulate(random, count, *, clients=3, keys=1, values=3, unknown=0.2, lag=0, readers=0, pipelines=False):
+def simulate(  # noqa: PLR0913
+    random, count, *, clients=3, keys=1, values=3, unknown=0.2, lag=0, readers=0, pipelines=False
+):
     """Return a history that satisfies ZooKeeper's model, and is linearizable if reads ``lag`` by no writes.
 
     With ``values=None`` each write has its own value. The first ``readers`` clients never write.

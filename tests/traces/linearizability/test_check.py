@@ -1,4 +1,5 @@
 """The search agrees with the definitions, and decides histories that a plain search cannot."""
+# ruff: noqa: SLF001
 
 import math
 import os
@@ -171,7 +172,7 @@ def test_long_histories_with_unknown_outcomes_take_few_states(consistency, keys,
 def build_hard_key(key):
     """Return 40 concurrent writes and an invented value. A proof tries every subset of the writes."""
     return build(
-        *((f"c{n}", key, None, str(n), 0, 100 + n) for n in range(40)), ("r", key, "x", None, 200, 201)
+        *((f"c{n}", key, None, str(n), 0, 100 + n) for n in range(40)), ("r", key, "x", None, 50, 51)
     )
 
 

@@ -1,0 +1,254 @@
+"""``zabcheck validate`` on Jepsen histories, and on client histories that are declared complete."""
+
+import gzip
+import io
+import json
+import shutil
+from pathlib import Path
+from types import SimpleNamespace
+from xml.etree import ElementTree as ET
+
+import pytest
+
+import zabcheck as api
+from tests.traces.readers.test_jepsen import write_edn
+from zabcheck.checker import UsageError
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+WRITES = (
+    "0 invoke write 1",
+    "0 ok write 1",
+    "3 invoke write 9",
+    "3 info write 9",
+    "0 invoke cas [1 2]",
+    "0 ok cas [1 2]",
+)
+STALE = write_edn(*WRITES, "1 invoke read nil", "1 ok read 1")
+VALID = write_edn(*WRITES, "1 invoke read nil", "1 ok read 9")
+HARD = write_edn(
+    *(f"{n} invoke write {n}" for n in range(40)),
+    "40 invoke read nil",
+    "40 ok read :x",
+    *(f"{n} ok write {n}" for n in range(40)),
+)
+DISCARDED_WRITE = Path(api.__file__).parent / "recordings/discarded-write.zip"
+
+
+def write(text, name="history.edn"):
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
+    Path(name).write_text(text, encoding="utf-8")
+    return name
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "status"),
+    [
+        pytest.param(VALID, (), 0, id="valid"),
+        pytest.param(STALE, (), 1, id="stale"),
+        pytest.param(STALE, ("--consistency", "zookeeper"), 0, id="stale-zookeeper"),
+        pytest.param(write_edn("0 invoke read nil", "0 ok read 0"), (), 1, id="other-initial"),
+        pytest.param(write_edn("0 invoke read nil", "0 ok read 0"), ("--initial", 0), 0, id="initial"),
+        pytest.param(write_edn("0 invoke write 1", "0 ok write 1"), (), 0, id="unobserved"),
+        pytest.param(write_edn("0 invoke write 1", "0 fail write 1"), (), 3, id="no-success"),
+        pytest.param(HARD, ("--max-states", 100), 3, id="state-limit"),
+    ],
+)
+def test_output(zabcheck, golden_output, text, options, status):
+    outcome = zabcheck("validate", write(text), *options)
+    assert outcome.status == status
+    golden_output(outcome)
+
+
+def test_a_time_limit_is_inconclusive(zabcheck):
+    outcome = zabcheck("validate", write(HARD), "--max-seconds", 0.2, "--max-states", 10**9)
+    assert outcome.status == 3
+    assert "time limit" in outcome.out
+
+
+def test_reports_have_the_prefix_and_keep_text_as_text(zabcheck):
+    value = '"</text><script>&\\u001b"'
+    text = STALE.replace("[1 2]", f"[1 {value}]")
+    options = ("--json", "r.json", "--html", "r.html", "--junit", "r.xml", "--sarif", "r.sarif", "--verbose")
+    outcome = zabcheck("validate", write(text), *options)
+    assert outcome.status == 1
+    assert "\x1b" not in outcome.out
+    document = json.loads(Path("r.json").read_bytes())
+    (violation,) = document["history"]["violations"]
+    assert [(each["function"], each["written"]) for each in violation["prefix"]] == [
+        ("write", "1"),
+        ("cas", value),
+    ]
+    assert violation["blocked"]["at"] == "history.edn:8"
+    assert (document["status"], document["properties"]) == ("violation", {"Linearizability": "violated"})
+    assert "process 1: read 1 cannot follow" in ET.parse("r.xml").find(".//failure").text  # noqa: S314
+    page = Path("r.html").read_text(encoding="utf-8")
+    svg = ET.fromstring(page[page.index("<svg") : page.index("</svg>") + 6])  # noqa: S314
+    bars = [each for each in svg if each.tag.endswith("rect") and len(each)]
+    assert [each.get("class") for each in bars] == ["ordered", "ordered", "blocked"]
+    assert bars[0].get("y") == bars[1].get("y") != bars[2].get("y")
+    assert float(bars[1].get("x")) + float(bars[1].get("width")) < float(bars[2].get("x"))
+    assert "</text><script>&" in bars[1][0].text
+
+
+def test_a_compressed_history_on_standard_input(zabcheck, monkeypatch):
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(gzip.compress(STALE.encode()))))
+    assert "read 1 cannot follow" in zabcheck("validate", "-").out
+
+
+def test_the_folder_of_a_test_is_one_history(zabcheck):
+    write(STALE, "store/history.edn")
+    write("0\t:invoke\t:write\t1\n", "store/history.txt")
+    write("INFO [main] jepsen.core: Running test\n", "store/jepsen.log")
+    write("{:valid? false, :op {:process 1, :type :ok, :f :read, :value 1}}", "store/results.edn")
+    write(VALID, "store/independent/0/history.edn")
+    assert "history.edn:8" in zabcheck("validate", "store").out
+    write(VALID, "store/other/history.edn")
+    assert "separate Jepsen histories" in zabcheck("validate", "store").err
+    assert zabcheck("validate", "--each", "store/other", "store/history.edn").status == 1
+
+
+def test_beside_server_logs_a_history_is_checked_on_request():
+    shutil.unpack_archive(DISCARDED_WRITE, "store")
+    write(STALE, "store/history.edn")
+    unchecked = api.validate("store")
+    assert (unchecked.status, unchecked.history) == ("healthy", None)
+    assert any("--consistency" in remark for remark in unchecked.remarks)
+    checked = api.validate("store", consistency="linearizable")
+    assert checked.violates("Linearizability")
+    assert checked.properties[:-1] == unchecked.properties
+
+
+def test_an_unreadable_file_beside_the_history_is_no_pass():
+    write(VALID, "store/history.edn")
+    Path("store/history.txt.gz").write_bytes(b"\x1f\x8bdamaged")
+    assert api.validate("store").verdict == "inconclusive"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("validate", "history.edn", "--model", "zab"), "is a Jepsen history"),
+        (("validate", "history.edn", "--redact"), "is a Jepsen history"),
+        (("trace", "history.edn"), "is a Jepsen history"),
+        (("validate", "history.edn", "--complete-history"), "needs a client history"),
+        (("validate", "client.jsonl", "--consistency", "zookeeper"), "add `--complete-history`"),
+        (("validate", "client.jsonl", "--complete-history", "--redact"), "--redact cannot be combined"),
+        (("validate", "client.jsonl", "--complete-history", "--model", "zab"), "--model cannot be combined"),
+        (("validate", "client.jsonl", "--initial", "0", "--follow"), "--follow cannot"),
+    ],
+)
+def test_options_that_do_not_apply_are_errors(zabcheck, arguments, message):
+    write(VALID)
+    write_client_history(("a", "create", "1"))
+    outcome = zabcheck(*arguments)
+    assert outcome.status == 2
+    assert message in " ".join(outcome.err.split())
+
+
+def write_client_history(*requests):
+    """Write consecutive requests for one znode: the client, operation and value, and optionally other fields."""
+    lines = (
+        {
+            "client": client,
+            "op": op,
+            "path": "/a",
+            "value": value,
+            "ok": True,
+            "start": 2 * n,
+            "end": 2 * n + 1,
+        }
+        | dict(*fields)
+        for n, (client, op, value, *fields) in enumerate(requests)
+    )
+    return write("\n".join(map(json.dumps, lines)), "client.jsonl")
+
+
+NO_NODE = {"ok": False, "error": "NoNodeError"}
+SETS = (("a", "create", "0"), ("a", "set", "1"))
+NUMBERED = {"path": "/a0000000001"}
+
+
+@pytest.mark.parametrize(
+    ("requests", "is_linearizable", "is_zookeeper"),
+    [
+        pytest.param((*SETS, ("b", "get", "1")), True, True, id="current"),
+        pytest.param((*SETS, ("b", "get", "0")), False, True, id="stale"),
+        pytest.param((*SETS, ("b", "get", "7")), False, False, id="invented"),
+        pytest.param((*SETS, ("a", "get", "0")), False, False, id="own write"),
+        pytest.param((*SETS, ("a", "get", "0", {"session": 2})), False, True, id="other session"),
+        pytest.param(
+            (*SETS, ("a", "state", None, {"state": "LOST"}), ("a", "get", "0")), False, True, id="expired"
+        ),
+        pytest.param((*SETS, ("a", "exists", None, NO_NODE)), False, False, id="lost znode"),
+        pytest.param((*SETS, ("a", "delete", None), ("b", "get", None, NO_NODE)), True, True, id="deleted"),
+        pytest.param((*SETS, ("b", "create", "2")), False, False, id="created twice"),
+        pytest.param(
+            (("a", "create", "0", {"args": {"ephemeral": True}}), ("b", "create", "1")),
+            True,
+            True,
+            id="ephemeral",
+        ),
+        pytest.param((*SETS, ("b", "set", "2", {"args": {"version": 0}})), False, False, id="lost update"),
+        pytest.param((*SETS, ("b", "set", "2", {"args": {"version": -1}})), True, True, id="any version"),
+        pytest.param(
+            (
+                ("a", "create", "0"),
+                ("a", "set", "1", {"version": 1}),
+                ("a", "delete", None),
+                ("a", "create", "5"),
+                ("a", "set", "6"),
+                ("a", "set", "7", {"version": 2}),
+            ),
+            True,
+            True,
+            id="versions repeat",
+        ),
+        pytest.param(
+            (*SETS, ("b", "set", "2", {"ok": None, "end": None}), ("a", "get", "2")), True, True, id="unknown"
+        ),
+        pytest.param(
+            (*SETS, ("b", "set", "2", {"ok": False, "error": "ConnectionLoss"}), ("a", "get", "2")),
+            True,
+            True,
+            id="connection loss",
+        ),
+        pytest.param(
+            (*SETS, ("b", "set", "2", {"ok": False, "error": "BadVersion"}), ("a", "get", "2")),
+            False,
+            False,
+            id="failed",
+        ),
+        pytest.param(
+            (("a", "create", "0", {"ok": None}), ("b", "get", "0", NUMBERED)), True, True, id="sequential"
+        ),
+    ],
+)
+def test_a_complete_client_history(requests, is_linearizable, is_zookeeper):
+    path = write_client_history(*requests)
+    assert api.validate(path).history is None
+    assert api.validate(path, complete_history=True).verdict == ("conforms" if is_zookeeper else "violates")
+    strict = api.validate(path, complete_history=True, consistency="linearizable")
+    assert strict.status == ("healthy" if is_linearizable else "violation")
+
+
+def test_a_znode_may_exist_before_the_history():
+    path = write_client_history(("a", "get", "x"))
+    assert [api.validate(path, complete_history=True, initial=data).verdict for data in ("x", None)] == [
+        "conforms",
+        "violates",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("request_", "message"),
+    [
+        (("a", "multi", None), "'multi' is not supported"),
+        (("a", "set", None), "the set has no 'value'"),
+        (("a", "get", "1", {"start": None}), "the get has no 'start'"),
+        (("a", "get", "1", {"end": 0}), "'end' is before 'start'"),
+    ],
+)
+def test_a_client_history_that_cannot_be_checked_is_refused(request_, message):
+    with pytest.raises(UsageError, match=f"client.jsonl:3: .*{message}"):
+        api.validate(write_client_history(*SETS, request_), complete_history=True)

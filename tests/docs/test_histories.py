@@ -1,0 +1,38 @@
+"""The gate and pytest examples of the guide to histories pass its history, and fail it under the strict model."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from zabcheck.cli.main import main
+
+pytest_plugins = ["pytester"]
+
+GUIDE = (Path(__file__).parents[2] / "docs/guides/histories.md").read_text(encoding="utf-8")
+HISTORY, GATE, TEST = re.findall(r"```(?:clojure|toml|python)\n(.*?)```", GUIDE, re.DOTALL)
+
+
+@pytest.fixture(autouse=True)
+def _write_history(pytester, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(pytester.path / "cache"))
+    (pytester.path / "history.edn").write_text(HISTORY)
+
+
+def test_the_gate_example(capsys):
+    strict = GATE.replace("zookeeper", "linearizable")
+    Path("zabcheck.toml").write_text(GATE + strict.replace("conforms", "violates Linearizability") + strict)
+    assert main(["gate"]) == 1
+    output = capsys.readouterr().out
+    assert "1 of 3" in output
+    (evidence,) = Path("zabcheck-evidence").glob("*/report.html")
+    assert 'class="blocked"' in evidence.read_text(encoding="utf-8")
+
+
+def test_the_pytest_example(pytester):
+    pytester.makepyfile(test_zookeeper=TEST, test_strict=TEST.replace("zookeeper", "linearizable"))
+    result = pytester.runpytest_inprocess("-p", "no:cacheprovider")
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(
+        ["*process 2: read 1 cannot follow", "*history.edn --consistency linearizable"]
+    )
