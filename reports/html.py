@@ -199,6 +199,8 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     if diagram and incident:
         diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=incident[1:])
     reason = "" if incident and outcome.verdict == "conforms" else outcome.reason
+    if outcome.history and outcome.verdict == "violates":
+        reason = ""  # the title names the property
     return ReportPage(
         verdict=outcome.status.value,
         query=" ".join(names),

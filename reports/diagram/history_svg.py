@@ -57,7 +57,7 @@ def render_history_svg(check: HistoryCheck | None) -> str:
     left = max(len(name) for name, _ in lanes) * CHARACTER_WIDTH + 2 * PADDING
     spans = _place_bars(labels, left)
     bottom, right = ROW_HEIGHT * len(lanes), max(end for _, end in spans.values())
-    elements = []
+    elements: list[str] = []
     for row, (name, members) in enumerate(lanes):
         y = ROW_HEIGHT * row + ROW_HEIGHT / 2
         elements += (
@@ -128,7 +128,7 @@ def _place_bars(
         for number, operation in enumerate(operations)
         for is_end, time in enumerate((operation.invoked, operation.returned))
     )
-    starts, spans, x = {}, {}, left
+    starts, spans, x = dict[int, float](), {}, left
     for _, number, is_end in events:
         operation, x = operations[number], round(x + MIN_STEP, 1)
         if is_end:

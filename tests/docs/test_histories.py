@@ -23,9 +23,8 @@ def test_the_gate_example(capsys):
     strict = GATE.replace("zookeeper", "linearizable")
     Path("zabcheck.toml").write_text(GATE + strict.replace("conforms", "violates Linearizability") + strict)
     assert main(["gate"]) == 1
-    output = capsys.readouterr().out
-    assert "1 of 3" in output
-    (evidence,) = Path("zabcheck-evidence").glob("*/report.html")
+    assert "1 failed, 2 passed" in capsys.readouterr().out
+    (evidence,) = Path("zabcheck-evidence").glob("*/*.html")
     assert 'class="blocked"' in evidence.read_text(encoding="utf-8")
 
 

@@ -1,4 +1,4 @@
-"""Histories of kazoo clients on Apache ZooKeeper under partitions satisfy ZooKeeper's model, but are not linearizable."""
+"""Histories from Apache ZooKeeper under partitions satisfy ZooKeeper's model, but are not linearizable."""
 
 import json
 import threading

@@ -142,7 +142,8 @@ def discover_files(sources: Iterable[Source], read_errors: list[str] | None = No
     reports: list[Source] = []
     unique = {source.name: source for source in sources}.values()
     for source in sorted(unique, key=lambda source: bool(DOCUMENT_FILE_PATTERN.search(source.basename))):
-        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or reports or not files.is_empty):
+        has_evidence = logs or disks or reports or files.jepsen_histories or not files.is_empty
+        if has_evidence and DOCUMENT_FILE_PATTERN.search(source.basename):
             files.unrecognized.append(source.name)
             continue
         try:

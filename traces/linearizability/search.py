@@ -160,10 +160,14 @@ class Search:
         self._last: _Step | None = None
         self._frontier = self._fingerprint = self._used_mask = 0
         self._add_reads(list(self._next_reads))
-        self.furthest, self._furthest_step = self._frontier, self._last
+        self.furthest = self._frontier
+        self._furthest_step: _Step | None = self._last
         # The values of `_used_mask` with which each fingerprint was visited.
         self._visited: dict[int, tuple[int, ...]] = {}
-        self._stack = [(self._last, self._frontier, self._fingerprint, 0, self._list_moves(NONE))]
+        # For each state on the path: `_last`, `_frontier`, `_fingerprint`, `_used_mask` and the untried moves.
+        self._stack: list[tuple[_Step | None, int, int, int, Iterator[int]]] = [
+            (self._last, self._frontier, self._fingerprint, 0, self._list_moves(NONE))
+        ]
 
     @property
     def is_finished(self) -> bool:
@@ -207,7 +211,7 @@ class Search:
 
     def _list_steps(self) -> Iterator[tuple[_Step, int]]:
         """Yield the steps of the furthest order, each with the number of earlier uses of its move."""
-        steps, step, uses = [], self._furthest_step, Counter[int]()
+        steps, step, uses = list[_Step](), self._furthest_step, Counter[int]()
         while step is not None:
             steps.append(step)
             step = step.parent

@@ -48,7 +48,7 @@ def decode_text(content: bytes) -> str:
 def detect_jepsen_format(text: str) -> JepsenFormat | None:
     """Return the form of a history, or ``None`` if ``text`` is not the start of one."""
     head = text[:_SEARCHED_LENGTH]
-    if "process" in head:
+    if "process" in head and "valid?" not in head:  # a checker's results quote operations
         if _EDN_PATTERN.match(head) and re.search(r":type[\s,]++:(?:invoke|info|ok|fail)\b", head):
             return JepsenFormat.EDN
         if _JSON_PATTERN.match(head) and re.search(r'":?type"\s*+:\s*+":?invoke"', head):
