@@ -29,7 +29,10 @@ def test_the_gate_example(capsys):
 
 
 def test_the_pytest_example(pytester):
-    pytester.makepyfile(test_zookeeper=TEST, test_strict=TEST.replace("zookeeper", "linearizable"))
+    pytester.makepyfile(
+        test_zookeeper=TEST.replace("*", f"{pytester.path}/*"),
+        test_strict=TEST.replace("zookeeper", "linearizable"),
+    )
     result = pytester.runpytest_inprocess("-p", "no:cacheprovider")
     result.assert_outcomes(passed=1, failed=1)
     result.stdout.fnmatch_lines(

@@ -12,6 +12,7 @@ from typing import get_args
 from tests.traces.story import legal
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Claim, Event
+from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
 from zabcheck.traces.readers.client_history import read_client_history
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -27,6 +28,7 @@ def test_the_evidence_for_every_property_is_documented() -> None:
     rows = re.findall(r"^\| (.*?) \| (`[A-Z].*) \|$", TEXT.partition("## Evidence")[2], re.MULTILINE)
     documented = {(name.strip("`"), evidence) for evidence, names in rows for name in names.split(", ")}
     properties = [result.property for result in legal().outcome().properties]
+    properties += PROPERTY_BY_CONSISTENCY.values()
     assert documented == {(p.name, evidence) for p in properties for evidence in p.needs.split("; or ")}
 
 

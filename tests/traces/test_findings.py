@@ -230,6 +230,7 @@ FINDINGS = [
         client="c", claim="holds", zxid=Hex(0x7), other_client="a", registration_zxid=Hex(0xC)
     ),
     clients.DuplicateName(client="b", claim="holds", path="/l", token=5, first_client="a"),
+    clients.OperationCannotFollow("read 1 by process 2", expected="1", actual="2", is_written=True),
     steps.StepRejected(
         "s1",
         4,

@@ -30,6 +30,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.linearization import HistoryOptions, LongestPrefix, RegisterOperation
     from zabcheck.traces.results.outcome import PropertyVerdict
 
+PROPERTY_BY_CONSISTENCY = {
+    Consistency.LINEARIZABLE: declare_property("Linearizability", "a complete history"),
+    Consistency.ZOOKEEPER: declare_property("ZooKeeperConsistency", "a complete history"),
+}
 # Jepsen writes the history of each key again below this folder.
 INDEPENDENT_FOLDER = "independent/"
 # The outcome of the other evidence, if there is none.
@@ -94,10 +98,8 @@ def _select_jepsen_history(recording: OpenRecording) -> Source:
 
 def add_history_check(outcome: Outcome, check: HistoryCheck, seconds: float) -> Outcome:
     """Return the outcome with the check's property, findings and verdict. The check took ``seconds``."""
-    name, count = (
-        check.consistency.property_name,
-        sum(each.is_acknowledged for each in check.history.operations),
-    )
+    declared = PROPERTY_BY_CONSISTENCY[check.consistency]
+    name, count = declared.name, sum(each.is_acknowledged for each in check.history.operations)
     doubt = check.unfinished or ("" if count else "the history has no successful operation")
     verdict: PropertyVerdict = "violated" if check.violations else "inconclusive" if doubt else "holds"
     findings = (
@@ -108,7 +110,7 @@ def add_history_check(outcome: Outcome, check: HistoryCheck, seconds: float) -> 
         history=check,
         properties=(
             *outcome.properties,
-            PropertyOutcome(declare_property(name, "a complete history"), verdict, count),
+            PropertyOutcome(declared, verdict, count),
         ),
         findings=(*outcome.findings, *findings),
         events=outcome.events or len(check.history.operations) + check.history.ignored,

@@ -16,10 +16,6 @@ class Consistency(StrEnum):
     LINEARIZABLE = "linearizable"
     ZOOKEEPER = "zookeeper"
 
-    @property
-    def property_name(self) -> str:
-        return "Linearizability" if self is Consistency.LINEARIZABLE else "ZooKeeperConsistency"
-
 
 class HistoryOptions(NamedTuple):
     """The arguments of `zabcheck.validate` that apply to a history."""

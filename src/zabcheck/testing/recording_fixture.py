@@ -38,7 +38,9 @@ def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
     """Return the files and folders that match ``patterns``. A pattern without a match is a collection error."""
     paths: dict[Path, None] = {}
     for pattern in patterns:
-        matched = sorted(path for path in folder.glob(pattern) if not path.name.startswith("."))
+        root = Path(pattern).anchor  # `glob` takes only a relative pattern
+        matches = (folder / root).glob(pattern.removeprefix(root))
+        matched = sorted(path for path in matches if not path.name.startswith("."))
         if not matched:
             raise pytest.Collector.CollectError(f"no recording matches '{pattern}' in {folder}")
         paths |= dict.fromkeys(matched)
