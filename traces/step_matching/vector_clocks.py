@@ -51,8 +51,7 @@ class ClockOrder(NamedTuple):
 def order_by_clocks(entries: Sequence[BoundEntry]) -> tuple[ClockOrder | None, str]:
     """Return the order of the vector clocks, if there are any, or else why a key that may hold them is ignored.
 
-    Raises:
-        UsageError: a clock under `CLOCK_KEY` is malformed, missing or contradicts another.
+    A clock that is malformed, missing or contradicts another is no error, since released versions accept such a log.
     """
     remark = ""
     for key in (CLOCK_KEY, *AMBIGUOUS_CLOCK_KEYS):
@@ -63,9 +62,7 @@ def order_by_clocks(entries: Sequence[BoundEntry]) -> tuple[ClockOrder | None, s
         try:
             return _build_order(entries, key), ""
         except UsageError as error:
-            if key == CLOCK_KEY:
-                raise
-            remark = f"'{key}' was not used as a vector clock: {error.message}"
+            remark = f"'{key}' was not used as a vector clock: {error.message}; {error.hint}"
     return None, remark
 
 

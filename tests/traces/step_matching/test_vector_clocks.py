@@ -16,7 +16,6 @@ from random import Random
 import pytest
 
 import zabcheck
-from zabcheck import UsageError
 from zabcheck.checker import Model, choose, require
 from zabcheck.traces.step_matching import log_validation
 
@@ -204,15 +203,16 @@ def take(turn, **keys):
         ({"b": 2}, "concurrent with that of t.jsonl:2, although both lines are of node a"),
     ],
 )
-def test_reports_a_faulty_clock_with_its_line(clock, message):
-    with pytest.raises(UsageError) as caught:
-        validate(
-            take(0, node="b", vector_clock={"b": 1}),
-            take(1, node="a", vector_clock={"a": 1}),
-            take(2, node="a", vector_clock=clock),
-        )
-    assert caught.value.message.startswith("t.jsonl:3: ")
-    assert message in caught.value.message
+def test_a_log_with_a_faulty_clock_keeps_its_order_and_gets_a_note(clock, message):
+    outcome = validate(
+        take(0, node="b", vector_clock={"b": 1}),
+        take(1, node="a", vector_clock={"a": 1}),
+        take(2, node="a", vector_clock=clock),
+    )
+    (remark,) = outcome.remarks
+    assert outcome.verdict == "conforms"
+    assert remark.startswith("'vector_clock' was not used as a vector clock: t.jsonl:3: ")
+    assert message in remark
 
 
 def test_equal_clocks_keep_the_order_of_one_node():
