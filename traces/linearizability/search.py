@@ -257,10 +257,12 @@ class Search:
     def _list_observable_groups(self, pending: list[int], horizon: int) -> Iterator[int]:
         """Yield the available groups whose value could be observed next, directly or through other groups."""
         history, frontier = self._history, self._frontier
+        last_return = history.acknowledged[horizon].returned
         reads = (
             read
             for read in self._next_reads
-            if history.first_frontiers[read][0] <= frontier and read <= horizon
+            if history.first_frontiers[read][0] <= frontier
+            and history.acknowledged[read].returned <= last_return
         )
         observers, seen, overused = sorted((*pending, *reads)), {NONE}, []
         for observer in observers:  # grows during the loop

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import math
 import re
-from collections import Counter
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
@@ -27,9 +27,10 @@ WRITES = ("create", "set", "delete")
 READS = ("get", "exists")
 # These neither change the data of a znode nor return it.
 OTHER_OPERATIONS = ("children", "sync", "connect", "close")
-# After these errors a write may still take effect, even if the harness recorded a failure.
-UNKNOWN_OUTCOME_PATTERN = re.compile(
-    r"connection|time[d_ ]*out|session[_ ]*(?:has )?(?:expired|moved)", re.IGNORECASE
+# A server's rejections, as kazoo and the Java, C and Go clients name them. After another error, such as a lost
+# connection, a write may still take effect.
+REJECTION_PATTERN = re.compile(
+    r"no.?node|exist|version|not.?empty|children|auth|acl|bad.?arguments|quota|read.?only", re.IGNORECASE
 )
 SEQUENCE_NUMBER_PATTERN = re.compile(r"[0-9]{10}$")
 
@@ -49,6 +50,10 @@ def convert_client_history(events: Iterable[Base], initial: str | None) -> Regis
     for path in dict.fromkeys(event.path or "" for event, _ in effective):
         if number := SEQUENCE_NUMBER_PATTERN.search(path):
             sequential_paths.setdefault(path[: number.start()], []).append(path)
+    set_values: dict[str | None, set[str]] = defaultdict(set)
+    for event, _ in effective:
+        if event.op == "set":
+            set_values[event.path].add(_quote(event.value or ""))
     operations = []
     for event, session in effective:
         operation = _convert_operation(event, session, data_by_version)
@@ -58,20 +63,24 @@ def convert_client_history(events: Iterable[Base], initial: str | None) -> Regis
         for path in paths:
             operations.append(operation._replace(key=path))
             if event.op == "create" and event.ephemeral:
-                operations.append(operation._replace(key=path, expected=None, written=NIL, returned=math.inf))
+                operations += (
+                    operation._replace(key=path, expected=value, written=NIL, returned=math.inf)
+                    for value in sorted({_quote(event.value or ""), *set_values[path]})
+                )
     start = NIL if initial is None else _quote(initial)
     return RegisterHistory(tuple(operations), start, len(requests) - len(effective))
 
 
 def _assign_sessions(events: Iterable[Base]) -> Iterator[tuple[Operation, str]]:
     """Yield each request with a name for its session, which need not have a recorded id."""
-    ended = Counter[str]()
-    for event in events:
-        if isinstance(event, SessionState):
-            ended[event.client] += event.state == "LOST"
+    sessions: dict[str, object] = {}  # by client
+    for number, event in enumerate(events):
+        if isinstance(event, SessionState) and event.state == "LOST":
+            sessions[event.client] = number
         elif isinstance(event, Operation):
-            ended[event.client] += event.op in ("connect", "close")
-            yield event, f"{event.client}/{event.session or ended[event.client]}"
+            if event.session or event.op in ("connect", "close"):
+                sessions[event.client] = f"id {event.session}" if event.session else number
+            yield event, f"{event.client}/{sessions.get(event.client)}"
 
 
 def _has_effect_or_result(event: Operation) -> bool:
@@ -80,7 +89,7 @@ def _has_effect_or_result(event: Operation) -> bool:
         return False
     if event.op in READS:
         return is_no_node_error(event.error or "") or (bool(event.ok) and event.op == "get")
-    if event.ok is False and not UNKNOWN_OUTCOME_PATTERN.search(event.error or ""):
+    if event.ok is False and (not event.error or REJECTION_PATTERN.search(event.error)):
         return False
     if event.op not in WRITES:
         reason = f"the operation '{event.op}' is not supported with --complete-history"
@@ -113,13 +122,18 @@ def _convert_operation(
     }
     if missing := [name for name, value in fields.items() if value is None]:
         reason = f"the {event.op} has no '{missing[0]}'"
-        raise UnreadableError(event.at, None, reason, hint="--complete-history needs paths, values and times")
+        raise UnreadableError(
+            event.at,
+            None,
+            reason,
+            hint='--complete-history needs paths, times and values; record null data as ""',
+        )
     invoked, returned = event.start or 0, (event.end or 0) if event.ok or event.op in READS else math.inf
     if returned < invoked:
         raise UnreadableError(event.at, None, "'end' is before 'start'", hint="record all times on one clock")
     value = NIL if is_absent else _quote(event.value or "")
     expected: str | None = value if event.op in READS else NIL if event.op == "create" else None
-    if event.op == "set" and event.ok and event.version:
+    if event.op == "set" and event.version:
         expected = data_by_version.get((event.path, event.version - 1))
     written = None if event.op in READS else value
     client = f"client {event.client}"

@@ -199,7 +199,6 @@ def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | Ses
     fields["value"] = arguments.value if entry.value is None else entry.value
     if (
         entry.op == "set"
-        and entry.ok
         and entry.version is None
         and type(arguments.version) is int
         and arguments.version >= 0

@@ -68,10 +68,16 @@ class EdnReader:
             raise EdnError("a bracket is not closed", tokens[0].lexpos if tokens else len(text.rstrip()))
 
     def _read_token(self) -> Any:
-        try:
-            token = self._lexer.token()
-        except (ValueError, ArithmeticError):
-            raise EdnError("a character or literal is invalid", self._lexer.lexpos) from None
+        lexer = self._lexer
+        while True:
+            try:
+                token = lexer.token()
+                break
+            except (ValueError, ArithmeticError):
+                # Clojure also prints #"regex", #'var and name' in errors. They read as a string or symbol.
+                if not lexer.lexdata.startswith(('#"', "#'", "'"), lexer.lexpos):
+                    raise EdnError("a character or literal is invalid", lexer.lexpos) from None
+                lexer.skip(1)
         if token and token.type in ("KEYWORD", "SYMBOL") and not isinstance(token.value, bool | None):
             token.value = Name(token.value)
         return token

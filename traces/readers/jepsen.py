@@ -186,7 +186,7 @@ def _convert_entry(fields: dict[str, Any], at: str) -> _Entry | None:
     process = _get_name(fields.get("process"))
     if process.startswith("nemesis"):
         return None
-    key = _format_value(fields["key"]) if "key" in fields else ""
+    key = _format_value(fields["key"]) if fields.get("key") is not None else ""
     entry = _Entry(
         process, _get_name(fields.get("type")), _get_name(fields.get("f")), key, fields.get("value"), at
     )

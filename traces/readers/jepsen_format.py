@@ -13,7 +13,7 @@ from zabcheck.lazy_pattern import compile_lazily
 if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
-_OPERATION = r"(?P<process>\d++|:[\w-]++)[ \t]++:\w++.*"
+_OPERATION = r"(?P<process>\d++|:[\w-]++|\S++(?=[ \t]++:(?:invoke|ok|fail|info)\s))[ \t]++:\w++.*"
 # Each layout of the log has the logger's name directly before the message.
 LOG_LINE_PATTERN = compile_lazily(rf"\bjepsen\.(?:util|print)(?::| +-)?[ \t]++{_OPERATION}")
 BARE_LINE_PATTERN = compile_lazily(rf"(?m)^[ \t]*+{_OPERATION}")
@@ -48,7 +48,7 @@ def decode_text(content: bytes) -> str:
 def detect_jepsen_format(text: str) -> JepsenFormat | None:
     """Return the form of a history, or ``None`` if ``text`` is not the start of one."""
     head = text[:_SEARCHED_LENGTH]
-    if "process" in head and "valid?" not in head:  # a checker's results quote operations
+    if "process" in head and not re.search(r'[:"]valid\?', head):  # a checker's results quote operations
         if _EDN_PATTERN.match(head) and re.search(r":type[\s,]++:(?:invoke|info|ok|fail)\b", head):
             return JepsenFormat.EDN
         if _JSON_PATTERN.match(head) and re.search(r'":?type"\s*+:\s*+":?invoke"', head):
@@ -62,5 +62,5 @@ def make_jepsen_error(source: Source) -> UsageError:
     """Return the error for a Jepsen history that is given to a command or option that cannot read it."""
     return UsageError(
         f"'{source.name}' is a Jepsen history",
-        hint="check it for linearizability with `zabcheck validate FILE`, without --model and --redact",
+        hint="only `zabcheck validate` reads it, and not with --model, --follow or --redact",
     )

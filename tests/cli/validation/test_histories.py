@@ -166,6 +166,7 @@ def write_client_history(*requests):
 
 NO_NODE = {"ok": False, "error": "NoNodeError"}
 SETS = (("a", "create", "0"), ("a", "set", "1"))
+EPHEMERAL = {"args": {"ephemeral": True}}
 NUMBERED = {"path": "/a0000000001"}
 
 
@@ -182,9 +183,46 @@ NUMBERED = {"path": "/a0000000001"}
         ),
         pytest.param((*SETS, ("a", "exists", None, NO_NODE)), False, False, id="lost znode"),
         pytest.param((*SETS, ("a", "delete", None), ("b", "get", None, NO_NODE)), True, True, id="deleted"),
+        pytest.param((*SETS, ("a", "connect", None), ("a", "get", "0")), False, True, id="reconnected"),
+        pytest.param(
+            (("a", "create", "0"), ("a", "set", "1", {"session": 2}), ("a", "get", "0")),
+            False,
+            False,
+            id="session on some lines",
+        ),
+        pytest.param((*SETS[:1], ("b", "create", "2", EPHEMERAL)), False, False, id="ephemeral over another"),
+        pytest.param(
+            (
+                ("a", "create", "0", EPHEMERAL),
+                ("a", "set", "1"),
+                ("b", "create", "5"),
+                ("b", "set", "6", {"version": 1}),
+            ),
+            True,
+            True,
+            id="versions repeat after an ephemeral",
+        ),
+        pytest.param(
+            (*SETS[:1], ("b", "create", "2", {"ok": None}), ("a", "set", "1", {"version": 1})),
+            True,
+            True,
+            id="unknown create",
+        ),
+        pytest.param(
+            (*SETS, ("b", "set", "2", {"ok": None, "args": {"version": 0}}), ("a", "get", "2")),
+            False,
+            False,
+            id="unknown set of an old version",
+        ),
+        pytest.param(
+            (*SETS, ("b", "set", "2", {"ok": False, "error": "EOF"}), ("a", "get", "2")),
+            True,
+            True,
+            id="other error",
+        ),
         pytest.param((*SETS, ("b", "create", "2")), False, False, id="created twice"),
         pytest.param(
-            (("a", "create", "0", {"args": {"ephemeral": True}}), ("b", "create", "1")),
+            (("a", "create", "0", EPHEMERAL), ("b", "create", "1")),
             True,
             True,
             id="ephemeral",
@@ -230,6 +268,11 @@ def test_a_complete_client_history(requests, is_linearizable, is_zookeeper):
     assert api.validate(path, complete_history=True).verdict == ("conforms" if is_zookeeper else "violates")
     strict = api.validate(path, complete_history=True, consistency="linearizable")
     assert strict.status == ("healthy" if is_linearizable else "violation")
+
+
+def test_a_jepsen_history_beside_a_complete_one_is_said_to_be_unchecked():
+    outcome = api.validate([write_client_history(*SETS), write(STALE)], complete_history=True)
+    assert any("Jepsen history was not checked" in remark for remark in outcome.remarks)
 
 
 def test_a_znode_may_exist_before_the_history():

@@ -20,22 +20,28 @@ def is_valid(operations, *, is_strict, until=math.inf):
     )
 
 
+def precedes(one, other):
+    """Equal times order only the acknowledged operations of one session."""
+    is_ordered = one.session == other.session and other.is_acknowledged
+    return one.returned < other.invoked or (is_ordered and one.returned == other.invoked)
+
+
 def explains(order, reads, *, is_strict):
     """Return whether the writes are legal in this order, and each read can be given a prefix of it."""
     states = [{}]
     for index, write in enumerate(order):
         if write.expected not in (None, states[-1].get(write.key, NIL)):
             return False
-        if any(later.returned < write.invoked for later in order[index:]):
+        if any(precedes(later, write) for later in order[index:]):
             return False
         states.append(states[-1] | {write.key: write.written})
     seen = {write: length for length, write in enumerate(order, 1)}
     for read in reads:  # the shortest possible prefix leaves the most choice to later reads
-        earlier = (each for each in seen if each.returned < read.invoked)
+        earlier = (each for each in seen if precedes(each, read))
         shortest = max(
             (seen[each] for each in earlier if is_strict or each.session == read.session), default=0
         )
-        longest = next((n for n, write in enumerate(order) if write.invoked > read.returned), len(order))
+        longest = next((n for n, write in enumerate(order) if precedes(read, write)), len(order))
         lengths = [n for n in range(shortest, longest + 1) if states[n].get(read.key, NIL) == read.expected]
         if not lengths:
             return False
@@ -108,3 +114,14 @@ def corrupt(random, operations):
         return operations
     index, value = random.choice(observers), random.choice(operations).written or NIL
     return [each._replace(expected=value) if n == index else each for n, each in enumerate(operations)]
+
+
+def coarsen(operations, unit):
+    """Round the times outward, as a clock with a low resolution does, so that some become equal."""
+    return [
+        each._replace(
+            invoked=each.invoked // unit,
+            returned=-(-each.returned // unit) if each.is_acknowledged else math.inf,
+        )
+        for each in operations
+    ]

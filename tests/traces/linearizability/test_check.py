@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from tests.traces.linearizability.oracle import corrupt, explains, is_valid, simulate
+from tests.traces.linearizability.oracle import coarsen, corrupt, explains, is_valid, simulate
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.traces.linearizability import check
 from zabcheck.traces.results.linearization import NIL, Consistency, RegisterHistory, RegisterOperation
@@ -40,7 +40,7 @@ def generate(random, count):
     )
     for _ in range(random.choice((0, 1, 1, 2))):
         operations = corrupt(random, operations)
-    return operations
+    return coarsen(operations, random.choice((1, 2, 3)))
 
 
 @pytest.fixture(params=[False, True], ids=["patient", "windows"])
@@ -143,6 +143,38 @@ WRITES = (("a", "x", None, "1", 0, 1), ("a", "x", None, "2", 2, 3))
             False,
             False,
             id="an unknown write takes effect once",
+        ),
+        pytest.param(
+            build(
+                ("c", "x", None, "u", 0, math.inf),
+                ("b", "x", "w", None, 2, 5),
+                ("a", "x", "u", None, 2, 5),
+                ("a", "x", None, "w", 5, 8),
+            ),
+            True,
+            True,
+            id="a later read with an equal time needs an unknown write",
+        ),
+        pytest.param(
+            build(
+                ("c", "x", "1", NIL, 0, math.inf),
+                ("a", "x", None, "1", 2, 6),
+                ("b", "x", NIL, "1", 5, 8),
+                ("b", "x", NIL, "2", 17, 18),
+            ),
+            True,
+            True,
+            id="an unknown write is saved for later",
+        ),
+        pytest.param(
+            build(
+                ("c", "x", None, "1", 5, math.inf),
+                ("a", "x", None, "1", 0, math.inf),
+                ("b", "x", "1", None, 1, 2),
+            ),
+            True,
+            True,
+            id="the earliest of equal unknown writes",
         ),
         pytest.param(OPPOSITE_ORDERS[:4], False, True, id="one order across keys"),
         pytest.param(OPPOSITE_ORDERS, False, False, id="two orders across keys"),

@@ -44,6 +44,10 @@ FORMS = {
     "pretty-printed": "[" + "\n".join(MAPS).replace(", ", ",\n  ") + "]\n",
     "records": "\n".join(f"#jepsen.history.Op{each}" for each in MAPS),
     "errors": "\n".join(each[:-1] + ' :error #object[java.lang.Error 0x1f "}"] #_ :x}' for each in MAPS),
+    "Clojure in errors": "\n".join(
+        each[:-1] + """ :error ["is it valid?" #"a+" #'b/c d'] :key nil}""" for each in MAPS
+    ),
+    "unassigned indices": "\n".join(each.replace(":index 2", ":index -1") for each in MAPS),
     "reversed, with indices": "\n".join(reversed(MAPS)),
     "JSON Lines": "\n".join(map(json.dumps, OBJECTS)),
     "JSON array": json.dumps(OBJECTS, indent=2),
@@ -115,6 +119,8 @@ def test_other_files_are_not_histories(text):
         ),
         (("0 invoke write [:x 1]", "0 info write :timeout"), ["write :x: 1"]),
         (("0 invoke write [1 2]", "1 invoke read nil", "1 ok read [1 2]"), ["read [1 2]", "write [1 2]"]),
+        (("0 invoke write [1 2] :key 7",), ["write 7: [1 2]"]),
+        (("0 invoke write [1 2] :key nil",), ["write 1: 2"]),
         (("0 invoke cas [1 2]", "0 ok cas nil"), ["cas 1 → 2"]),
         (('0 invoke write 1 :key "a"', "0 ok write 1"), ['write "a": 1']),
     ],
@@ -195,3 +201,13 @@ def test_the_initial_value_is_edn():
     for text in ("", "1 2", "[1"):
         with pytest.raises(UsageError, match="--initial"):
             read(FORMS["lines"], text)
+
+
+def test_a_process_of_a_text_history_may_have_a_name():
+    history = read("0\t:invoke\t:write\t1\nc1\t:invoke\t:write\t2\n")
+    assert [each.client for each in history.operations] == ["process 0", "process c1"]
+
+
+def test_bytes_that_are_not_utf_8_stay_distinct():
+    history = read(write_edn('0 invoke write "é"', '1 invoke write "è"'), encoding="latin-1")
+    assert len({each.written for each in history.operations}) == 2
