@@ -14,12 +14,14 @@ from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import COMPONENTS, models, properties, shipped
 from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
+from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
 from zabcheck.traces.step_matching.log_outcome import REFINEMENT_PROPERTY
 
 MODELS = [*models().values(), *map(shipped, COMPONENTS)]
 MODEL_PROPERTIES: list[Any] = [prop for model in MODELS for prop in model.properties.values()]
 RECORDING_PROPERTIES: list[Any] = [
     REFINEMENT_PROPERTY,
+    *PROPERTY_BY_CONSISTENCY.values(),
     *(result.property for result in legal().outcome().properties),
 ]
 

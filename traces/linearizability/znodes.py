@@ -113,22 +113,15 @@ def _map_versions_to_data(events: list[Operation], *, has_initial: bool) -> dict
 def _convert_operation(
     event: Operation, session: str, data_by_version: dict[tuple[str | None, int], str]
 ) -> RegisterOperation:
-    is_absent = event.op == "delete" or (event.op in READS and not event.ok) or event.op == "exists"
-    fields = {
-        "path": event.path,
-        "start": event.start,
-        "end": event.end if event.ok or event.op in READS else math.inf,
-        "value": NIL if is_absent else event.value,
-    }
-    if missing := [name for name, value in fields.items() if value is None]:
-        reason = f"the {event.op} has no '{missing[0]}'"
-        raise UnreadableError(
-            event.at,
-            None,
-            reason,
-            hint='--complete-history needs paths, times and values; record null data as ""',
-        )
-    invoked, returned = event.start or 0, (event.end or 0) if event.ok or event.op in READS else math.inf
+    is_absent = event.op == "delete" or (event.op in READS and is_no_node_error(event.error or ""))
+    is_answered = event.ok or event.op in READS
+    required = {"path": True, "start": True, "end": is_answered, "value": not is_absent}
+    if missing := [
+        name for name, is_required in required.items() if is_required and getattr(event, name) is None
+    ]:
+        hint = '--complete-history needs paths, times and values; record null data as ""'
+        raise UnreadableError(event.at, None, f"the {event.op} has no '{missing[0]}'", hint=hint)
+    invoked, returned = event.start or 0, (event.end or 0) if is_answered else math.inf
     if returned < invoked:
         raise UnreadableError(event.at, None, "'end' is before 'start'", hint="record all times on one clock")
     value = NIL if is_absent else _quote(event.value or "")
