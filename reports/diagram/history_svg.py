@@ -37,6 +37,7 @@ STYLE = """
 .history .ordered { fill: var(--chosen); stroke: var(--move) }
 .history .other { fill: var(--shade); stroke: var(--soft) }
 .history .blocked { fill: var(--mark); stroke: var(--bad); stroke-width: 2 } .history .unknown { stroke-dasharray: 4 3 }
+@media print { .history { max-width: 100%; height: auto } }
 """
 
 

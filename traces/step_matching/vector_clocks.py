@@ -24,6 +24,7 @@ CLOCK_KEY = "vector_clock"
 # Logs also have other clocks under these keys, so they count only if they are evidently vector clocks.
 AMBIGUOUS_CLOCK_KEYS = ("clock", "vc", "vclock", "vectorClock")
 CLOCK_HINT = 'log the counter of each node, such as {"n1": 3, "n2": 1} or [3, 1]'
+RENAME_HINT = f"if it is one, name the key '{CLOCK_KEY}'"
 
 
 class _Line(NamedTuple):
@@ -116,9 +117,9 @@ def _counts_nodes(bound: BoundEntry, key: str) -> bool:
 def _build_order(entries: Sequence[BoundEntry], key: str) -> ClockOrder:
     clocks = _parse_clocks(entries, key)
     lines = sorted(map(_Line, map(sum, clocks), clocks, range(len(entries)), entries))
-    # The parts of a hybrid or wall clock also make lines look concurrent, but they are not named after nodes.
-    allows_concurrency = key == CLOCK_KEY or any(_counts_nodes(bound, key) for bound in entries)
-    tracks = _divide_lines(lines, is_file_one_node=not allows_concurrency)
+    if key != CLOCK_KEY:
+        _require_evident_clocks(lines, key)
+    tracks = _divide_lines(lines)
     # A single file is usually close to the order of the run.
     is_one_file = entries[0].entry.file == entries[-1].entry.file
     likeliest = entries if is_one_file else [line.bound for line in lines]
@@ -129,7 +130,20 @@ def _build_order(entries: Sequence[BoundEntry], key: str) -> ClockOrder:
     )
 
 
-def _divide_lines(lines: list[_Line], *, is_file_one_node: bool) -> list[list[_Line]]:
+def _require_evident_clocks(lines: list[_Line], key: str) -> None:
+    """Refuse the parts of a hybrid or wall clock, which are not named after nodes, and the versions of values."""
+    if not any(_counts_nodes(line.bound, key) for line in lines):
+        raise UsageError(f"{lines[0].bound.entry.at}: its keys name no node", hint=RENAME_HINT)
+    previous: dict[tuple[str, str], _Line] = {}
+    for line in sorted(lines, key=lambda line: line.number):
+        entry = line.bound.entry
+        last = previous.get((entry.file, str(entry.node)), line)
+        if entry.node is not None and line.total < last.total:
+            raise UsageError(f"{entry.at}: the node's clock decreases", hint=RENAME_HINT)
+        previous[entry.file, str(entry.node)] = line
+
+
+def _divide_lines(lines: list[_Line]) -> list[list[_Line]]:
     """Make one track of each node's lines. Divide a file's lines without a node greedily into ascending chains."""
     writers: dict[tuple[bool, str], list[list[_Line]]] = {}
     for line in lines:
@@ -138,11 +152,10 @@ def _divide_lines(lines: list[_Line], *, is_file_one_node: bool) -> list[list[_L
         tracks = writers.setdefault((has_node, str(entry.node) if has_node else entry.file), [])
         if earlier := [track for track in tracks if track[-1].is_at_most(line)]:
             max(earlier, key=lambda track: track[-1]).append(line)
-        elif tracks and (has_node or is_file_one_node):
-            writer = f"of node {format_logged(entry.node)}" if has_node else "in one file, without a 'node'"
+        elif tracks and has_node:
             raise UsageError(
                 f"{entry.at}: the vector clock is concurrent with that of {tracks[0][-1].bound.entry.at}, "
-                f"although both lines are {writer}",
+                f"although both lines are of node {format_logged(entry.node)}",
                 hint="a node's counters never decrease; give each thread, and each restart, its own node and counter",
             )
         else:

@@ -192,3 +192,9 @@ def test_an_installed_package_may_keep_its_own_hash_table(tmp_path, monkeypatch)
     monkeypatch.syspath_prepend(packages)
     assert check(tmp_path, "assert buckets.find(me) < 8", "import buckets").verdict == "holds"
     del sys.modules["buckets"]
+
+
+@pytest.mark.parametrize("text", ["hex(hash('a'))[-1]", "('%x' % hash('a'))[:8]", "('%d' % hash('a'))[-6:]"])
+def test_a_part_of_a_formatted_hash_is_refused(tmp_path, text):
+    with pytest.raises(ContractError, match="differs between processes"):
+        check(tmp_path, f"client.create('/' + {text})")

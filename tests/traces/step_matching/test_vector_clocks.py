@@ -247,3 +247,13 @@ def test_a_clock_that_counts_nodes_needs_no_key_node(first, second):
 
 def test_an_argument_named_clock_orders_nothing():
     assert validate(take(0, clock=[2, 2]), {"action": "read", "clock": [1, 0]}).verdict == "conforms"
+
+
+def test_a_version_does_not_reorder_the_lines_of_a_node():
+    versions = (take(n, node="a", vclock={"a": version}) for n, version in ((1, 2), (0, 1)))
+    assert validate(*versions).verdict == "violates"
+
+
+def test_a_hybrid_clock_does_not_make_nodes_concurrent():
+    first, second = {"wall": 5, "logical": 1}, {"wall": 7, "logical": 0}
+    assert validate(take(1, node="a", clock=first), take(0, node="b", clock=second)).verdict == "violates"

@@ -32,6 +32,8 @@ _STABLE_TYPES = (Number, range, timedelta, UUID, *([type(None)] if sys.version_i
 
 # A result of arithmetic that is at least this large is marked in turn. Smaller ones could be used as an index.
 _MIN_MARKED = 2**20
+# Fewer digits of such a number could occur in a request by chance.
+_MIN_DIGITS = 6
 
 
 def _reject(use: str) -> NoReturn:
@@ -155,12 +157,21 @@ def _mark_id(value: Any, /) -> int:
     return ProcessDependentInt(_id(value)) if _is_called_for_user("id") else _id(value)
 
 
+def _guard_formatting(original: Callable[[Any], str]) -> Callable[[Any], str]:
+    return lambda number, /: original(number._require_logging() if isinstance(number, _Hash) else number)  # noqa: SLF001
+
+
 def reject_sent_hashes(request: Any) -> None:
-    """Reject a request with a marked number that was formatted unnoticed, as by ``%d``, `hex` or `json`."""
+    """Reject a request with either end of a marked number that was formatted unnoticed, as by ``%d`` or `json`."""
     if numbers := get_environment().process_dependent_numbers:
         text = f"{getattr(request, 'path', '')} {getattr(request, 'data', '')}".lower()
-        if any(f"{number:d}" in text or f"{number:x}" in text for number in numbers if number >= _MIN_MARKED):
+        digits = (f"{number:{base}}" for number in numbers if number >= _MIN_MARKED for base in "dx")
+        if any(each[:_MIN_DIGITS] in text or each[-_MIN_DIGITS:] in text for each in digits):
             _reject("sent to ZooKeeper")
 
 
-PATCHES: list[tuple[Any, str, Any]] = [(builtins, "hash", _mark_hash), (builtins, "id", _mark_id)]
+PATCHES: list[tuple[Any, str, Any]] = [
+    (builtins, "hash", _mark_hash),
+    (builtins, "id", _mark_id),
+    *((builtins, function.__name__, _guard_formatting(function)) for function in (hex, oct, bin)),
+]

@@ -61,9 +61,9 @@ def list_assumptions() -> tuple[str, ...]:
     """Return the assumptions about the Python environment under which a check passes."""
     assumptions = (
         "clients are separate processes on one host, and process ids matter only for equality",
-        "no server is in read-only mode",
+        "no server is in read-only mode, and atexit handlers do not run",
         "clocks never go back, and sets iterate in one order",
-        "installed packages use hash() and id() only for their own tables",
+        "installed packages use hash() and id() only for their own tables, and struct and ctypes get neither",
         "a clock reading or random number is not compared once the client has formatted it, or a C extension parsed it",
         "UUIDs are unique; any two, and a client's first three, sort in every order, except in kazoo's recipes",
     )
