@@ -10,6 +10,7 @@ import json
 import re
 from contextlib import suppress
 from operator import le
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.errors import UsageError
@@ -24,7 +25,7 @@ CLOCK_KEY = "vector_clock"
 # Logs also have other clocks under these keys, so they count only if they are evidently vector clocks.
 AMBIGUOUS_CLOCK_KEYS = ("clock", "vc", "vclock", "vectorClock")
 CLOCK_HINT = 'log the counter of each node, such as {"n1": 3, "n2": 1} or [3, 1]'
-RENAME_HINT = f"if it is one, name the key '{CLOCK_KEY}'"
+NODE_HINT = "a node's counters never decrease; give each thread, and each restart, its own node and counter"
 
 
 class _Line(NamedTuple):
@@ -106,8 +107,10 @@ def _is_counter(value: Any) -> bool:
 
 
 def _counts_nodes(bound: BoundEntry, key: str) -> bool:
-    """Return whether the clock is an array, or another value of the line names a counter, as 1 does ``n1``."""
-    values = {str(value) for value in (*bound.arguments.values(), *bound.entry.other_keys.values())}
+    """Return whether the clock is an array, or the file or a value of the line names a counter, as 1 does ``n1``."""
+    entry = bound.entry
+    names = (Path(entry.file).stem, entry.node, *bound.arguments.values(), *entry.other_keys.values())
+    values = set(map(str, names))
     return any(
         isinstance(node, int) or not values.isdisjoint((node, *re.findall(r"[0-9]+$", node)))
         for node in _get_counters(bound, key) or ()
@@ -117,8 +120,12 @@ def _counts_nodes(bound: BoundEntry, key: str) -> bool:
 def _build_order(entries: Sequence[BoundEntry], key: str) -> ClockOrder:
     clocks = _parse_clocks(entries, key)
     lines = sorted(map(_Line, map(sum, clocks), clocks, range(len(entries)), entries))
-    if key != CLOCK_KEY:
-        _require_evident_clocks(lines, key)
+    # The parts of a hybrid or wall clock also make lines look concurrent, but they are not named after nodes.
+    if key != CLOCK_KEY and not any(_counts_nodes(bound, key) for bound in entries):
+        raise UsageError(
+            f"{entries[0].entry.at}: its keys name no node", hint=f"if it is one, name it '{CLOCK_KEY}'"
+        )
+    _require_no_return(lines)
     tracks = _divide_lines(lines)
     # A single file is usually close to the order of the run.
     is_one_file = entries[0].entry.file == entries[-1].entry.file
@@ -130,17 +137,17 @@ def _build_order(entries: Sequence[BoundEntry], key: str) -> ClockOrder:
     )
 
 
-def _require_evident_clocks(lines: list[_Line], key: str) -> None:
-    """Refuse the parts of a hybrid or wall clock, which are not named after nodes, and the versions of values."""
-    if not any(_counts_nodes(line.bound, key) for line in lines):
-        raise UsageError(f"{lines[0].bound.entry.at}: its keys name no node", hint=RENAME_HINT)
-    previous: dict[tuple[str, str], _Line] = {}
+def _require_no_return(lines: list[_Line]) -> None:
+    """Refuse a clock that a node has had and left, as after a restart, or if it is the version of a value."""
+    previous: dict[tuple[str, str], tuple[int, ...]] = {}
+    seen: set[tuple[object, tuple[int, ...]]] = set()
     for line in sorted(lines, key=lambda line: line.number):
         entry = line.bound.entry
-        last = previous.get((entry.file, str(entry.node)), line)
-        if entry.node is not None and line.total < last.total:
-            raise UsageError(f"{entry.at}: the node's clock decreases", hint=RENAME_HINT)
-        previous[entry.file, str(entry.node)] = line
+        writer = entry.file, str(entry.node)
+        if entry.node is not None and (writer, line.clock) in seen and line.clock != previous[writer]:
+            raise UsageError(f"{entry.at}: the node returns to an earlier clock", hint=NODE_HINT)
+        previous[writer] = line.clock
+        seen.add((writer, line.clock))
 
 
 def _divide_lines(lines: list[_Line]) -> list[list[_Line]]:
@@ -156,7 +163,7 @@ def _divide_lines(lines: list[_Line]) -> list[list[_Line]]:
             raise UsageError(
                 f"{entry.at}: the vector clock is concurrent with that of {tracks[0][-1].bound.entry.at}, "
                 f"although both lines are of node {format_logged(entry.node)}",
-                hint="a node's counters never decrease; give each thread, and each restart, its own node and counter",
+                hint=NODE_HINT,
             )
         else:
             tracks.append([line])

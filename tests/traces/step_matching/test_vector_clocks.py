@@ -249,9 +249,14 @@ def test_an_argument_named_clock_orders_nothing():
     assert validate(take(0, clock=[2, 2]), {"action": "read", "clock": [1, 0]}).verdict == "conforms"
 
 
-def test_a_version_does_not_reorder_the_lines_of_a_node():
-    versions = (take(n, node="a", vclock={"a": version}) for n, version in ((1, 2), (0, 1)))
-    assert validate(*versions).verdict == "violates"
+@pytest.mark.parametrize("key", ["vclock", "vector_clock"])
+def test_a_version_or_a_restart_does_not_reorder_the_lines_of_a_node(key):
+    def validate_turns(*turns):
+        return validate(
+            *(take(turn, node="a", **{key: {"a": n % 2 + 1}}) for n, turn in enumerate(turns))
+        ).verdict
+
+    assert (validate_turns(0, 1, 2), validate_turns(0, 2, 1)) == ("conforms", "violates")
 
 
 def test_a_hybrid_clock_does_not_make_nodes_concurrent():
