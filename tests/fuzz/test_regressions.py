@@ -84,3 +84,9 @@ def test_track_name_with_thousands_of_digits(track):
     events.append({"kind": "sent", "track": common["track"], "seq": 2, "connection": "c", "type": "PING"})
     content = "".join(json.dumps(event) + "\n" for event in events).encode()
     assert validate_files({"events.jsonl": content, "zoo.cfg": seeds.ZOO_CFG}) == 1
+
+
+def test_release_with_more_digits_than_python_converts():
+    prefix = b"2026-03-01 04:00:00,000 [myid:1] - INFO  [main:Environment@1] - "
+    log = b"%bServer environment:zookeeper.version=3.8.%b\n" % (prefix, b"9" * 5000)
+    assert validate_files({"s1/zookeeper.log": log}) == 3

@@ -55,7 +55,7 @@ def resolve_release(version: str) -> tuple[str, str]:
 @cache
 def version_key(release: str) -> tuple[float, ...]:
     """Return a sort key for a release name. ``master`` sorts last."""
-    return (math.inf,) if release == MASTER else tuple(int(part) for part in re.findall(r"\d+", release))
+    return (math.inf,) if release == MASTER else tuple(int(part) for part in re.findall(r"\d{1,9}", release))
 
 
 @cache
