@@ -43,13 +43,20 @@ def convert_client_history(events: Iterable[Base], initial: str | None) -> Regis
     """
     requests = list(_assign_sessions(events))
     effective = [(event, session) for event, session in requests if _has_effect_or_result(event)]
-    data_by_version = _map_versions_to_data(
-        [event for event, _ in effective], has_initial=initial is not None
-    )
     sequential_paths: dict[str, list[str]] = {}
     for path in dict.fromkeys(event.path or "" for event, _ in effective):
         if number := SEQUENCE_NUMBER_PATTERN.search(path):
             sequential_paths.setdefault(path[: number.start()], []).append(path)
+
+    def list_paths(event: Operation) -> list[str]:
+        """Return the znodes that a request may affect. The reply to a create would have had the sequence number."""
+        path = event.path or ""
+        return [path, *sequential_paths.get(path, ())] if event.op == "create" and not event.ok else [path]
+
+    deletions = (event for event, _ in effective if event.op == "delete" or event.ephemeral)
+    deleted = {path for event in deletions for path in list_paths(event)}
+    # The versions of a znode that may be deleted can repeat.
+    data_by_version = _map_versions_to_data(event for event, _ in effective if event.path not in deleted)
     set_values: dict[str | None, set[str]] = defaultdict(set)
     for event, _ in effective:
         if event.op == "set":
@@ -57,10 +64,7 @@ def convert_client_history(events: Iterable[Base], initial: str | None) -> Regis
     operations = []
     for event, session in effective:
         operation = _convert_operation(event, session, data_by_version)
-        paths = [operation.key]
-        if event.op == "create" and not event.ok:  # the reply would have had the sequence number
-            paths += sequential_paths.get(operation.key, ())
-        for path in paths:
+        for path in list_paths(event):
             operations.append(operation._replace(key=path))
             if event.op == "create" and event.ephemeral:
                 operations += (
@@ -99,14 +103,13 @@ def _has_effect_or_result(event: Operation) -> bool:
     return True
 
 
-def _map_versions_to_data(events: list[Operation], *, has_initial: bool) -> dict[tuple[str | None, int], str]:
-    """Return the data of each version of a znode. A znode that may be deleted is omitted: its versions can repeat."""
-    deleted = {event.path for event in events if event.op == "delete" or event.ephemeral}
-    versions = ((event, 0 if event.op == "create" and not has_initial else event.version) for event in events)
+def _map_versions_to_data(events: Iterable[Operation]) -> dict[tuple[str | None, int], str]:
+    """Return the data of each version of a znode."""
+    versions = ((event, 0 if event.op == "create" else event.version) for event in events)
     return {
         (event.path, version): _quote(event.value)
         for event, version in versions
-        if event.ok and version is not None and event.value is not None and event.path not in deleted
+        if event.ok and version is not None and event.value is not None
     }
 
 
