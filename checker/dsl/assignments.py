@@ -81,9 +81,9 @@ class _Copy:
     constant: str = ""  # the label, if the object is a constant
 
 
-def find_model_frame() -> FrameType:
-    """Return the innermost frame outside the checker and the standard library's mixin methods."""
-    frame = sys._getframe(1)  # noqa: SLF001 - traceback.extract_stack is too slow for every assignment
+def find_model_frame(depth: int = 1) -> FrameType:
+    """Return the innermost frame outside the checker and the standard library's mixin methods, from ``depth`` up."""
+    frame = sys._getframe(depth)  # noqa: SLF001 - traceback.extract_stack is too slow for every assignment
     while frame.f_back and frame.f_code.co_filename.startswith((CHECKER_DIR, "<frozen ")):
         frame = frame.f_back
     return frame

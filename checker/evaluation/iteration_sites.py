@@ -1,6 +1,7 @@
 """Recognizes loops whose result cannot depend on the order of iteration, such as ``sum(d.values())``.
 
 The analysis is conservative and only saves time: any other loop is tested by running it in several orders.
+`is_choice` recognizes the narrower case in which only one item is used.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.values import is_generated_method
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from types import CodeType, FrameType
 
 # Functions of one iterable that ignore its order. With a key function, ties would be broken by order.
@@ -32,15 +33,24 @@ _KNOWN_FUNCTIONS = vars(builtins) | {
     name: vars(primitives)[name] for name in ("because", "choose", "require")
 }
 
-# By id of the code object, which the entry keeps alive, and instruction offset.
-_results: dict[tuple[int, int], tuple[bool, CodeType]] = {}
+# By id of the code object, which the entry keeps alive, instruction offset and test.
+_results: dict[tuple[int, int, object], tuple[bool, CodeType]] = {}
 
 
 def is_order_independent(frame: FrameType) -> bool:
     """Return whether the iteration that ``frame`` is starting has the same effect in any order."""
-    key = id(frame.f_code), frame.f_lasti
+    return _test_site(frame, _Site.is_order_independent)
+
+
+def is_choice(frame: FrameType) -> bool:
+    """Return whether the iteration that ``frame`` is starting only lists the options of `choose`."""
+    return _test_site(frame, _Site.is_choice)
+
+
+def _test_site(frame: FrameType, test: Callable[[_Site], bool]) -> bool:
+    key = id(frame.f_code), frame.f_lasti, test
     if key not in _results:
-        _results[key] = _Site(frame).is_order_independent(), frame.f_code
+        _results[key] = test(_Site(frame)), frame.f_code
     return _results[key][0]
 
 
@@ -79,19 +89,33 @@ class _Site:
         linecache.checkcache(frame.f_code.co_filename)
         self._parents = _map_parents("".join(linecache.getlines(frame.f_code.co_filename)))
 
-    def is_order_independent(self) -> bool:
-        code, offset = self._frame.f_code, self._frame.f_lasti
-        span = next(islice(code.co_positions(), offset // 2, None))
+    def _find_node(self) -> ast.AST | None:
+        """Return the innermost expression or loop that has the instruction's position."""
+        span = next(islice(self._frame.f_code.co_positions(), self._frame.f_lasti // 2, None))
         nodes = [
             node
             for node in self._parents
             if isinstance(node, (ast.expr, ast.For))
             and (node.lineno, node.end_lineno, node.col_offset, node.end_col_offset) == span
         ]
-        if not nodes:
+        return nodes[-1] if nodes else None
+
+    def is_choice(self) -> bool:
+        """Recognize ``choose(s.d)``, also with a view of the dict, or through ``sorted``, ``list`` or ``tuple``."""
+        match node := self._find_node():
+            case ast.Call(
+                args=[ast.Attribute() | ast.Call(func=ast.Attribute(attr="keys" | "items" | "values"))]
+            ):
+                while isinstance(node, ast.Call) and len(node.args) == 1 and not node.keywords:
+                    if (name := self._resolve(node.func)) not in ("list", "sorted", "tuple"):
+                        return name == "choose"
+                    node = self._parents[node]
+        return False
+
+    def is_order_independent(self) -> bool:
+        if (node := self._find_node()) is None:
             return False
-        node = nodes[-1]
-        if dis.opname[code.co_code[offset]] != "GET_ITER":
+        if dis.opname[self._frame.f_code.co_code[self._frame.f_lasti]] != "GET_ITER":
             return isinstance(node, ast.Call) and self._ignores_order(node)
         # Depending on the Python version, the instruction spans the loop or its iterable.
         is_loop = isinstance(node, (ast.For, ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp))

@@ -21,6 +21,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import defer_preemption, raise_stop, run_within_limits
 from zabcheck.checker.suggestions import require_known
 from zabcheck.traces.log_entry import ALL_ACTIONS, EXPORTERS, EntryKind
+from zabcheck.traces.step_matching.abstraction import AbstractSearch
 from zabcheck.traces.step_matching.binding import EntryBinder
 from zabcheck.traces.step_matching.large_sets import TrieSchema
 from zabcheck.traces.step_matching.log_mismatch import MAX_NODES, explain_mismatch
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.search import Poll, TraceSearch
 
 STALLED_STATES_BEFORE_REDUCTION = 5000
+# The steps that the search of an abstraction may call, per state that has passed without a further match.
+ABSTRACT_STEPS_PER_STATE = 5
 # The time for explaining a partial match, even after a time limit or Ctrl-C.
 EXPLANATION_SECONDS = 2.0
 
@@ -156,7 +159,10 @@ class LogValidation:
         is_reducible = len(self.order.tracks) > 1 and not (
             self.unlogged or self.order.has_gaps or self.order.uses_times
         )
-        self._run_search(safe, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None)
+        if self._unlogged_steps:
+            self._run_with_abstraction(safe)
+        else:
+            self._run_search(safe, max_stalled=STALLED_STATES_BEFORE_REDUCTION if is_reducible else None)
         others: list[TraceSearch] = []  # these ignore the properties
         if safe.stop and is_reducible:
             reduced = PartialOrderSearch(
@@ -193,6 +199,23 @@ class LogValidation:
         else:
             self._conclude(best, has_mismatch=not (best.is_matched or best.stop))
             self._find_violations(best.level)
+
+    def _run_with_abstraction(self, search: TraceSearch) -> None:
+        """Run a search. When it first stalls, and at a limit, try to prove that it can get no further."""
+        for max_stalled in (STALLED_STATES_BEFORE_REDUCTION, None):
+            self._run_search(search, max_stalled=max_stalled)
+            if search.stop and search.furthest and self._is_blocked_in_abstraction(search):
+                search.stop = None
+            if not (search.stop and search.is_at_state_limit):
+                return
+
+    def _is_blocked_in_abstraction(self, search: TraceSearch) -> bool:
+        max_runs = ABSTRACT_STEPS_PER_STATE * search.stalled_states
+        abstract = AbstractSearch(self.matcher, self.order, self._unlogged_steps, max_runs, self._poll)
+        try:
+            return run_within_limits(lambda: abstract.is_blocked_after(search.furthest[0]), lambda _: False)
+        except ContractError:  # the model need not reach the state in which the transition failed
+            return False
 
     def _find_stop(self, search: TraceSearch) -> StopSearch | None:
         """Return the reason why a search may have missed a matching run."""

@@ -56,6 +56,11 @@ class TraceSearch(ABC):
     def is_matched(self) -> bool:
         return self.level == self._final_level
 
+    @property
+    def stalled_states(self) -> int:
+        """The number of states since the last match."""
+        return self.states - self._states_at_last_match
+
     def run(self, max_stalled: int | None = None) -> None:
         """Search until a run matches or none can. Raise `StopSearch` at a limit.
 
@@ -98,7 +103,7 @@ class TraceSearch(ABC):
             self._poll((id(self), self.level))
         if self._max_states is not None and self.states > self._max_states:
             reason = f"the limit of {self._max_states:,} states was reached"
-        elif self._max_stalled is not None and self.states - self._states_at_last_match > self._max_stalled:
+        elif self._max_stalled is not None and self.stalled_states > self._max_stalled:
             reason = f"{self._max_stalled:,} states were searched without a further match"
         else:
             return
