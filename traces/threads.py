@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import resource
 import threading
 from collections import deque
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
+
+from zabcheck.checker.exploration.problem import count_usable_cpus
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -39,7 +40,7 @@ def choose_thread_count(sources: Iterable[Source]) -> int:
     if size < MIN_PARALLEL_SIZE:
         return 1
     # With more threads than cores, three equal jobs keep two cores busy to the end.
-    count = min(MAX_THREADS, 2 * (os.cpu_count() or 1) - 1)
+    count = min(MAX_THREADS, 2 * count_usable_cpus() - 1)
     cap = resource.getrlimit(resource.RLIMIT_DATA)[0]
     return count if cap == resource.RLIM_INFINITY else min(count, max(cap // MEMORY_PER_THREAD, 1))
 

@@ -32,23 +32,20 @@ def describe_history_pass(check: HistoryCheck) -> str:
 def list_history_fields(check: HistoryCheck) -> Iterator[tuple[str, str]]:
     """Yield the (label, text) pairs on the model, the history, and the options that a violation may call for."""
     operations, initial = check.history.operations, check.history.initial
-    keys = {operation.key for operation in operations}
-    unknown = sum(not operation.is_acknowledged for operation in operations)
+    acknowledged = check.history.acknowledged_count
+    unknown = len(operations) - acknowledged
     yield "Model", MODEL_DESCRIPTIONS[check.consistency]
     if operations or check.history.ignored:
         counts = (
-            format_count(len(operations) - unknown, "successful operation"),
+            format_count(acknowledged, "successful operation"),
             f"{unknown:,} with unknown outcome" * bool(unknown),
             f"{check.history.ignored:,} failed or ignored" * bool(check.history.ignored),
         )
-        registers = (
-            f"{format_count(len(keys), 'register')}, initially {abbreviate(initial, MAX_OPERATION_CHARS)}"
-        )
-        yield "History", f"{', '.join(filter(None, counts))}; {registers}"
+        registers = format_count(check.history.key_count, "register")
+        start = f"{registers}, initially {abbreviate(initial, MAX_OPERATION_CHARS)}"
+        yield "History", f"{', '.join(filter(None, counts))}; {start}"
     if not check.violations:
-        if len(operations) > unknown and not any(
-            each.expected and each.is_acknowledged for each in operations
-        ):
+        if acknowledged and not any(each.expected and each.is_acknowledged for each in operations):
             yield "Not covered", "no read or compare-and-set succeeded, so nothing observed the writes"
         return
     first, *others = check.violations

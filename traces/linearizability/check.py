@@ -38,7 +38,7 @@ def check_history(
 ) -> HistoryCheck:
     """Check a history within the enclosing limits. ``poll`` is called periodically, and may raise `StopSearch`."""
     checker = _Checker(history, consistency is Consistency.ZOOKEEPER, max_states, poll)
-    unfinished = run_within_limits(checker.run, checker.describe_stop)
+    unfinished = run_within_limits(checker.run, checker.describe_stop) or ""
     violations = sorted(checker.violations, key=lambda prefix: prefix.blocked.returned)
     return HistoryCheck(consistency, history, checker.states, tuple(violations), unfinished)
 
@@ -58,7 +58,7 @@ class _Checker:
         self.states = 0
         self.violations: list[LongestPrefix] = []
 
-    def run(self) -> str:
+    def run(self) -> None:
         by_key: dict[str, list[RegisterOperation]] = defaultdict(list)
         for operation in self._history.operations:
             by_key[operation.key].append(operation)
@@ -67,7 +67,6 @@ class _Checker:
         if self._allows_stale_reads and len(by_key) > 1 and not self.violations:
             self._has_checked_keys = True
             self._run_in_turns([self._check(self._history.operations)])
-        return ""
 
     def describe_stop(self, reason: StopReason) -> str:
         if self._has_checked_keys:
@@ -83,7 +82,7 @@ class _Checker:
             self._patience *= 2
             if self._max_states is None and self._patience > MAX_PATIENCE:
                 raise StopSearch(
-                    "a million states passed without progress; `--max-states` sets another limit"
+                    f"over {MAX_PATIENCE:,} states passed without progress; `--max-states` sets another limit"
                 )
 
     def _check(self, operations: Sequence[RegisterOperation]) -> Iterator[bool]:

@@ -99,7 +99,7 @@ def _select_jepsen_history(recording: OpenRecording) -> Source:
 def add_history_check(outcome: Outcome, check: HistoryCheck, seconds: float) -> Outcome:
     """Return the outcome with the check's property, findings and verdict. The check took ``seconds``."""
     declared = PROPERTY_BY_CONSISTENCY[check.consistency]
-    name, count = declared.name, sum(each.is_acknowledged for each in check.history.operations)
+    name, count = declared.name, check.history.acknowledged_count
     doubt = check.unfinished or ("" if count else "the history has no successful operation")
     verdict: PropertyVerdict = "violated" if check.violations else "inconclusive" if doubt else "holds"
     findings = (

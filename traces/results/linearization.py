@@ -64,6 +64,16 @@ class RegisterHistory(NamedTuple):
     """the value of every register before the first operation"""
     ignored: int = 0
 
+    @property
+    def acknowledged_count(self) -> int:
+        """The number of successful operations. The outcome of the others is unknown."""
+        return sum(operation.is_acknowledged for operation in self.operations)
+
+    @property
+    def key_count(self) -> int:
+        """The number of registers."""
+        return len({operation.key for operation in self.operations})
+
 
 class LongestPrefix(NamedTuple):
     """The evidence for a violation: no valid order has ``blocked`` and all operations that returned before it."""

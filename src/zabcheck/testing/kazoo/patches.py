@@ -128,11 +128,9 @@ _FORBIDDEN: list[tuple[Any, str, str, str]] = [
         "a process cannot be ended during a check",
         "return, raise an exception, or call sys.exit()",
     ),
-    (
-        socket.socket,
-        "__init__",
-        "a socket cannot be opened during a check",
-        "replace network I/O with a stub",
+    *(
+        (owner, name, "a socket cannot be opened during a check", "replace network I/O with a stub")
+        for owner, name in ((socket.socket, "__init__"), (socket, "getaddrinfo"))
     ),
     (
         select,
@@ -195,7 +193,6 @@ _PATCHES: list[tuple[Any, str, Any]] = [
         (os, name, _reject_file_change)
         for name in ("mkdir", "rmdir", "remove", "unlink", "rename", "replace", "link", "symlink", "truncate")
     ),
-    (socket, "getaddrinfo", _make_forbidden_stub(*_FORBIDDEN[2][2:])),
     (socket, "getfqdn", lambda name="": name or socket.gethostname()),
     (os, "getpid", lambda: 1000 + get_scheduler().client_number),
     # These would close the checker's standard input.
