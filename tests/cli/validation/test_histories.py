@@ -60,6 +60,10 @@ def test_output(zabcheck, golden_output, text, options, status):
     golden_output(outcome)
 
 
+def test_unknown_outcomes_alone_are_no_pass():
+    assert api.validate(write(write_edn("0 invoke write 1", "0 info write 1"))).verdict == "inconclusive"
+
+
 def test_a_time_limit_is_inconclusive(zabcheck):
     outcome = zabcheck("validate", write(HARD), "--max-seconds", 0.2, "--max-states", 10**9)
     assert outcome.status == 3
@@ -183,6 +187,7 @@ NUMBERED = {"path": "/a0000000001"}
         ),
         pytest.param((*SETS, ("a", "exists", None, NO_NODE)), False, False, id="lost znode"),
         pytest.param((*SETS, ("a", "delete", None), ("b", "get", None, NO_NODE)), True, True, id="deleted"),
+        pytest.param((*SETS, ("a", "close", None), ("a", "get", "0")), False, True, id="closed"),
         pytest.param((*SETS, ("a", "connect", None), ("a", "get", "0")), False, True, id="reconnected"),
         pytest.param(
             (("a", "create", "0"), ("a", "set", "1", {"session": 2}), ("a", "get", "0")),
@@ -201,6 +206,12 @@ NUMBERED = {"path": "/a0000000001"}
             True,
             True,
             id="versions repeat after an ephemeral",
+        ),
+        pytest.param(
+            (("a", "create", "0", EPHEMERAL), ("a", "set", "1", {"version": 1}), ("b", "create", "5")),
+            True,
+            True,
+            id="version 0 repeats after an ephemeral",
         ),
         pytest.param(
             (*SETS[:1], ("b", "create", "2", {"ok": None}), ("a", "set", "1", {"version": 1})),
@@ -273,6 +284,21 @@ def test_a_complete_client_history(requests, is_linearizable, is_zookeeper):
 def test_a_jepsen_history_beside_a_complete_one_is_said_to_be_unchecked():
     outcome = api.validate([write_client_history(*SETS), write(STALE)], complete_history=True)
     assert any("Jepsen history was not checked" in remark for remark in outcome.remarks)
+
+
+def test_exported_events_are_part_of_a_complete_history(zabcheck):
+    assert zabcheck("trace", write_client_history(*SETS, ("b", "get", "7")), "-o", "events.jsonl").status == 0
+    config = write("server.1=localhost:2888:3888", "zoo.cfg")
+    assert api.validate(["events.jsonl", config], complete_history=True).violates("ZooKeeperConsistency")
+
+
+def test_a_later_create_does_not_give_the_first_version_of_an_initial_znode():
+    path = write_client_history(
+        ("a", "set", "1", NUMBERED | {"version": 1}),
+        ("b", "create", "1", EPHEMERAL | {"ok": None}),  # its deletion lets the next create succeed
+        ("a", "create", "0", NUMBERED),
+    )
+    assert api.validate(path, complete_history=True, initial="x").verdict == "conforms"
 
 
 def test_a_znode_may_exist_before_the_history():

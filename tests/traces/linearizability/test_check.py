@@ -176,6 +176,23 @@ WRITES = (("a", "x", None, "1", 0, 1), ("a", "x", None, "2", 2, 3))
             True,
             id="the earliest of equal unknown writes",
         ),
+        pytest.param(
+            build(
+                ("a", "x", None, "1", 0, math.inf),
+                ("b", "x", "0", "1", 0, math.inf),
+                ("c", "x", "2", "0", 0, math.inf),
+                ("d", "x", "2", "0", 0, math.inf),
+                ("e", "x", None, "2", 1, 6),
+                ("f", "x", "0", None, 5, 6),
+                ("g", "x", "1", "2", 9, 10),
+                ("h", "x", "0", "2", 13, 14),
+                ("i", "x", "2", "2", 17, 22),
+                ("j", "x", "1", None, 21, 22),
+            ),
+            True,
+            True,
+            id="groups of unknown writes are counted separately",
+        ),
         pytest.param(OPPOSITE_ORDERS[:4], False, True, id="one order across keys"),
         pytest.param(OPPOSITE_ORDERS, False, False, id="two orders across keys"),
     ],
@@ -199,6 +216,21 @@ def test_long_histories_with_unknown_outcomes_take_few_states(consistency, keys,
     assert [each.blocked for each in run(operations, consistency, max_states=100_000).violations] == [
         invented
     ]
+
+
+def test_a_write_that_spans_the_start_of_a_window_may_be_read_from_before_it():
+    operations = build(
+        ("a", "x", None, "early", 0, math.inf),
+        ("b", "x", None, "late", 1, 2),
+        # The first of these must take effect last, which stalls the search.
+        *((f"c{n}", "x", None, str(n), 3, 4 + n) for n in range(10)),
+        *(("d", "x", NIL, None, 20 + n, 20 + n) for n in range(8)),
+        ("e", "x", "early", None, 30, 31),
+        ("e", "x", "late", None, 32, 33),
+        ("f", "x", "0", "end", 34, 35),
+    )
+    result = run(operations, ZOOKEEPER)
+    assert (result.violations, result.unfinished) == ((), "")
 
 
 def build_hard_key(key):

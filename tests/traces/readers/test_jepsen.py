@@ -119,7 +119,9 @@ def test_other_files_are_not_histories(text):
         ),
         (("0 invoke write [:x 1]", "0 info write :timeout"), ["write :x: 1"]),
         (("0 invoke write [1 2]", "1 invoke read nil", "1 ok read [1 2]"), ["read [1 2]", "write [1 2]"]),
+        (("0 invoke read [1 2]", "0 ok read [1 2]", "1 invoke read nil"), ["read [1 2]"]),
         (("0 invoke write [1 2] :key 7",), ["write 7: [1 2]"]),
+        (("0 invoke write [1 2] :key 0",), ["write 0: [1 2]"]),
         (("0 invoke write [1 2] :key nil",), ["write 1: 2"]),
         (("0 invoke cas [1 2]", "0 ok cas nil"), ["cas 1 → 2"]),
         (('0 invoke write 1 :key "a"', "0 ok write 1"), ['write "a": 1']),
@@ -198,6 +200,7 @@ def test_anything_else_is_refused_with_its_line(text, message):
 
 def test_the_initial_value_is_edn():
     assert read(FORMS["lines"], "(1, 2)").initial == "[1 2]"
+    assert read(FORMS["JSON Lines"], "true").initial == "true"
     for text in ("", "1 2", "[1"):
         with pytest.raises(UsageError, match="--initial"):
             read(FORMS["lines"], text)
