@@ -214,6 +214,16 @@ NUMBERED = {"path": "/a0000000001"}
             id="version 0 repeats after an ephemeral",
         ),
         pytest.param(
+            (
+                ("a", "create", "0", EPHEMERAL | {"ok": None}),
+                ("b", "set", "1", NUMBERED | {"version": 1}),
+                ("b", "create", "5", NUMBERED),
+            ),
+            True,
+            True,
+            id="version 0 repeats after an unanswered sequential ephemeral",
+        ),
+        pytest.param(
             (*SETS[:1], ("b", "create", "2", {"ok": None}), ("a", "set", "1", {"version": 1})),
             True,
             True,

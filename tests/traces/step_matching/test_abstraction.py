@@ -150,13 +150,13 @@ def build_stale_read(seen):
 @pytest.mark.parametrize("step", [by_choice, by_item, by_domain])
 def test_rejects_an_overwritten_value_among_unfinished_writes(validate, step):
     lines = build_stale_read(3)
-    outcome = validate(step, lines, limits=Limits(states=4000))
+    outcome = validate(step, lines, limits=Limits(states=2000))
     assert outcome.verdict == "violates"
     assert outcome.match.matched_steps == len(lines) - 1
 
 
 def test_accepts_the_value_of_an_unfinished_write(validate):
-    assert validate(by_choice, build_stale_read(2), limits=Limits(states=4000)).verdict == "conforms"
+    assert validate(by_choice, build_stale_read(2), limits=Limits(states=2000)).verdict == "conforms"
 
 
 @pytest.mark.parametrize("step", [by_size, within_bound])
@@ -182,8 +182,16 @@ def generate_files(rng):
     return [lines for lines in files if lines]
 
 
+# The last line of each trace needs several steps on a summarized key, the number of such keys, or their items.
+RARE_TRACES = [
+    [call("invoke", 0, 3), call("invoke", 1, None, state={"value": 3})],
+    [*(call("invoke", client, 1) for client in range(3)), call("invoke", 3, None, state={"value": 4})],
+    [call("invoke", 0, 3), call("invoke", 1, 2, state={"pending": {"0": {"value": 3}, "1": {"value": 2}}})],
+]
+
+
 @pytest.mark.parametrize("step", PER_KEY + WHOLE_DICT)
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 24), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 24), marks=pytest.mark.slow)], ids=len)
 def test_blocks_no_line_that_the_exhaustive_search_matches(validate, monkeypatch, step, seeds):
     counts = Counter()
 
@@ -201,8 +209,8 @@ def test_blocks_no_line_that_the_exhaustive_search_matches(validate, monkeypatch
             counts[is_blocked] += 1
 
     monkeypatch.setattr(log_validation.LogValidation, "_run_with_abstraction", compare)
-    for seed in seeds:
-        files = generate_files(Random(FIRST_SEED + seed))
+    generated = (generate_files(Random(FIRST_SEED + seed)) for seed in seeds)
+    for files in (*([lines] for lines in RARE_TRACES), *generated):
         validate(step, *files)
     assert counts[False]
     assert counts[True] or step in WHOLE_DICT or len(seeds) < 10
