@@ -6,6 +6,7 @@ import dataclasses
 import pickle
 import pickletools
 import re
+from contextlib import suppress
 
 import pytest
 from hypothesis import strategies as st
@@ -32,7 +33,8 @@ def mutate_index(draw, value):
         items = list(value)
         index = draw(st.sampled_from([n for n, item in enumerate(items) if type(item) is not str] or [0]))
         items[index] = draw(mutate_index(items[index]))
-        return type(value)(items)
+        with suppress(TypeError):  # a set cannot hold a list
+            return type(value)(items)
     if dataclasses.is_dataclass(value) and (fields := dataclasses.fields(value)):
         name = draw(st.sampled_from(fields)).name
         return dataclasses.replace(value, **{name: draw(mutate_index(getattr(value, name)))})
