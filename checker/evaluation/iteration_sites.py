@@ -1,7 +1,7 @@
 """Recognizes loops whose result cannot depend on the order of iteration, such as ``sum(d.values())``.
 
 The analysis is conservative and only saves time: any other loop is tested by running it in several orders.
-`is_choice` recognizes the narrower case in which only one item is used.
+`find_chosen_attribute` recognizes the narrower case in which only one item is used.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import dis
 import linecache
 from functools import lru_cache
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl import primitives
 from zabcheck.checker.dsl.class_names import is_shipped_module
@@ -22,6 +22,8 @@ from zabcheck.checker.dsl.values import is_generated_method
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import CodeType, FrameType
+
+T = TypeVar("T")
 
 # Functions of one iterable that ignore its order. With a key function, ties would be broken by order.
 _REDUCERS = frozenset({"all", "any", "choose", "frozenset", "len", "max", "min", "set", "sorted", "sum"})
@@ -34,7 +36,7 @@ _KNOWN_FUNCTIONS = vars(builtins) | {
 }
 
 # By id of the code object, which the entry keeps alive, instruction offset and test.
-_results: dict[tuple[int, int, object], tuple[bool, CodeType]] = {}
+_results: dict[tuple[int, int, object], tuple[Any, CodeType]] = {}
 
 
 def is_order_independent(frame: FrameType) -> bool:
@@ -42,16 +44,17 @@ def is_order_independent(frame: FrameType) -> bool:
     return _test_site(frame, _Site.is_order_independent)
 
 
-def is_choice(frame: FrameType) -> bool:
-    """Return whether the iteration that ``frame`` is starting only lists the options of `choose`."""
-    return _test_site(frame, _Site.is_choice)
+def find_chosen_attribute(frame: FrameType) -> str:
+    """Return the attribute from which `choose` selects, if ``frame`` is starting to list its options."""
+    return _test_site(frame, _Site.find_chosen_attribute)
 
 
-def _test_site(frame: FrameType, test: Callable[[_Site], bool]) -> bool:
+def _test_site(frame: FrameType, test: Callable[[_Site], T]) -> T:
     key = id(frame.f_code), frame.f_lasti, test
     if key not in _results:
         _results[key] = test(_Site(frame)), frame.f_code
-    return _results[key][0]
+    result: T = _results[key][0]
+    return result
 
 
 @lru_cache(8)
@@ -100,17 +103,24 @@ class _Site:
         ]
         return nodes[-1] if nodes else None
 
-    def is_choice(self) -> bool:
+    def find_chosen_attribute(self) -> str:
         """Recognize ``choose(s.d)``, also with a view of the dict, or through ``sorted``, ``list`` or ``tuple``."""
         match node := self._find_node():
-            case ast.Call(
-                args=[ast.Attribute() | ast.Call(func=ast.Attribute(attr="keys" | "items" | "values"))]
+            case (
+                ast.Call(args=[ast.Attribute(attr=attribute)])
+                | ast.Call(
+                    args=[
+                        ast.Call(
+                            func=ast.Attribute(ast.Attribute(attr=attribute), "keys" | "items" | "values")
+                        )
+                    ]
+                )
             ):
                 while isinstance(node, ast.Call) and len(node.args) == 1 and not node.keywords:
                     if (name := self._resolve(node.func)) not in ("list", "sorted", "tuple"):
-                        return name == "choose"
+                        return attribute if name == "choose" else ""
                     node = self._parents[node]
-        return False
+        return ""
 
     def is_order_independent(self) -> bool:
         if (node := self._find_node()) is None:

@@ -8,8 +8,11 @@ admits every run of the model, and more, so only its failure to match a line is 
 
 from __future__ import annotations
 
-import sys
 from collections import defaultdict
+from functools import partial
+from inspect import currentframe
+from itertools import takewhile
+from traceback import walk_stack
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.assignments import find_model_frame
@@ -18,8 +21,9 @@ from zabcheck.checker.dsl.primitives import BoundReached, NotEnabled, set_step_c
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, DirectAccessor, run_transition
-from zabcheck.checker.evaluation.iteration_sites import is_choice
+from zabcheck.checker.evaluation.iteration_sites import find_chosen_attribute
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.exploration.watchdog import raise_stop, run_within_limits
 from zabcheck.traces.log_entry import EntryKind
 from zabcheck.traces.step_matching.large_sets import join_leaves
 from zabcheck.traces.step_matching.search import POLL_INTERVAL
@@ -41,6 +45,9 @@ if TYPE_CHECKING:
     Summary = dict[int, dict[Any, dict[Exact, Item]]]
     # The states lack the summarized keys.
     AbstractNodes = dict[tuple[Cut, State], None]
+
+# The abstraction may be infinite although the model is not, and a step need not end in a state that no run reaches.
+MAX_CONSECUTIVE_STEPS, MAX_EXPANSION_SECONDS = 100, 5.0
 
 
 class _Run:
@@ -84,9 +91,14 @@ class _SummaryAccessor(DirectAccessor):
         super().write(index, value)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        if function is _list_keys and self.run.summary.get(index) and is_choice(find_model_frame(2)):
-            # Only one key will be chosen, so the others need no decision. The length only sizes the list of options.
-            if sys._getframe(2).f_code is not DictOf.__len__.__code__:  # noqa: SLF001 - past `view`
+        if function is _list_keys and self.run.summary.get(index):
+            frame = find_model_frame(2)
+            callers = takewhile(lambda pair: pair[0] is not frame, walk_stack(currentframe()))
+            # Another attribute may be a property that combines the items.
+            if not (name := find_chosen_attribute(frame)) or name != self._schema.fields[index].path[-1]:
+                self._note_whole_use(index)
+            elif not any(caller.f_code is DictOf.__len__.__code__ for caller, _ in callers):
+                # Only one key will be chosen, so the others need no decision. The length only sizes the options' list.
                 self._add_items(index, [key for field, key in self.run.items if field == index])
                 if item := self.run.choose_unused_key(index):
                     return frozenset(item[:1])
@@ -140,7 +152,7 @@ class AbstractSearch:
         self._summary_size = 0
         self._accessor = _SummaryAccessor(schema)
         self._proxy = schema.build_proxy(self._accessor)
-        type(self._proxy)._probe_ = None  # instead, `_list_successors` refuses any use of a dict's order
+        type(self._proxy)._probe_ = None  # instead, `_run_steps` refuses any use of a dict's order
         self._used_keys: set[Any] = set()
 
     def is_blocked_after(self, furthest: Node) -> bool:
@@ -183,16 +195,19 @@ class AbstractSearch:
 
     def _infer_steps(self, nodes: AbstractNodes) -> AbstractNodes:
         """Add all nodes that inferred steps reach. Every node is expanded again whenever the summary has grown."""
-        size = -1
-        while size < self._summary_size:
-            size, pending = self._summary_size, list(nodes)
-            while pending:
-                cut, state = pending.pop()
+        added = list(nodes)
+        for _ in range(MAX_CONSECUTIVE_STEPS):
+            size, pending, added = self._summary_size, added, []
+            for cut, state in pending:
                 for after in self._list_successors(state, self._unlogged + self._order.list_gap_steps(cut)):
                     if (node := (cut, self._summarize(after))) not in nodes:
                         nodes[node] = None
-                        pending.append(node)
-        return nodes
+                        added.append(node)
+            if size < self._summary_size:
+                added = list(nodes)
+            if not added:
+                return nodes
+        raise StopSearch("the inferred steps keep reaching new states")
 
     def _consume_entries(self, nodes: AbstractNodes) -> Iterator[tuple[Cut, State]]:
         for cut, state in nodes:
@@ -225,6 +240,10 @@ class AbstractSearch:
 
     def _list_successors(self, state: State, instances: Sequence[Instance]) -> list[State]:
         """Return the successors for all items that the summary allows, including the summarized keys they used."""
+        run = partial(self._run_steps, state, instances)
+        return run_within_limits(run, raise_stop, max_seconds=MAX_EXPANSION_SECONDS)
+
+    def _run_steps(self, state: State, instances: Sequence[Instance]) -> list[State]:
         accessor, transitions = self._accessor, self._matcher.evaluator.model.transitions
         successors, choices = [], ChoiceEnumerator(self._count_run)
         order_uses: dict[Any, Any] = {}

@@ -6,13 +6,14 @@ import json
 import os
 from collections import Counter
 from dataclasses import dataclass, field
+from itertools import chain, islice
 from random import Random
 
 import pytest
 
 import zabcheck
-from zabcheck.checker import Limits, Model, choose, require, require_bound
-from zabcheck.traces.step_matching import log_validation
+from zabcheck.checker import Limits, Model, choose, ignored, require, require_bound
+from zabcheck.traces.step_matching import abstraction, log_validation
 from zabcheck.traces.step_matching.search import DovetailingSearch
 
 FIRST_SEED = int(os.environ.get("ZABCHECK_SEED", "0"))
@@ -30,11 +31,17 @@ class Request:
     attempts: int = 0
 
 
+@ignored("invocations")
 @dataclass
 class State:
     value: int = 0
     pending: dict = field(default_factory=dict)
     replies: dict = field(default_factory=dict)
+    invocations: int = 0
+
+    @property
+    def later_clients(self):
+        return islice(chain(self.pending), 1, None)
 
 
 def perform(s, client):
@@ -84,6 +91,10 @@ def by_slice(s):
     perform(s, choose(sorted(s.pending)[1:] or s.pending))
 
 
+def by_property(s):
+    perform(s, choose(s.later_clients))
+
+
 def oldest_first(s):
     require(s.pending)
     perform(s, next(iter(s.pending)))
@@ -101,7 +112,7 @@ def within_bound(s):
 
 
 PER_KEY = [by_choice, by_item, by_domain, on_second_attempt, in_pairs]
-WHOLE_DICT = [by_size, by_slice, oldest_first, after_replacement]
+WHOLE_DICT = [by_size, by_slice, by_property, oldest_first, after_replacement]
 
 
 def build_register(step):
@@ -113,6 +124,7 @@ def build_register(step):
     def invoke(s, client, value):
         require(client not in s.pending and client not in s.replies)
         s.pending[client] = Request(value)
+        s.invocations += 1
 
     @model.transition()
     def reply(s, client, value):
@@ -164,6 +176,27 @@ def test_proves_nothing_about_a_step_that_it_cannot_represent(validate, step):
     assert validate(step, build_stale_read(3), limits=Limits(states=1000)).verdict == "inconclusive"
 
 
+def spin(s):
+    client = choose(s.pending)
+    while client in s.replies:  # only the abstraction has a pending request that is answered
+        pass
+    perform(s, client)
+
+
+def append_digit(s):
+    s.value = 10 * s.value + s.pending.pop(choose(s.pending)).value
+
+
+@pytest.mark.parametrize("step", [spin, append_digit])
+def test_gives_up_if_only_the_abstraction_does_not_end(validate, monkeypatch, step):
+    monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", 1)
+    monkeypatch.setattr(log_validation, "ABSTRACT_STEPS_PER_STATE", 10**9)
+    monkeypatch.setattr(abstraction, "MAX_EXPANSION_SECONDS", 0.1)
+    lines = [call("invoke", 0, 1), call("invoke", 1, 2), call("invoke", 2, 3), call("invoke", 3, 4)]
+    lines += [{"state": {"pending": {}}}]
+    assert validate(step, lines).verdict == "conforms"
+
+
 def generate_files(rng):
     """Return the files of a small trace, in which about half of the clients never get their last reply."""
     files, values = [[] for _ in range(rng.choice((1, 1, 2)))], [0]
@@ -186,6 +219,7 @@ def generate_files(rng):
 RARE_TRACES = [
     [call("invoke", 0, 3), call("invoke", 1, None, state={"value": 3})],
     [*(call("invoke", client, 1) for client in range(3)), call("invoke", 3, None, state={"value": 4})],
+    [call("invoke", 0, 1), call("invoke", 1, 2), call("invoke", 2, None, state={"value": 2})],
     [call("invoke", 0, 3), call("invoke", 1, 2, state={"pending": {"0": {"value": 3}, "1": {"value": 2}}})],
 ]
 
