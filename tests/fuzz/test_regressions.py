@@ -90,3 +90,9 @@ def test_release_with_more_digits_than_python_converts():
     prefix = b"2026-03-01 04:00:00,000 [myid:1] - INFO  [main:Environment@1] - "
     log = b"%bServer environment:zookeeper.version=3.8.%b\n" % (prefix, b"9" * 5000)
     assert validate_files({"s1/zookeeper.log": log}) == 3
+
+
+def test_gate_pattern_with_many_unclosed_brackets():
+    table = b'[[validate]]\nrecordings = "%b"\nexpect = "conforms"\n' % (b"[" * 100_000)
+    with write_files({"gate.toml": table}) as folder:
+        assert run_command("gate", folder / "gate.toml", "--list") == 2

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import re
 import tomllib
 from collections import Counter
@@ -27,6 +28,8 @@ KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 DEEP_LINE_PATTERN = re.compile(r"(?:[\[{][^\[\]{}]{0,40}){8}")
 _KEY_PART = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
 LONG_KEY_PATTERN = re.compile(rf"(?:^|[\[{{,])(?:{_KEY_PART}\.){{{GATE_NESTING.maximum}}}", re.MULTILINE)
+# No path is longer, and `glob` takes time quadratic in the number of unclosed brackets.
+MAX_PATTERN_LENGTH = 4096
 
 
 @dataclass(frozen=True)
@@ -176,3 +179,10 @@ def _locate_tables(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]
         elif key := KEY_PATTERN.match(line):
             key_lines.setdefault(key[1], number)
     return table_lines
+
+
+def expand_pattern(pattern: str, folder: Path) -> list[str]:
+    """Return the sorted matches of a glob pattern, which is absolute or relative to ``folder``."""
+    if "\0" in pattern or len(pattern) > MAX_PATTERN_LENGTH:
+        return []
+    return sorted(glob.glob(pattern, root_dir=folder))  # noqa: PTH207 - it may be absolute

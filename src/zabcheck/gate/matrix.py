@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import itertools
 import math
 import re
@@ -18,7 +17,7 @@ from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
 from zabcheck.gate.build_table import list_build_commands
-from zabcheck.gate.config import VACUOUS_KEY
+from zabcheck.gate.config import VACUOUS_KEY, expand_pattern
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, Expectation, parse_expectation
 from zabcheck.gate.options import (
     JSON_TYPES,
@@ -192,7 +191,7 @@ def _expand_subjects(table: GateTable, key: str) -> Iterator[str | None]:
         if key == "model":
             yield resolve_dotted_name(value, table.path.parent)
             continue
-        matched = sorted(glob.glob(value, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
+        matched = expand_pattern(value, table.path.parent)
         if not matched:
             pattern = "the pattern" if table.values.get("redact") else f"'{value}'"
             raise table.make_error(

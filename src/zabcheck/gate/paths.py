@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import os
 import re
 from dataclasses import replace
@@ -13,7 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.overwrite import require_safe_outputs
 from zabcheck.cli.paths import INPUT_OPTIONS
 from zabcheck.gate.command import DEFAULT_EVIDENCE_DIRECTORY, DEFAULT_GATE_FILE
-from zabcheck.gate.config import read_gate_file
+from zabcheck.gate.config import expand_pattern, read_gate_file
 from zabcheck.model import MODEL_NAMES
 from zabcheck.model_loader import strip_function_name
 from zabcheck.option_parsing import as_tuple
@@ -32,8 +31,7 @@ def check_paths(paths: CommandPaths) -> None:
     inputs = [
         str(file.parent / name)
         for pattern in patterns
-        if "\0" not in pattern
-        for name in glob.glob(str(strip_function_name(pattern)), root_dir=file.parent)  # noqa: PTH207 - it may be absolute
+        for name in expand_pattern(str(strip_function_name(pattern)), file.parent)
     ]
     options = paths.options
     if not dict(options).get("--evidence"):
