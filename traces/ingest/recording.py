@@ -54,6 +54,7 @@ from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, data_dir, itf
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
+from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
 from zabcheck.traces.readers.record_runs import merge_disks
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
@@ -298,10 +299,15 @@ def open_recording(
         path.removeprefix(root) for path in files.unrecognized if path not in files.standalone_configs
     ]:
         notes.append(f"ignored as unrecognized: {', '.join(others)}")
+    rotations = [logs for groups in files.logs.values() for logs in groups.values()]
+    if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*rotations)):
+        notes.append(
+            "the package hyperscan cannot be imported, so every log line was parsed, which is slower; "
+            "reinstall it with `pip install --force-reinstall hyperscan`"
+        )
     missing_logs = [
         missing
-        for groups in files.logs.values()
-        for logs in groups.values()
+        for logs in rotations
         for older, newer in pairwise(logs)
         if (missing := list_missing_files(older.name, newer.name))
     ]

@@ -26,7 +26,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
             gc.set_threshold(*VALIDATION_GC_THRESHOLDS)
         from zabcheck.cli.commands import run
         from zabcheck.cli.output import discard_unwritten_stderr
+        from zabcheck.own_process import claim_process
 
+        if arguments is None:
+            claim_process()
         status = run(sys.argv[1:] if arguments is None else list(arguments))
         if arguments is None:
             discard_unwritten_stderr()

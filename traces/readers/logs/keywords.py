@@ -1,7 +1,7 @@
 """Finds, in a buffer of log text, the lines that may be relevant.
 
 The keywords are derived from `patterns`, so every line with a known message contains one. Hyperscan searches for all
-of them in one pass.
+of them in one pass. Without Hyperscan, the `scanner` parses every line.
 """
 
 from __future__ import annotations
@@ -59,6 +59,16 @@ def _select_literals(sequence: Iterable[tuple[Any, Any]]) -> set[str]:
         elif operator.name == "BRANCH":
             choices.append(set().union(*map(_select_literals, argument[1])))
     return max([*choices, {literal}], key=lambda literals: min(map(len, literals)))
+
+
+@cache
+def has_hyperscan() -> bool:
+    """Return whether Hyperscan can be imported. The functions below need it."""
+    try:
+        import_module("hyperscan")
+    except ImportError:
+        return False
+    return True
 
 
 @cache

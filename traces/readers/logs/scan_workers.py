@@ -2,6 +2,9 @@
 
 Threads would not help, because most of a scan holds the interpreter lock. A worker is only an accelerator: if it
 fails in any way, such as on an unreadable file, the main process repeats what is missing and reports the error.
+
+Only the command line forks. A program that calls the Python API may have threads, locks and fork handlers, which a
+copy of its process would inherit in any state.
 """
 
 from __future__ import annotations
@@ -14,7 +17,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
-from zabcheck.traces.readers.logs.keywords import compile_keywords
+from zabcheck.checker.exploration.problem import count_usable_cpus, read_current_memory
+from zabcheck.checker.exploration.watchdog import get_memory_limit
+from zabcheck.own_process import is_own_process
+from zabcheck.traces.readers.logs.keywords import compile_keywords, has_hyperscan
 from zabcheck.traces.readers.supervision import get_supervision
 
 if TYPE_CHECKING:
@@ -39,23 +45,35 @@ class _Worker:
 
 
 def start_workers(scans: Sequence[LogScan]) -> None:
-    """Run the scans in worker processes until the current supervision ends, if it allows and they are worth it."""
+    """Run the scans in worker processes until the current supervision ends, if that is safe and saves time."""
     supervision = get_supervision()
     # The system libraries of macOS are not safe after a fork.
-    if supervision is None or sys.platform != "linux" or sum(scan.size for scan in scans) < MIN_TOTAL_BYTES:
+    can_fork = is_own_process() and sys.platform == "linux"
+    if supervision is None or not can_fork or sum(scan.size for scan in scans) < MIN_TOTAL_BYTES:
         return
-    count = min(len(scans), supervision.count_workers(WORKER_MEMORY))
+    count = min(len(scans), _count_workers())
     if count < 2:
         return
     shares: list[list[LogScan]] = [[] for _ in range(count)]
     for scan in scans:
         min(shares, key=lambda share: sum(each.size for each in share)).append(scan)
-    compile_keywords()  # once for all processes
+    if has_hyperscan():
+        compile_keywords()  # once for all processes
     pool = _Pool()
     supervision.resources.callback(pool.stop)
     with suppress(OSError):  # the system has no further process or descriptor
         for share in filter(None, shares):
             pool.start(share)
+
+
+def _count_workers() -> int:
+    """Return how many workers may run. Together they get half of the remaining memory."""
+    # One more than the CPUs, so that none idles while the last of three files is read on two.
+    cpus = count_usable_cpus()
+    count = cpus + (cpus > 1)
+    if (limit := get_memory_limit()) is None:
+        return count
+    return min(count, (limit - read_current_memory()) // (2 * WORKER_MEMORY))
 
 
 class _Pool:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.readers.logs.boundaries import BoundaryFinder, iter_lines_before
 from zabcheck.traces.readers.logs.chunks import count_lines
-from zabcheck.traces.readers.logs.keywords import find_keywords
+from zabcheck.traces.readers.logs.keywords import find_keywords, has_hyperscan
 from zabcheck.traces.readers.logs.lines import (
     ANSI_ESCAPE_PATTERN,
     ESCAPE,
@@ -72,10 +72,19 @@ def scan_chunks(
 
 def select_lines_with_keywords(chunk: bytes) -> Iterable[bytes]:
     """Return lines of the chunk, among which are all that have a known message."""
-    if len(chunk) < MIN_SEARCHED_BYTES:
+    if not _is_searched(chunk):
         return io.BytesIO(chunk)
     starts = dict.fromkeys(chunk.rfind(b"\n", 0, end) + 1 for end in find_keywords(chunk))
     return (chunk[start : chunk.find(b"\n", start) + 1 or None] for start in starts)
+
+
+def is_slowed_by_missing_hyperscan(size: int | None) -> bool:
+    """Return whether a log of this size in bytes, if that is known, is parsed whole for lack of Hyperscan."""
+    return (size is None or size >= MIN_SEARCHED_BYTES) and not has_hyperscan()
+
+
+def _is_searched(chunk: bytes) -> bool:
+    return len(chunk) >= MIN_SEARCHED_BYTES and has_hyperscan()
 
 
 def _remove_colors(chunk: bytes) -> bytes:
@@ -99,7 +108,7 @@ class _Scanner:
     def scan(self, chunk: bytes) -> list[LogLine]:
         """Process the next chunk, and return the relevant lines that are complete."""
         position = 0
-        if len(chunk) >= MIN_SEARCHED_BYTES:
+        if _is_searched(chunk):
             keyword_ends = find_keywords(chunk)
             while (index := bisect_right(keyword_ends, position)) < len(keyword_ends):
                 start = chunk.rfind(b"\n", 0, keyword_ends[index]) + 1
