@@ -26,15 +26,15 @@ from zabcheck.traces import rule_engine, threads
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.readers import native_tree
-from zabcheck.traces.readers.data_dir import read_data_dir
-from zabcheck.traces.readers.log_index import index_logs
-from zabcheck.traces.readers.native_tree import NativeTree
-from zabcheck.traces.readers.record_runs import RunGroup, merge_disks
-from zabcheck.traces.readers.replica_tree import AclTable, ReplicaTree
+from zabcheck.traces.readers.disks import native_tree
+from zabcheck.traces.readers.disks.data_dir import read_data_dir
+from zabcheck.traces.readers.disks.log_index import index_logs
+from zabcheck.traces.readers.disks.native_tree import NativeTree
+from zabcheck.traces.readers.disks.record_runs import RunGroup, merge_disks
+from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.rule_engine import Validator
-from zabcheck.traces.rules import disk_consistency
-from zabcheck.traces.rules.tree_diff import diff_trees
+from zabcheck.traces.rules.disks import disk_consistency
+from zabcheck.traces.rules.disks.tree_diff import diff_trees
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 

@@ -30,7 +30,7 @@ from zabcheck.traces.event import (
     SyncSent,
 )
 from zabcheck.traces.history.clocks import estimate_offset, propagate_offsets, round_to_zone
-from zabcheck.traces.readers.record_runs import RunGroup
+from zabcheck.traces.readers.disks.record_runs import RunGroup
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, ProblemKind, Status
-from zabcheck.traces.rules.disk_consistency import EPOCH_FILES as EPOCH_FILES_PROPERTY
+from zabcheck.traces.rules.disks.disk_consistency import EPOCH_FILES as EPOCH_FILES_PROPERTY
 
 if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.rules.disk_consistency import DiskHistory
+    from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 STALE_LEADER_PATTERN = re.compile(r"Leaders epoch, ([0-9a-f]{1,16}) is less than accepted epoch")
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.server_reports import ServerReport
-    from zabcheck.traces.rules.disk_consistency import DiskHistory
+    from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 
 def list_incident_problems(

@@ -51,11 +51,12 @@ from zabcheck.traces.membership.config_events import (
     encode_membership,
 )
 from zabcheck.traces.membership.members import build_recorded_ensemble
-from zabcheck.traces.readers import client_history, data_dir, itf
+from zabcheck.traces.readers import client_history, itf
+from zabcheck.traces.readers.disks import data_dir
+from zabcheck.traces.readers.disks.record_runs import merge_disks
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
-from zabcheck.traces.readers.record_runs import merge_disks
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:

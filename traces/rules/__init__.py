@@ -5,8 +5,8 @@ property; a failed check becomes a finding. All rules share a `base.ValidationCo
 holds each server's history up to the current event. An epoch is *activated* once a quorum has acknowledged its
 NEWLEADER. The leader's history at that moment is the epoch's *initial history*.
 
-This package holds the shared parts and the rules over data directories or several sources. `logs`, `packets` and
-`client` hold the rules for one source each. Rules produce typed details (`zabcheck.traces.results.details`), not text.
+This package holds the shared parts and the rules over several sources. `logs`, `packets`, `disks` and `client`
+hold the rules for one source each. Rules produce typed details (`zabcheck.traces.results.details`), not text.
 
 May import `event`, `history`, `membership`, `readers` and `results` of `zabcheck.traces`, `zabcheck.formats` and the
 model.

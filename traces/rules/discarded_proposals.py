@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base, Record, Snapshot
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
     from zabcheck.traces.rules.logs.epochs import EpochRule
 
 

@@ -27,14 +27,14 @@ from zabcheck.traces.results.details.disks import (
 from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
-from zabcheck.traces.rules.disk_consistency import LOG_GAP_BUG
+from zabcheck.traces.rules.disks.disk_consistency import LOG_GAP_BUG
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from zabcheck.traces.event import Activated, Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule, DiskHistory
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.initial_histories import InitialHistory
     from zabcheck.traces.rules.logs.epochs import EpochRule
 

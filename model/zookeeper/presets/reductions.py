@@ -2,7 +2,7 @@
 
 *Discovery quorums* and *settled mail* erase state that no later step can observe, so they preserve every property.
 *Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. No shipped
-property reads what the reductions change. `zabcheck.reduction` takes every trace from the unreduced model.
+property reads what the reductions change. `zabcheck.checks.reduction` takes every trace from the unreduced model.
 """
 
 from __future__ import annotations

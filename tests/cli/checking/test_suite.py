@@ -14,6 +14,7 @@ from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, UsageError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.run import run_query
+from zabcheck.checks.suite import list_arguments, prepare_suite, run_suite
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.presets import reductions, suite
@@ -21,7 +22,6 @@ from zabcheck.model.zookeeper.presets.suite import SuiteScope
 from zabcheck.model.zookeeper.protocol import leader
 from zabcheck.model.zookeeper.state.messages import Commit
 from zabcheck.model.zookeeper.transitions import replication
-from zabcheck.suite import list_arguments, prepare_suite, run_suite
 
 pytestmark = [needs_core, pytest.mark.usefixtures("in_tmp_path")]
 

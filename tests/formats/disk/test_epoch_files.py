@@ -18,7 +18,7 @@ from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.traces.event import Epochs
 from zabcheck.traces.ingest.discovery import discover_files
-from zabcheck.traces.readers.data_dir import read_data_dir
+from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

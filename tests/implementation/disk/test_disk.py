@@ -35,7 +35,7 @@ from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn
 from zabcheck.traces.event import Record, Snapshot, Torn
-from zabcheck.traces.readers.data_dir import read_snapshot, read_transaction_log
+from zabcheck.traces.readers.disks.data_dir import read_snapshot, read_transaction_log
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

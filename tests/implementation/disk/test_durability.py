@@ -16,7 +16,7 @@ from zabcheck.formats.streams.source import walk_sources
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.traces.event import Snapshot
-from zabcheck.traces.readers.data_dir import read_data_dir
+from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

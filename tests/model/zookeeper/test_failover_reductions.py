@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 import zabcheck
-import zabcheck.reduction
+import zabcheck.checks.reduction
 from tests.checker.agreement import facts, needs_core, verdicts
 from tests.model.zookeeper.test_composition import collect
 from zabcheck.checker import Limits, Options, UsageError, check
@@ -142,13 +142,13 @@ def test_a_property_that_a_program_adds_is_checked_on_unreduced_states(monkeypat
 
 
 def test_the_reduced_search_stops_at_its_first_violation(monkeypatch):
-    searches, run = [], zabcheck.reduction.run_query
+    searches, run = [], zabcheck.checks.reduction.run_query
 
     def record(query, engine):
         searches.append(query.options.all_violations)
         return run(query, engine)
 
-    monkeypatch.setattr(zabcheck.reduction, "run_query", record)
+    monkeypatch.setattr(zabcheck.checks.reduction, "run_query", record)
     result = check_reduced(SMALL, "value-mangled", all_violations=True, limits=Limits(depth=6))
     assert (searches, bool(result.other_violations)) == ([False, True], True)
 

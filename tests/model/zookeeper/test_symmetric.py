@@ -6,9 +6,9 @@ import pytest
 
 from tests.checker.agreement import needs_core
 from tests.model.zookeeper.test_composition import collect, compose, list_verdicts, project_histories
-from zabcheck import composition as runner
 from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checks import composition as runner
 from zabcheck.model.zookeeper.presets import composition, failover, symmetric
 from zabcheck.model.zookeeper.presets.failover import FailoverScope
 from zabcheck.model.zookeeper.protocol import commit

@@ -9,7 +9,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.event import Base, Damaged, Epochs, Image, LogFile, Record, Snapshot, Unrecognised
 from zabcheck.traces.ingest.discovery import discover_files
-from zabcheck.traces.readers.data_dir import read_data_dir, summarize_damage
+from zabcheck.traces.readers.disks.data_dir import read_data_dir, summarize_damage
 from zabcheck.traces.track import Track
 
 FILES = {

@@ -43,13 +43,13 @@ from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.diagnosis.happens_before import HappensBefore
 from zabcheck.traces.event import Hex, LogFileOpened, Record
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.readers.data_dir import read_data_dir
-from zabcheck.traces.readers.native_tree import NativeNodes
-from zabcheck.traces.readers.record_runs import RecordRun, merge_disks
-from zabcheck.traces.readers.replica_tree import ReplicaTree
+from zabcheck.traces.readers.disks.data_dir import read_data_dir
+from zabcheck.traces.readers.disks.native_tree import NativeNodes
+from zabcheck.traces.readers.disks.record_runs import RecordRun, merge_disks
+from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.rule_engine import Validator
-from zabcheck.traces.rules import replicas
-from zabcheck.traces.rules.tree_diff import diff_trees
+from zabcheck.traces.rules.disks import replicas
+from zabcheck.traces.rules.disks.tree_diff import diff_trees
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 

@@ -26,7 +26,7 @@ from zabcheck.formats.disk.snapshot import SnapshotNode, SnapshotReader, Snapsho
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes, walk_sources
 from zabcheck.traces.event import Snapshot, Unrecognised
-from zabcheck.traces.readers.data_dir import read_snapshot
+from zabcheck.traces.readers.disks.data_dir import read_snapshot
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

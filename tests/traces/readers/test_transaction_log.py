@@ -29,7 +29,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.transactions import fingerprint_bytes
 from zabcheck.traces.event import Base, LogFile, Record, Torn
-from zabcheck.traces.readers.data_dir import read_transaction_log
+from zabcheck.traces.readers.disks.data_dir import read_transaction_log
 from zabcheck.traces.track import Track
 
 NAME = "log.100000001"

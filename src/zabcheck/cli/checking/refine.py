@@ -124,8 +124,8 @@ def _check_against_abstract_zab(
 
     Returns None if ``--counterexample`` was given and no property is violated.
     """
-    from zabcheck.abstract_refinement import check_every_step
     from zabcheck.checker.proof.refinement import check_refinement_of_run
+    from zabcheck.checks.abstract_refinement import check_every_step
     from zabcheck.model.abstract import THEORY
     from zabcheck.model.abstract.refinements import REFINEMENTS
 

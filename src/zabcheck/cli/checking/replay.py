@@ -23,6 +23,7 @@ from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
 from zabcheck.checker.result import KnownBug, PropertyLabels
 from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.checks.root_cause import locate_root_cause
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr
@@ -42,7 +43,6 @@ from zabcheck.model import shipped
 from zabcheck.model.recipes.service import Coordination
 from zabcheck.reports.result_reader import read_result
 from zabcheck.reports.tty.watch_expressions import parse_watch_expressions, print_watch_values
-from zabcheck.root_cause import locate_root_cause
 
 if TYPE_CHECKING:
     import argparse

@@ -36,7 +36,7 @@ from zabcheck.traces.event import (
     UptodateReceived,
 )
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
-from zabcheck.traces.readers.record_runs import RecordRun
+from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.results.details.anomalies import AnomalyKind, UnreadableSnapshot
 from zabcheck.traces.results.details.disks import (
     EpochEndMismatch,

@@ -13,13 +13,13 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
-from zabcheck.traces.readers.log_index import LogSegment
+from zabcheck.traces.readers.disks.log_index import LogSegment
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.readers.log_index import LogRun
+    from zabcheck.traces.readers.disks.log_index import LogRun
 
 
 class Link(NamedTuple):

@@ -45,7 +45,7 @@ from zabcheck.traces.event import (
     Unrecognised,
 )
 from zabcheck.traces.membership.config_events import parse_config_text, parse_reconfig_transaction
-from zabcheck.traces.readers.record_runs import RecordRun
+from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.readers.supervision import report_reading
 from zabcheck.traces.threads import choose_thread_count, map_in_threads
 

@@ -13,13 +13,13 @@ from zabcheck.formats import jute
 from zabcheck.formats.data_tree import INITIAL_STAT, OPEN_ACL_KEY, OPEN_ACL_UNSAFE, QUOTA_ROOT
 from zabcheck.formats.disk import native
 from zabcheck.formats.disk.snapshot import SnapshotNode, encode_node
-from zabcheck.traces.readers.replica_tree import PROGRESS_INTERVAL, unpack_node
+from zabcheck.traces.readers.disks.replica_tree import PROGRESS_INTERVAL, unpack_node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from zabcheck.formats.disk.snapshot import SnapshotReader
-    from zabcheck.traces.readers.replica_tree import AclTable
+    from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 
 class NativeNodes(Mapping[str, bytes]):

@@ -6,8 +6,8 @@ import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
-from zabcheck.traces.readers.native_tree import NativeNodes
-from zabcheck.traces.readers.replica_tree import PROGRESS_INTERVAL, unpack_node
+from zabcheck.traces.readers.disks.native_tree import NativeNodes
+from zabcheck.traces.readers.disks.replica_tree import PROGRESS_INTERVAL, unpack_node
 from zabcheck.traces.results.replicas import PathDifference
 
 if TYPE_CHECKING:

@@ -11,17 +11,17 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
-from zabcheck.traces.readers.log_index import read_segments
-from zabcheck.traces.readers.replica_tree import ReplicaTree
+from zabcheck.traces.readers.disks.log_index import read_segments
+from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.readers.log_index import LogSegment
-    from zabcheck.traces.readers.native_tree import NativeTree
-    from zabcheck.traces.readers.replica_tree import AclTable
+    from zabcheck.traces.readers.disks.log_index import LogSegment
+    from zabcheck.traces.readers.disks.native_tree import NativeTree
+    from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 # In transactions.
 PROGRESS_INTERVAL = 4096

@@ -19,7 +19,7 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, PEN
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER, is_in_ranges
 from zabcheck.traces.event import Hex
-from zabcheck.traces.readers.data_dir import summarize_damage
+from zabcheck.traces.readers.disks.data_dir import summarize_damage
 from zabcheck.traces.results.recovery import Recovery, StartFailure
 
 if TYPE_CHECKING:

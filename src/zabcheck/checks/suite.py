@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.abstract_refinement import check_as_property
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
@@ -14,6 +13,7 @@ from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
 from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult
+from zabcheck.checks.abstract_refinement import check_as_property
 from zabcheck.model.zookeeper.bounds import NOUNS, describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
