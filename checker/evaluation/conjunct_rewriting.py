@@ -264,7 +264,7 @@ class _Rewriter:
                 values[last] = self._rewrite_condition(values[last], wanted=wanted)
             case ast.Call(args=[members], keywords=[]) if name == ("all" if wanted else "any"):
                 node.args = [self._rewrite_members(members, wanted=wanted)]
-            case ast.Call() if wanted and not name:
+            case ast.Call() if wanted and not name and not _may_create_function(node.func):
                 node.func = _call_selector("resolve", node.func)
         return node
 
@@ -332,6 +332,13 @@ def _is_stateless(function: ast.expr) -> bool:
     if isinstance(function, ast.Lambda):
         return not (function.args.defaults or function.args.kw_defaults)
     return isinstance(function, ast.Name)
+
+
+def _may_create_function(function: ast.expr) -> bool:
+    """Return whether a helper may be new, with a closure or defaults that its conjuncts would share unwatched."""
+    return not isinstance(function, ast.Attribute) and any(
+        isinstance(node, (ast.Call, ast.Lambda)) for node in ast.walk(function)
+    )
 
 
 def _require_plain_targets(statement: ast.stmt) -> None:

@@ -58,23 +58,13 @@ MAX_GUARDED_CONJUNCTS = 64
 
 _VIEWS = (_Keys, _Values, _Items)
 _DICT_VIEWS: tuple[type, ...] = (type({}.keys()), type({}.values()), type({}.items()))
+# These may advance a generator, which may modify a member that it has already yielded.
+_LAZY = (enumerate, zip, itertools.pairwise)
 # Iterables whose members can be listed ahead of the loop without running the loop's own code.
 _LISTABLE = frozenset(
     {
-        *(
-            tuple,
-            list,
-            range,
-            set,
-            frozenset,
-            dict,
-            NestedFixedKeyDict,
-            EnumType,
-            *_DICT_VIEWS,
-            enumerate,
-            zip,
-        ),
-        *(itertools.combinations, itertools.combinations_with_replacement, itertools.pairwise),
+        *(tuple, list, range, set, frozenset, dict, NestedFixedKeyDict, EnumType, *_DICT_VIEWS, *_LAZY),
+        *(itertools.combinations, itertools.combinations_with_replacement),
         *(itertools.permutations, itertools.product),
     }
 )
@@ -280,7 +270,8 @@ class ConjunctEvaluator:
             return whole
         # Listing the values of a fixed-key map would read them, so its keys are listed.
         remaining = iter(mapping)
-        members = list(itertools.islice(remaining, MAX_CONJUNCTS))
+        listed = map(self.share, remaining) if type(iterable) in _LAZY else remaining
+        members = list(itertools.islice(listed, MAX_CONJUNCTS))
         if not members:
             return ()
         if len(members) == MAX_CONJUNCTS or not self._can_split(is_loop=True):
