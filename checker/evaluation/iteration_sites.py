@@ -11,16 +11,22 @@ import builtins
 import dataclasses
 import dis
 import linecache
+from collections.abc import MappingView
 from functools import lru_cache
-from itertools import islice
+from inspect import getmodule
+from itertools import islice, product, starmap, takewhile
+from traceback import walk_stack
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker.dsl import primitives
 from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import is_generated_method
+from zabcheck.checker.errors import CHECKER_DIR
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
     from types import CodeType, FrameType
 
 T = TypeVar("T")
@@ -83,12 +89,34 @@ def _has_ties(cls: object) -> bool:
     )
 
 
+def _list_visible_globals(frame: FrameType) -> list[object]:
+    """Return the globals of the running model functions, and those of the modules from which they import."""
+    stack = (caller for caller, _ in walk_stack(frame))
+    callers = takewhile(lambda caller: not caller.f_code.co_filename.startswith(CHECKER_DIR), stack)
+    values = [value for caller in callers for value in caller.f_globals.values()]
+    modules = {value for value in values if isinstance(value, ModuleType)}
+    modules |= {m for value in values if isinstance(value, (FunctionType, type)) and (m := getmodule(value))}
+    return values + [value for module in modules for value in vars(module).values()]
+
+
+def _is_used_outside_loops(node: ast.AST, name: str) -> bool:
+    """Return whether the variable ``name`` is used anywhere but in a loop or comprehension that binds it."""
+    if isinstance(node, ast.Name):
+        return node.id == name
+    children: Iterable[ast.AST] = ast.iter_child_nodes(node)
+    for loop in [node] if isinstance(node, ast.For) else getattr(node, "generators", ()):
+        if _is_used_outside_loops(loop.target, name):
+            children = [loop.iter, *getattr(loop, "orelse", ())]
+            break
+    return any(_is_used_outside_loops(child, name) for child in children)
+
+
 class _Site:
     """The instruction that starts an iteration, and the syntax around it."""
 
     def __init__(self, frame: FrameType) -> None:
         self._frame = frame
-        self._has_ties = any(map(_has_ties, list(frame.f_globals.values())))
+        self._has_ties = any(map(_has_ties, _list_visible_globals(frame)))
         linecache.checkcache(frame.f_code.co_filename)
         self._parents = _map_parents("".join(linecache.getlines(frame.f_code.co_filename)))
 
@@ -126,21 +154,29 @@ class _Site:
         if (node := self._find_node()) is None:
             return False
         if dis.opname[self._frame.f_code.co_code[self._frame.f_lasti]] != "GET_ITER":
-            return isinstance(node, ast.Call) and self._ignores_order(node)
+            return isinstance(node, ast.Call) and self._ignores_order(node) and self._is_stored(node.args[0])
         # Depending on the Python version, the instruction spans the loop or its iterable.
         is_loop = isinstance(node, (ast.For, ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp))
         return self._ignores_order(node) if is_loop else self._is_used_without_order(node)
+
+    def _is_stored(self, node: ast.expr) -> bool:
+        """Return whether ``node`` is a part of the state or a view of one.
+
+        An iterator, such as ``map(tuple, dicts)``, may use the order of a dict while the call consumes it.
+        """
+        match node:
+            case ast.Attribute(owner) | ast.Subscript(owner):
+                return self._is_stored(owner)
+            case ast.Call(func=ast.Attribute(owner, method)):
+                return method in _PURE_METHODS and self._is_stored(owner)
+        return isinstance(self._frame.f_locals.get(getattr(node, "id", "")), (StateProxy, MappingView))
 
     def _ignores_order(self, node: ast.AST) -> bool:
         """Return whether a loop, comprehension or call ignores the order of its input."""
         match node:
             case ast.For():
-                return set(self._classify_statements(node.body, node)) in (
-                    {"true"},
-                    {"false"},
-                    {"guard"},
-                    {"sum"},
-                )
+                kinds = set(self._classify_statements(node.body, node))
+                return kinds in ({"true"}, {"false"}, {"guard"}, {"sum"}) and not self._keeps_last_item(node)
             case ast.SetComp():
                 return self._is_pure(node) and not self._has_ties
             case ast.GeneratorExp() | ast.ListComp():
@@ -181,6 +217,21 @@ class _Site:
                     pass
                 case _:
                     yield "other"
+
+    def _keeps_last_item(self, loop: ast.For) -> bool:
+        """Return whether a target of ``loop`` or of an inner loop is not a variable, or is used after its loop."""
+        targets = [
+            part for node in ast.walk(loop) if isinstance(node, ast.For) for part in ast.walk(node.target)
+        ]
+        if any(isinstance(part, (ast.Attribute, ast.Subscript)) for part in targets):
+            return True
+        names = {part.id for part in targets if isinstance(part, ast.Name)}
+        scope: ast.AST = loop
+        while not isinstance(scope, (ast.FunctionDef, ast.Module)):
+            scope = self._parents[scope]
+            if any(starmap(_is_used_outside_loops, product(ast.iter_child_nodes(scope), names))):
+                return True
+        return False
 
     def _is_running_total(self, name: str, loop: ast.For) -> bool:
         """Return whether ``name`` starts as an int just before ``loop``, and is not read in it."""
