@@ -78,6 +78,23 @@ def test_preempts_endless_code(name):
     assert run(ENDLESS[name]) == TIMED_OUT
 
 
+def test_repeated_preemption_lets_library_code_clean_up(monkeypatch):
+    monkeypatch.setattr("zabcheck.checker.exploration.watchdog.RETRY_INTERVAL", BRIEF.seconds)
+    monkeypatch.setattr("zabcheck.checker.exploration.watchdog.TICK_INTERVAL", 0.002)
+    condition = threading.Condition(lock := threading.Lock())
+
+    def wait_forever():
+        while True:
+            try:  # noqa: SIM105 - as a careless retry loop is written
+                condition.wait()  # releases the lock, and calls a method that acquires it again
+            except:  # noqa: E722, S110
+                pass
+
+    lock.acquire()
+    assert run(wait_forever) == TIMED_OUT
+    assert lock.locked()
+
+
 def spin_in_weakref_callback():
     _reference = weakref.ref(threading.Event(), lambda _: spin())
 

@@ -136,3 +136,9 @@ def test_repeated_attempts_keep_the_start_of_the_outage_and_all_errors(monkeypat
 )
 def test_log_is_sampled_if_it_skips_states(cycle, is_sampled):
     assert reduce(START, *cycle * 3).is_sampled == is_sampled
+
+
+@pytest.mark.parametrize(("complete_cycles", "is_sampled"), [(1, True), (10, False)])
+def test_few_skipped_states_do_not_make_a_long_log_sampled(complete_cycles, is_sampled):
+    complete, without_role = [*ELECT, *JOIN, LEAVE], [*ELECT, *JOIN[1:], LEAVE]
+    assert reduce(START, *complete * complete_cycles, *without_role * 2).is_sampled == is_sampled

@@ -190,6 +190,23 @@ def test_single_change_yields_finding(name: str, kind: FindingKind, mutate: Call
     assert all(f.observed and f.allowed and f.guard and f.events for f in found)
 
 
+def test_short_log_of_an_earlier_candidate_does_not_excuse_an_unmatched_sync() -> None:
+    story = Story()
+    for sid in (1, 2):
+        add_start(story, sid, 0)
+        vote(story, f"s{sid}/log", sid, sid, 0, 0)
+    vote(story, "s1/log", 2, 2, 0, 0)
+    vote(story, "s1/log", 1, 2, 0, 0)
+    add_election(story, 0, 0)
+    add_sync(story, 0, 1)
+    story.find("s1/log", SyncReceived)["mode"] = "trunc"
+    for track, events in story.tracks.items():
+        for fields in events:
+            fields["wall"] = 0.0 if track == "s2/log" else 60.0
+    (finding,) = story.outcome().findings
+    assert (finding.kind, finding.doubt_reason) == (FindingKind.UNMATCHED_SYNC, None)
+
+
 def add_observer_votes(story: Story) -> None:
     """Let server 3 send observer 4 the leader of epoch 1 with round 2, between two of its own votes."""
     vote(story, "s4/log", 3, 3, 0, 0)
