@@ -11,6 +11,8 @@
 # that long, which requires tcpdump and root. For a remote server, ZOO_CFG and LOG_DIR are paths there, and an empty
 # ZOO_CFG is searched for. A container's log is its output, unless LOG_DIR is given.
 #
+# OUT has no zabcheck-archive.json, so it is read as format 1. A new layout must write that file with a higher version.
+#
 # `zabcheck collect` runs this script once per member. It takes each warning for something that is missing, and sets
 #   COLLECT_SSH_CONFIG  the file for `ssh -F`;
 #   COLLECT_PAUSE       to make the script print ZOO_CFG and wait for the end of its input before the probe.

@@ -6,6 +6,7 @@ together, stops a script whose transport hangs, and packs the results.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
@@ -19,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.format_versions import ARCHIVE, ARCHIVE_MARKER
 from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import parse_server_line
 
@@ -197,8 +199,12 @@ class Collection:
             folders.append(self._folder / f"s{sid}")
             folders[-1].mkdir()
             _write_unknown_probe(folders[-1], "; ".join(errors.get(host, ["the server was not collected"])))
+        marker = self._folder / ARCHIVE_MARKER
+        marker.write_text(f"{json.dumps(ARCHIVE.fields)}\n", encoding="utf-8")
         # Most of a transaction log is zeros, which the fastest level compresses well.
         with tarfile.open(name="", fileobj=stream, mode="w:gz", compresslevel=1) as archive:
+            # The marker comes first, so that a truncated copy still has it.
+            archive.add(marker, f"recording/{marker.name}", filter=_make_private)
             names = [folder.name for folder in folders]
             for index, folder in enumerate(folders):
                 # Servers that share an id stay separate, so that `validate` can report them.

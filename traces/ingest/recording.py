@@ -32,6 +32,7 @@ from zabcheck.traces.event import (
     Lock,
     Recording,
 )
+from zabcheck.traces.ingest.archive_marker import check_and_drop_markers
 from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
 from zabcheck.traces.ingest.config_files import (
     build_config_events,
@@ -270,14 +271,15 @@ def open_recording(
     name a bundled example. With ``allow_jepsen``, a Jepsen history may be the only evidence.
 
     Raises:
-        UsageError: the paths contain no evidence, or the voters cannot be determined.
+        UsageError: the paths contain no evidence or an archive of an unknown format, or the voters cannot be
+            determined.
     """
     names = list(dict.fromkeys(paths))
     read_errors: list[str] = []
     is_bundled = allow_bundled and refers_to_bundled(names)
     sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors))
     may_lack_files = bool(read_errors)
-    files = discover_files(sources, read_errors)
+    files = discover_files(list(check_and_drop_markers(sources)), read_errors)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})

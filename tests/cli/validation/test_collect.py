@@ -14,6 +14,7 @@ from tests.docs.test_collection_script import DATA_FILES, TOOLS, create_server
 from tests.errors import is_one_error
 from tests.traces import outages
 from tests.waiting import TIMEOUT, wait_until
+from zabcheck import __version__
 from zabcheck.collection import Member
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -56,6 +57,7 @@ MOCKS = {
 TRANSPORTS = {"ssh": (), "docker": ("--docker",), "kubectl": ("--kubectl",)}
 MEMBERS = ("zk1", "zk2", "zk3")
 OPTIONS = ("--zoo-cfg", "zoo.cfg", "-o", "out.tar.gz")
+MARKER = "zabcheck-archive.json"
 SERVER_LINES = "".join(f"server.{sid}=zk{sid}:2888:3888\n" for sid in (1, 2, 3))
 
 
@@ -109,6 +111,8 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
     assert outcome.out.endswith(" zabcheck validate out.tar.gz\n")
     assert "connecting to zk1, zk2, zk3" in outcome.err
     files = read_archive()
+    assert next(iter(files)) == MARKER
+    assert json.loads(files[MARKER]) == {"format_version": 1, "zabcheck_version": __version__}
     for sid in (1, 2, 3):
         assert {name: files[f"s{sid}/version-2/{name}"] for name in DATA_FILES} == DATA_FILES
         assert files[f"s{sid}/zookeeper.log"] == (hosts / f"zk{sid}/logs/zookeeper.log").read_bytes()
@@ -232,7 +236,7 @@ def test_names_from_a_server_are_data(zabcheck, hosts):
     outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
     files = read_archive()
     assert [files[f"s1/{name}"].decode() for name in names] == names
-    assert {name.split("/")[0] for name in files} == {"s1", "s2", "s1-again", "s3"}
+    assert {name.split("/")[0] for name in files} == {MARKER, "s1", "s2", "s1-again", "s3"}
     assert not list(Path().rglob("injected"))
     assert "\x1b" not in outcome.out
     problems = json.loads(zabcheck("validate", "out.tar.gz", "--json", "-").out)["problems"]

@@ -1,0 +1,105 @@
+"""The format version of an archive of ``zabcheck collect``."""
+
+import gzip
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+import zabcheck
+from tests.errors import is_one_error
+from tests.traces import outages
+from zabcheck.checker import UsageError
+from zabcheck.cli.main import main
+
+MARKER = Path("recording/zabcheck-archive.json")
+CURRENT = '{"format_version": 1, "zabcheck_version": "9.9.9", "added_later": []}\n'
+FOLLOW = ("--follow", "--max-seconds", "0.5")
+
+
+@pytest.fixture(autouse=True)
+def _write_recording(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    outages.save(outages.no_quorum(), MARKER.parent)
+
+
+def pack():
+    shutil.make_archive("recording", "gztar", ".", "recording")
+
+
+def validate(capsys, *arguments):
+    pack()
+    status = main(["validate", *arguments, "--json", "-"])
+    return json.loads(capsys.readouterr().out) | {"seconds": 0, "exit code": status}
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("recording",),
+        ("recording.tar.gz",),
+        ("recording.tar.gz", "--redact"),
+        pytest.param(("recording", *FOLLOW), marks=pytest.mark.slow),
+    ],
+    ids=" ".join,
+)
+def test_the_marker_does_not_change_the_result(capsys, arguments):
+    unmarked = validate(capsys, *arguments)
+    MARKER.write_text(CURRENT)
+    assert validate(capsys, *arguments) == unmarked
+    assert unmarked["exit code"] == 4
+
+
+@pytest.mark.parametrize(
+    ("suffix", "content"),
+    [
+        ("", CURRENT.replace("\n", "\r\n").encode("utf-8-sig")),
+        ("", CURRENT.encode("utf-16")),
+        (".gz", gzip.compress(CURRENT.encode())),
+    ],
+    ids=["bom", "utf-16", "gzip"],
+)
+def test_a_marker_that_was_saved_again_is_read(capsys, suffix, content):
+    unmarked = validate(capsys, "recording")
+    Path(f"{MARKER}{suffix}").write_bytes(content)
+    assert validate(capsys, "recording") == unmarked
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("validate", "recording"),
+        ("validate", "recording.tar.gz"),
+        ("validate", "recording", "--redact"),
+        ("validate", "recording", *FOLLOW),
+        ("trace", "recording.tar.gz"),
+    ],
+    ids=" ".join,
+)
+def test_a_newer_format_is_refused(capsys, arguments):
+    MARKER.write_text('{"format_version": 2}')
+    pack()
+    assert main(arguments) == 2
+    out, err = capsys.readouterr()
+    assert (out, is_one_error(err)) == ("", True)
+    assert "--redact" in arguments or f"{MARKER}: the archive has format_version 2" in " ".join(err.split())
+    assert "upgrade zabcheck" in err
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        *(b"", CURRENT[:20].encode(), b"\xff\0\xfe", b"[" * 100_000, b"[1]", b"1", b"{}"),
+        *(
+            b'{"format_version": %s}' % value
+            for value in (b"null", b"0", b"true", b'"1"', b"1.5", b"9" * 5000)
+        ),
+    ],
+    ids=lambda content: repr(content[:24]),
+)
+def test_a_damaged_marker_is_an_input_error(content):
+    MARKER.write_bytes(content)
+    with pytest.raises(UsageError, match=f"{MARKER}: .*format_version") as raised:
+        zabcheck.validate("recording")
+    assert "delete this file" in raised.value.hint
