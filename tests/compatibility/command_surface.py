@@ -1,13 +1,10 @@
-"""Collect commands, flags, exit codes, JSON keys and explorer routes by running the command line."""
+"""Collect commands, flags, exit codes and JSON keys by running the command line."""
 
 import argparse
 import io
 import json
 import re
-import socketserver
-import threading
-from contextlib import closing, redirect_stderr, redirect_stdout
-from http.client import HTTPConnection
+from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
@@ -21,21 +18,39 @@ RUNS = {
     "check incomplete": "check zookeeper --servers 2 --max-states 1 --engine interpreted",
     "check bug": "check zookeeper --bug ZOOKEEPER-1419 --engine interpreted",
     "check unreached": f"check {ZAB} --witness TwoEpochsEstablished --engine interpreted",
+    "check suite": "check --max-depth 1 --engine interpreted",
+    "check composed": "check failover --compose --servers 2 --max-states 1 --engine interpreted",
+    "check suggests": "check failover --servers 1 --transactions 0 --crashes 0 --engine interpreted",
     "check error": "check no-such-model",
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",
     "simulate": f"simulate {ZAB} --walks 1 --length 3 --engine interpreted",
     "replay": "replay check-violated.json --data ensemble",
     "refine": f"refine {ZAB} --servers 1",
+    "refine violated": "refine zab --variant epoch-reused --counterexample",
     "prove": "prove --obligation initial-state",
+    "prove refuted": "prove --mutant acknowledge-unlogged --obligation acknowledge/acked-kept",
+    "prove-mutants": "prove --mutants",
+    "prove-smtlib": "prove --obligation initial-state --smtlib obligations",
     "validate conforms": "validate ensemble/s1/data/version-2",
     "validate inconclusive": "validate gap.jsonl",
     "validate violates": "validate two-leaders.jsonl",
     "validate outage": "validate outage.jsonl",
     "validate lost": "validate lost-write",
     "validate diverged": "validate returned-write",
+    "validate emptied": "validate emptied",
+    "validate damaged": "validate bad-disk --config three.cfg",
+    "validate probes": "validate split-brain --config three.cfg",
+    "validate refused": "validate refused-client.log --config three.cfg",
+    "validate unanswered": "validate no-answer.log --config three.cfg",
+    "validate history": "validate history.edn",
+    "validate steps": "validate steps.jsonl --model lock_model.py",
+    "validate rejected": "validate steps-rejected.jsonl --model lock_model.py",
     "validate-each": "validate --each ensemble two-leaders.jsonl",
     "gate": "gate gate.toml --no-cache",
+    "gate-list": "gate gate.toml --list",
+    "gate-init": "gate new.toml --init",
     "quorum": "quorum three.cfg",
+    "quorum groups": "quorum groups.cfg",
     "quorum-change": "quorum three.cfg four.cfg",
     "models": "models",
     "model": "models zab",
@@ -61,27 +76,10 @@ MAPS = {
     "tracks",
 }
 MAPS |= {"coverage", "properties", "property_details", "scope", "transitions"}
+MAPS |= {"after", "before", "individuals", "inferred_steps", "options", "size", "state"}
 """Objects whose keys depend on the input."""
 NESTED = {"result", "recordings", "events", "shown"}
 """Whole results and events, which are pinned on their own."""
-START = {"root": 0, "path": []}
-ROUTES = {
-    ("model", ZAB): {
-        "about": {},
-        "place": START,
-        "diagram": START,
-        "wander": START | {"steps": 1, "seed": 0},
-        "seek": START | {"property": "Agreement"},
-    },
-    ("recording", "two-leaders.jsonl"): {
-        "about": {},
-        "events": {"at": 0},
-        "event": {"at": 1},
-        "judge": {"at": 1},
-    },
-    # The last finding is not shrunk, so it includes a role_taken event.
-    ("recording", "many-findings.jsonl"): {"about": {}},
-}
 
 
 def run(command):
@@ -97,11 +95,16 @@ def run_json(command):
     return status, json.loads(output)
 
 
+def follow(log):
+    """Return the exit code and the JSON lines of ``--follow``. On standard input, it stops at the end of ``log``."""
+    with Path(log).open(encoding="utf-8") as stdin, patch("sys.stdin", stdin):
+        status, output = run("validate - --follow --jsonl")
+    return status, [json.loads(line) for line in output.splitlines()]
+
+
 def collect():
     yield from collect_flags()
     yield from collect_results()
-    for (page, arguments), requests in ROUTES.items():
-        yield from collect_routes(page, arguments, requests)
 
 
 def collect_flags():
@@ -128,6 +131,8 @@ def collect_results():
             if label in ("check holds", "check incomplete", "check bug", "validate conforms"):
                 for name in ("properties", "property_details"):
                     yield f"json {label} $.{name}", document[name]
+    for update in follow("no-answer.log")[1]:
+        yield from describe_json("json follow $", update)
     run(f"graph {ZAB} --servers 1 -o graph.json")
     yield from describe_json("json graph $", json.loads(Path("graph.json").read_bytes()))
     gate = json.loads(run("gate --schema")[1])
@@ -148,30 +153,3 @@ def describe_json(path, value):
         for key, child in value.items():
             if key not in NESTED or path.startswith("explorer"):
                 yield from describe_json(f"{path}.{'*' if is_map else key}", child)
-
-
-def collect_routes(page, arguments, requests):
-    found = []
-
-    def send_requests(server):
-        accepting = threading.Thread(target=server.handle_request)
-        accepting.start()
-        with closing(HTTPConnection(*server.server_address, timeout=120)) as connection:
-            for route, body in {
-                "/": None,
-                **{f"/api/{name}": body for name, body in requests.items()},
-            }.items():
-                method, content = ("GET", None) if body is None else ("POST", json.dumps(body))
-                connection.request(method, route, content, {"Content-Type": "application/json"})
-                response = connection.getresponse()
-                answer = response.read()
-                if response.status != 200:
-                    break  # the server has closed the connection
-                found.append((f"explorer {page} {method}", [route]))
-                if body is not None:
-                    found.extend(describe_json(f"explorer {page} {route} $", json.loads(answer)))
-        accepting.join()
-
-    with patch.object(socketserver.BaseServer, "serve_forever", send_requests), patch("signal.signal"):
-        run(f"explore {arguments} --port 0")
-    return found

@@ -12,7 +12,13 @@ import textwrap
 from contextlib import chdir
 from pathlib import Path
 
-from tests.compatibility import command_surface, model_surface, python_surface
+from tests.compatibility import (
+    apache_surface,
+    command_surface,
+    explorer_surface,
+    model_surface,
+    python_surface,
+)
 
 HERE = Path(__file__).parent
 HEADER = """\
@@ -24,8 +30,9 @@ HEADER = """\
 
 def collect(pinned):
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        shutil.copytree(HERE / "inputs", folder, dirs_exist_ok=True)
-        commands = merge(command_surface.collect())
+        for inputs in ("inputs", "user_files"):
+            shutil.copytree(HERE / inputs, folder, dirs_exist_ok=True)
+        commands = merge(command_surface.collect(), apache_surface.collect(), explorer_surface.collect())
         models = [model["name"] for model in json.loads(Path("models.json").read_bytes())]
     return merge(commands.items(), model_surface.collect(models), python_surface.collect(pinned))
 

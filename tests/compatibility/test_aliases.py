@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 import zabcheck
-from tests.compatibility.command_surface import ZAB, collect_routes, run, run_json
+from tests.compatibility.command_surface import ZAB, run, run_json
+from tests.compatibility.explorer_surface import collect_routes
 from tests.waiting import wait_until
 from zabcheck.checker import Limits, Options
 from zabcheck.implementation.ensemble import Ensemble
@@ -72,8 +73,8 @@ def test_ensemble_runs_the_documented_example():
 def test_explore_of_names_the_model_of_a_result():
     Path("switch.py").write_text(MODEL)
     assert run("check switch.py --json run.json")[0] == 1
-    assert not collect_routes("model", "run.json", {"about": {}})
-    served = dict(collect_routes("model", "run.json --of switch.py", {"about": {}}))
+    assert not list(collect_routes("model", "run.json", ["about"]))
+    served = dict(collect_routes("model", "run.json --of switch.py", ["about"]))
     assert served["explorer model POST"] == ["/api/about"]
 
 

@@ -1,12 +1,17 @@
 """The public surface only grows."""
 
+import re
+
 import pytest
 import yaml
 
 from tests.compatibility import python_surface, surface
+from zabcheck.reports import json_keys
+from zabcheck.reports.commands import timeline_json
 
 GOLDEN = surface.HERE / "surface.txt"
 ROOT = surface.HERE.parents[1]
+PAGE = ROOT / "docs/reference/compatibility.md"
 
 
 def collect_integrations(request):
@@ -30,8 +35,69 @@ def test_surface_matches_the_golden_file(request, recording):
     surface.verify(GOLDEN, current, rewrite=request.config.getoption("rewrite"))
 
 
+@pytest.fixture(scope="module")
+def recorded():
+    return surface.parse(GOLDEN.read_text(encoding="utf-8"))
+
+
+def format_names(names):
+    return ", ".join(f"`{name}`" for name in sorted(names))
+
+
+def test_the_page_lists_the_recorded_commands_and_routes(recorded, pytestconfig):
+    rows = {"Commands, with [all their flags](results.md)": format_names(recorded["commands"])}
+    for subject, routes in recorded.items():
+        if match := re.fullmatch(r"explorer (\w+) POST", subject):
+            rows[f"Explorer, for a {match[1]}"] = f"`GET /`; `POST` to {format_names(routes)}"
+    page = PAGE.read_text(encoding="utf-8")
+    if pytestconfig.getoption("rewrite"):
+        for title, items in rows.items():
+            page = re.sub(rf"(?m)^\| {re.escape(title)} \|.*", f"| {title} | {items} |", page)
+        PAGE.write_text(page, encoding="utf-8")
+    shown = dict(re.findall(r"(?m)^\| (.*?) \| (.*) \|$", page))
+    assert {title: shown.get(title) for title in rows} == rows, "--rewrite updates existing rows"
+
+
+def test_every_command_with_json_output_has_recorded_keys(recorded):
+    commands = [name for name in recorded["commands"] if "--json=" in recorded[f"flags {name}"]]
+    assert "check" in commands
+    missing = [
+        name for name in commands if recorded.keys().isdisjoint({f"json {name} $", f"json {name} $[]"})
+    ]
+    assert missing == [], "add a run to command_surface.RUNS"
+
+
+def list_tables(name, keys, path=""):
+    """Yield a table of `json_keys` and those nested in it, each with a pattern for the end of its JSON path."""
+    yield name, path, {getattr(key, "name", key) for key in keys}
+    for key in keys:
+        if getattr(key, "nested", None):
+            yield from list_tables(f"{name}.{key.name}", key.nested, rf"{path}\.{key.name}(\[\]|\.\*)?")
+
+
+def test_every_declared_json_key_is_recorded(recorded):
+    results = {subject: keys for subject, keys in recorded.items() if subject.startswith("json ")}
+    missing = [
+        nested_name
+        for name, table in (vars(json_keys) | vars(timeline_json)).items()
+        if name.isupper() and type(table) is tuple
+        if not name.startswith("DIAGRAM")  # the data of HTML reports is not public
+        for nested_name, path, declared in list_tables(name, table)
+        if not any(declared <= keys and re.search(f"{path}$", subject) for subject, keys in results.items())
+    ]
+    assert missing == [], "add a run to command_surface.RUNS whose result has these objects"
+
+
+def test_every_key_in_the_reference_is_recorded(recorded):
+    page = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8").partition("## Listings")[0]
+    documented = set(re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|", page))))
+    known = set().union(*(keys for subject, keys in recorded.items() if subject.startswith("json ")))
+    assert "verdict" in documented
+    assert documented - known == set(), "add a run to command_surface.RUNS whose result has these keys"
+
+
 def test_every_public_module_is_documented():
-    page = (ROOT / "docs/reference/compatibility.md").read_text(encoding="utf-8")
+    page = PAGE.read_text(encoding="utf-8")
     assert [module for module in python_surface.MODULES if f"`{module}`" not in page] == []
 
 
