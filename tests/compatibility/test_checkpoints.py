@@ -26,6 +26,8 @@ TWO_SERVERS = {"servers": 2}
 CHECKPOINTS = Path(__file__).parent / "checkpoints"
 RELEASE = Path(__file__).parent / "data/53db6445"
 SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
+RELEASE_0_3 = RELEASE.with_name("892652c8")
+SEARCHES_0_3 = json.loads((RELEASE_0_3 / "checkpoints/index.json").read_bytes())
 
 
 def unpack(name, folder, source=CHECKPOINTS):
@@ -34,35 +36,46 @@ def unpack(name, folder, source=CHECKPOINTS):
     return path
 
 
-@pytest.fixture(
-    params=[pytest.param(name, marks=[pytest.mark.slow] if name == "kazoo" else []) for name in SEARCHES]
-)
-def stored_search(request, tmp_path):
-    """Unpack a checkpoint of 53db6445 as ``search``, and return its entry in the index."""
-    if request.param in ("recipe", "kazoo") and sys.version_info[:2] != (3, 11):
+def mark_slow(searches, slow):
+    return [pytest.param(name, marks=[pytest.mark.slow] if name in slow else []) for name in searches]
+
+
+def resume(release, name, search):
+    """Resume a checkpoint, check that it keeps its states, and return the final values of the keys in the index."""
+    if name.startswith(("recipe", "kazoo")) and sys.version_info[:2] != (3, 11):
         pytest.skip("these states contain bytecode offsets of Python 3.11")
-    for source in RELEASE.glob("*.py"):
-        shutil.copy(source, tmp_path)
-    unpack(request.param, tmp_path, RELEASE / "checkpoints")
-    return SEARCHES[request.param]
-
-
-def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_one(stored_search):
-    command = f"check {stored_search['query']} --no-cache --workers 1 --resume search"
-    stored, expected = stored_search["stored_states_by_depth"], stored_search["uninterrupted"]
+    for source in release.glob("*.py"):
+        shutil.copy(source, ".")
+    unpack(name, Path(), release / "checkpoints")
+    command = f"check {search['query']} --no-cache --workers 1 --resume search"
+    stored, expected = search["stored_states_by_depth"], search["uninterrupted"]
 
     # A search that started again could not reach the last stored level within this limit.
     _, kept = run_json(f"{command} --max-depth {len(stored) - 1}")
     assert (kept["states_by_depth"], kept["distinct_states"]) == (stored, sum(stored))
 
-    _, result = run_json(f"{command} {stored_search['limit']}")
+    _, result = run_json(f"{command} {search['limit']}")
     assert f"resumed search at {sum(stored):,} states" in result["notes"]
     assert result["distinct_states"] > sum(stored)
     result["properties"] = {name: result["properties"][name] for name in expected["properties"]}
+    return {key: result[key] for key in expected}
+
+
+@pytest.mark.parametrize("name", mark_slow(SEARCHES, {"kazoo"}))
+def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_one(name):
+    expected = SEARCHES[name]["uninterrupted"]
     # A correction in 0.3.0: no bound decides these properties in a vote-by-vote election.
-    name = {"failover": "RecoversEventually", "fle": "ElectionEndsEventually"}.get(result["model"])
-    corrected = expected["properties"] | ({name: "not checked"} if name else {})
-    assert {key: result[key] for key in expected} == expected | {"properties": corrected}
+    model = SEARCHES[name]["query"].split()[0]
+    undecided = {"failover": "RecoversEventually", "fle": "ElectionEndsEventually"}.get(model)
+    corrected = expected["properties"] | ({undecided: "not checked"} if undecided else {})
+    assert resume(RELEASE, name, SEARCHES[name]) == expected | {"properties": corrected}
+
+
+@pytest.mark.parametrize(
+    "name", mark_slow(SEARCHES_0_3, SEARCHES_0_3.keys() - {"failover-liveness", "compose"})
+)
+def test_a_search_of_892652c8_keeps_its_states_and_ends_like_an_uninterrupted_one(name):
+    assert resume(RELEASE_0_3, name, SEARCHES_0_3[name]) == SEARCHES_0_3[name]["uninterrupted"]
 
 
 @pytest.mark.parametrize(

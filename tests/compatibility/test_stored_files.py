@@ -1,10 +1,13 @@
 """Files written by earlier releases still open. Expected values are those that the writing release reports."""
 
+import gzip
 import json
+import re
 import runpy
 import shutil
 import subprocess
 import sys
+import tarfile
 from codecs import BOM_UTF8
 from pathlib import Path
 
@@ -12,7 +15,8 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from tests.compatibility.command_surface import VIOLATION, run, run_json
+from tests.cli.validation.test_earlier_exports import EXPORTS
+from tests.compatibility.command_surface import VIOLATION, follow, run, run_json
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck.implementation.local.ensemble import ask
 from zabcheck.implementation.local.layout import free_ports
@@ -23,7 +27,7 @@ MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
 
 
-@pytest.fixture(params=["74528c5", "a4ecc25", "53db6445"])
+@pytest.fixture(params=["74528c5", "a4ecc25", "53db6445", "892652c8"])
 def release(request, tmp_path):
     shutil.copytree(
         DATA / request.param, tmp_path, ignore=shutil.ignore_patterns("checkpoints"), dirs_exist_ok=True
@@ -71,7 +75,7 @@ def test_generated_test_passes(release, check):
     test(check)
 
 
-@pytest.mark.parametrize("release", ["53db6445"], indirect=True)
+@pytest.mark.parametrize("release", ["53db6445", "892652c8"], indirect=True)
 @pytest.mark.parametrize("arguments", ["exported.jsonl", f"exported.itf.json --model {MODEL}"])
 def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments):
     status, result = run_json(f"validate {arguments}")
@@ -80,7 +84,36 @@ def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments)
     assert [finding["property"] for finding in result["findings"]] == violated
 
 
-@pytest.mark.parametrize("release", ["53db6445"], indirect=True)
+@pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
+def test_export_that_does_not_name_its_variant_needs_the_option(release):
+    assert run("validate exported.jsonl")[0] == 3
+    status, result = run_json(f"validate exported.jsonl --model {MODEL}")
+    assert (status, result["properties"]["P1s"], result["kinds"]["Step"]) == (1, "violated", 26)
+
+
+def test_export_with_the_former_send_order_is_inconclusive_until_it_is_corrected():
+    shutil.copy(EXPORTS / "a4ecc25-counterexample.jsonl", "early-diff.jsonl")
+    status, result = run_json("validate early-diff.jsonl")
+    assert (status, result["verdict"]) == (3, "inconclusive")
+    assert "step 19, learner_process_proposal(1, 3), is not enabled" in result["reason"]
+
+    # In step 10, server 1 receives its DIFF. ZooKeeper sends that only after step 18 has queued NEWLEADER.
+    lines = Path("early-diff.jsonl").read_bytes().splitlines(keepends=True)
+    lines.insert(18, lines.pop(10))
+    Path("corrected.jsonl").write_bytes(b"".join(lines))
+    status, result = run_json("validate corrected.jsonl")
+    assert (status, result["properties"]["AckConsistent"]) == (1, "violated")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
+def test_result_with_the_former_send_order_gets_its_verdict_from_a_search(release):
+    Path("early-diff.json").write_bytes(gzip.decompress(Path("early-diff.json.gz").read_bytes()))
+    status, result = run_json("replay early-diff.json")
+    assert (status, result["property"], result["search"]["verdict"]) == (1, "AckConsistent", "violated")
+
+
+@pytest.mark.parametrize("release", ["53db6445", "892652c8"], indirect=True)
 @pytest.mark.parametrize(("name", "expected_status"), [("steps", 0), ("steps-rejected", 1)])
 def test_step_log_gets_the_result_that_the_release_gave(release, name, expected_status):
     stored = json.loads(Path(f"{name}.json").read_bytes())
@@ -102,6 +135,16 @@ def test_versioned_gate_file_lists_its_checks(release):
         "zookeeper --release fixed --storage coarse  # holds",
         "zookeeper --release fixed --storage fine  # holds",
         "zookeeper --bug ZOOKEEPER-4643 --property LeaderLogCompleteness  # violated by LeaderLogCompleteness",
+    ]
+
+
+@pytest.mark.parametrize("release", ["892652c8"], indirect=True)
+def test_gate_file_of_a_project_lists_its_checks(release):
+    status, output = run("gate gate.toml --list")
+    assert status == 0
+    assert output.replace("zabcheck check ", "").splitlines() == [
+        "lock_model.py  # holds",
+        "printer.py:work --crashes 1  # holds",
     ]
 
 
@@ -135,7 +178,7 @@ def test_bom_and_crlf_do_not_change_the_result(release, command):
     assert run(command) == expected
 
 
-@pytest.mark.parametrize("release", ["a4ecc25", "53db6445"], indirect=True)
+@pytest.mark.parametrize("release", ["a4ecc25", "53db6445", "892652c8"], indirect=True)
 def test_evidence_folder_holds_the_result_and_can_be_replaced(release):
     assert (
         Path("evidence/run.json").read_bytes() == Path("result.json").read_bytes()
@@ -143,6 +186,47 @@ def test_evidence_folder_holds_the_result_and_can_be_replaced(release):
     assert run("validate events.jsonl --evidence evidence")[0] == 1
     assert Path("evidence/events.jsonl").exists()
     assert not Path("evidence/run.json").exists()
+
+
+def select_stored(current, stored):
+    """Return the part of a result that a stored one also has, so that later keys do not count as a difference."""
+    if isinstance(current, dict) and isinstance(stored, dict):
+        return {key: select_stored(value, stored[key]) for key, value in current.items() if key in stored}
+    if isinstance(current, list) and isinstance(stored, list) and len(current) == len(stored):
+        return list(map(select_stored, current, stored))
+    return current
+
+
+def read_facts(text):
+    """Parse a result without its sentences, which may be reworded, and without what describes the run itself."""
+    omitted = {"headline", "answer", "text", "sentence", "shows", "detail", "zabcheck_version"}
+    omitted |= {"seconds", "time", "silent_seconds", "recording"}
+    return json.loads(text, object_hook=lambda fields: {key: fields[key] for key in fields.keys() - omitted})
+
+
+@pytest.mark.parametrize("release", ["892652c8"], indirect=True)
+@pytest.mark.parametrize("path", ["collected.tar.gz", "unpacked"])
+def test_archive_gets_the_result_that_the_release_gave(release, path):
+    with tarfile.open("collected.tar.gz") as archive:
+        archive.extractall("unpacked", filter="data")
+    stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
+    status, output = run(f"validate {path} --json -")
+    assert status == 4
+    assert select_stored(read_facts(output), stored) == stored
+    assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
+
+
+@pytest.mark.parametrize("release", ["892652c8"], indirect=True)
+def test_status_changes_keep_their_keys_and_values(release):
+    lines = Path("followed.jsonl").read_text(encoding="utf-8").splitlines()
+    first, silence, last = map(json.loads, lines)
+    status, updates = follow("followed.log")
+    assert (status, silence["event"], silence.keys()) == (4, "silence", first.keys())
+    for update, line in zip(updates, (first, last), strict=True):
+        text = re.sub(r'"at": "[^":]*', '"at": "followed.log', json.dumps(update))
+        stored = read_facts(json.dumps(line))
+        assert update.keys() >= line.keys()
+        assert select_stored(read_facts(text), stored) == stored
 
 
 @pytest.fixture

@@ -13,26 +13,35 @@ import socket
 import subprocess
 import sys
 import tempfile
+from contextlib import chdir
 from functools import partial
 from pathlib import Path
 
+import pytest
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
+from tests.cli.validation.test_collect import install_mocks
 from tests.compatibility.command_surface import VIOLATION
+from zabcheck.traces.ingest.bundled import load_bundled_files
 
+LIVENESS = "--property CommittedEventually --property RecoversEventually"
 # The query, the depth at which its checkpoint is written, and the depth limit of the complete search, if any.
 SEARCHES = {
     "failover": ("failover --servers 2", 10, None),
     "failover-default": ("failover", 6, 7),
+    "failover-liveness": (f"failover --servers 2 {LIVENESS}", 14, None),
     "fle": ("fle --servers 2", 7, None),
     "fle-default": ("fle", 4, 5),
     "compose": ("failover --compose --servers 2", 9, None),
+    "compose-election": ("failover --compose --servers 2", 3, None),
+    "zab-symmetry": ("zab --timeouts 0 --epochs 1 --symmetry --no-liveness", 9, None),
     "zab": ("zab --servers 2 --store exact", 12, None),
     "zookeeper": ("zookeeper --servers 2 --grain coarse --release fixed", 10, None),
     "recipe": ("lock --expiries 0 --losses 0", 7, None),
     "user-model": ("lock_model.py --clients 5", 4, None),
     "kazoo": ("printer.py --losses 0 --expiries 0", 9, None),
+    "kazoo-crashes": ("printer.py --losses 0 --expiries 0 --crashes 1", 9, None),
 }
 SEARCH_KEYS = ("verdict", "distinct_states", "generated_states", "states_by_depth", "properties")
 
@@ -76,6 +85,34 @@ def write_checkpoints(run, folder):
     (folder / "index.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
+def write_archive(run):
+    """Collect the example ``lost-write`` from a mock of Docker. The members' client port refuses connections."""
+    with (
+        tempfile.TemporaryDirectory() as scratch,
+        chdir(scratch),
+        pytest.MonkeyPatch.context() as monkeypatch,
+        socket.socket() as reserved,
+    ):
+        reserved.bind(("127.0.0.1", 0))
+        hosts = install_mocks(monkeypatch)
+        address = f"clientPort={reserved.getsockname()[1]}\nclientPortAddress=127.0.0.1\n"
+        for name, content in load_bundled_files("lost-write").items():
+            place = re.sub("myid|version-2", r"data/\g<0>", name.removeprefix("lost-write/"))
+            path = hosts / place.replace("zookeeper.log", "logs/zookeeper.log")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(re.sub(rb"(?m)(^clientPort.*\n)+", address.encode(), content))
+        run("collect --docker s1 s2 s3 --zoo-cfg zoo.cfg -o collected.tar.gz", 0)
+    run("validate collected.tar.gz --json collected.json", 4)
+
+
+def write_status_changes(run, folder):
+    """Follow a log that does not grow, until it has been reported as silent."""
+    log = load_bundled_files("no-quorum")["no-quorum/s1/zookeeper.log"]
+    (folder / "followed.log").write_bytes(log)
+    changes = run("validate followed.log --follow --jsonl --silence 2 --max-seconds 6", 4)
+    (folder / "followed.jsonl").write_bytes(changes)
+
+
 def write_data_directory(program, folder):
     """Restart the server once, so that some nodes are in a snapshot and some only in a log."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -114,8 +151,11 @@ def main(program, destination):
     with tempfile.TemporaryDirectory() as scratch:
         folder = Path(scratch)
         shutil.copytree(Path(__file__).with_name("user_files"), folder, dirs_exist_ok=True)
-        write_results(partial(run_release, program, folder), folder)
-        write_checkpoints(partial(run_release, program, folder), folder / "checkpoints")
+        run = partial(run_release, program, folder)
+        write_results(run, folder)
+        write_archive(run)
+        write_status_changes(run, folder)
+        write_checkpoints(run, folder / "checkpoints")
         write_data_directory(program, folder)
         shutil.copytree(folder, destination, ignore=shutil.ignore_patterns("__pycache__"))
 
