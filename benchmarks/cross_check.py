@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import argparse
 import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
 
 from zabcheck.checker import Limits, Options, check
@@ -15,17 +15,20 @@ from zabcheck.checker.exploration.cross_check import cross_check
 from zabcheck.model import EXAMPLES
 from zabcheck.model_loader import load_model
 
+if TYPE_CHECKING:
+    from zabcheck.checker.result import CheckResult
+
 
 def measure(name: str, max_states: int) -> str:
     """Check one model without the cache, and format the CPU times of its search and its cross-check as a line."""
     overhead = 0.0
 
-    def run_timed(*arguments: Any) -> int:
+    def run_timed(*arguments: Any) -> CheckResult:
         nonlocal overhead
         start = time.process_time()
-        count = cross_check(*arguments)
+        compared = cross_check(*arguments)
         overhead = time.process_time() - start
-        return count
+        return compared
 
     model, start = load_model(name), time.process_time()
     with patch.multiple("zabcheck.checker.run", has_user_code=lambda _: True, cross_check=run_timed):

@@ -23,7 +23,7 @@ from zabcheck.checker.dsl.values import ATOMIC_TYPES, get_field_names, is_record
 from zabcheck.checker.errors import CHECKER_DIR, ContractError, locate_caller
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
     from types import CodeType, FrameType
 
     from zabcheck.checker.dsl.primitives import StateAccessor
@@ -79,6 +79,7 @@ class _Copy:
     offset: int
     line: int
     constant: str = ""  # the label, if the object is a constant
+    sources: Sequence[Any] = ()  # see `_capture`
 
 
 def find_model_frame(depth: int = 1) -> FrameType:
@@ -95,32 +96,38 @@ def log_assignment(value: Any, destination: object) -> None:
         return
     log, frame = assignment_logs[-1], find_model_frame()
     proxies: dict[int, Any] = {}
-    contents = list(_capture(value, proxies))
-    ids = [id(member) for member, _ in contents]
+    sources: list[Any] = []
+    contents = list(_capture(value, proxies, sources))
+    ids = [id(member) for member, _ in contents] + list(map(id, sources))
     if log.keeps_references:
-        log.originals.extend(contents)
+        log.originals.extend(contents + [item for record in sources for item in _capture(record, {}, [])])
         log.locations.update(dict.fromkeys((*proxies, *ids), f"{frame.f_code.co_filename}:{frame.f_lineno}"))
         return
     # zabcheck's own models do not depend on copying, and must not pay for a second search.
     if not log.may_share and not is_shipped_module(frame.f_globals.get("__name__", "")):
-        log.may_share = bool(proxies) or _has_other_references(ids, log, frame)
+        has_proxies = bool(proxies) or any(isinstance(record, StateProxy) for record in sources)
+        log.may_share = has_proxies or _has_other_references(ids, log, frame)
     log.update(proxies)
     if contents:
         # Assigning the object to the same place again stores the writes made in between.
-        log[id(value), destination] = _Copy(contents, frame.f_code, frame.f_lasti, frame.f_lineno)
+        log[id(value), destination] = _Copy(
+            contents, frame.f_code, frame.f_lasti, frame.f_lineno, sources=sources
+        )
 
 
 def _has_other_references(ids: list[int], log: AssignmentLog, frame: FrameType) -> bool:
     """Return whether one of these objects is assigned twice, or is a variable of ``frame`` or a member of one."""
     variables = list(frame.f_locals.values())
-    assigned = (value for copy in log.values() if type(copy) is _Copy for value, _ in copy.contents)
+    copies = [copy for copy in log.values() if type(copy) is _Copy]
+    assigned = [value for copy in copies for value, _ in copy.contents]
+    assigned += (record for copy in copies for record in copy.sources)
     others = map(id, (*variables, *gc.get_referents(*variables), *assigned))
     return len(set(ids)) < len(ids) or not set(ids).isdisjoint(others)
 
 
 def guard_constant(label: str, value: Any) -> property | None:
     """Return a property that reads a mutable constant and logs the access; ``None`` for an immutable constant."""
-    if not (contents := list(_capture(value, {}))):
+    if not (contents := list(_capture(value, {}, []))):
         return None
 
     def read(_proxy: Any) -> Any:
@@ -135,9 +142,12 @@ def guard_constant(label: str, value: Any) -> property | None:
 
 
 def _capture(
-    value: Any, log: dict[Any, Any], ancestors: tuple[int, ...] = ()
+    value: Any, log: dict[Any, Any], sources: list[Any], ancestors: tuple[int, ...] = ()
 ) -> Iterator[tuple[Any, dict[Any, Any]]]:
-    """Yield the ordinary mutable objects in ``value`` with their members, and add its proxies to ``log``."""
+    """Yield the ordinary mutable objects in ``value`` with their members, and add its proxies to ``log``.
+
+    ``sources`` receives the records that were given to a `DictOf` in ``value``. It has copied them, so they may change.
+    """
     if id(value) in ancestors:
         return
     if isinstance(value, StateProxy):
@@ -145,16 +155,14 @@ def _capture(
         children = value._list_children_()
     elif (members := list_members(value)) is not None:
         yield value, members
-        children = (
-            (*members.values(), *getattr(value, "_references", {}).values())
-            if isinstance(value, Cell)
-            else members.values()
-        )
+        children = members.values()
+        if isinstance(value, Cell):
+            sources += getattr(value, "_references", {}).values()
     else:
         return
     for child in children:
         if type(child) not in ATOMIC_TYPES:
-            yield from _capture(child, log, (*ancestors, id(value)))
+            yield from _capture(child, log, sources, (*ancestors, id(value)))
 
 
 def list_members(value: Any) -> dict[Any, Any] | None:

@@ -1,4 +1,4 @@
-"""Calls transitions and properties, and rejects the uses of state objects that would behave differently in Python."""
+"""Calls transitions and properties, and detects the uses of state objects that would behave differently in Python."""
 
 from __future__ import annotations
 

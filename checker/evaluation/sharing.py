@@ -3,7 +3,8 @@
 The checker stores a state as a tree, with a separate copy in each place. That equals Python's behavior unless a
 function modifies a shared object or tests its identity. A search only notes whether sharing is possible, which costs
 nearly nothing. If it is, the search is repeated with *tracking*: an extra field then lists the places that hold the
-same object, and `sharing_probe` compares every evaluation with Python's behavior.
+same object, and `sharing_probe` compares every evaluation with Python's behavior. The first difference ends that
+search, and becomes a warning on the result of the first.
 """
 
 from __future__ import annotations
@@ -14,9 +15,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.dsl.dict_of import DictOf
 from zabcheck.checker.dsl.values import is_record
+from zabcheck.checker.errors import CheckerError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
+
+    from zabcheck.checker.dsl.report_data import CopyWarning
 
 # The attribute names and dict keys that lead from the root of a state to an object.
 Path = tuple[Any, ...]
@@ -27,6 +31,14 @@ Group = frozenset[Path]
 SHARED_OBJECTS = "shared objects"
 
 tracked_model: ContextVar[object] = ContextVar("tracked_model", default=None)
+
+
+class CopyDependenceError(CheckerError):
+    """Ends a search with tracking at the first function whose outcome depends on copying."""
+
+    def __init__(self, warning: CopyWarning) -> None:
+        super().__init__(warning)
+        self.warning = warning
 
 
 @contextmanager

@@ -6,15 +6,23 @@ hold one proxy, and an assignment stores the object itself. See `sharing`.
 
 from __future__ import annotations
 
+import math
 from functools import cached_property, partial, reduce
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker.dsl.assignments import assignment_logs, restore_members
 from zabcheck.checker.dsl.dict_of import DictOf
+from zabcheck.checker.dsl.report_data import CopyWarning
 from zabcheck.checker.dsl.values import Exact, encode_canonical
-from zabcheck.checker.errors import ContractError, locate_caller
+from zabcheck.checker.errors import locate_caller
 from zabcheck.checker.evaluation.probe import Probe, ScratchAccessor
-from zabcheck.checker.evaluation.sharing import SHARED_OBJECTS, find_groups, get_member, set_member
+from zabcheck.checker.evaluation.sharing import (
+    SHARED_OBJECTS,
+    CopyDependenceError,
+    find_groups,
+    get_member,
+    set_member,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -26,25 +34,34 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.state_proxies import SchemaNode
     from zabcheck.checker.evaluation.state_schema import StateSchema
 
-REMEDY = (
-    "keep the object in one place and store its key in the others; for independent objects, "
-    "create one for each place or assign copy.deepcopy(...)"
-)
+# A loop that moves items from one place to another never ends if both places hold one object. A run with references
+# therefore counts as different once it has made this many more writes than all runs with copies together.
+MAX_EXTRA_WRITES = 1000
 
 
 class _LocatingAccessor(ScratchAccessor):
-    """Notes the line of each write, for error messages."""
+    """Counts the writes of a run, and notes the line of each for the warning."""
+
+    total_writes = 0
+    max_writes = math.inf  # of one run
 
     def begin(self, ids: tuple[int, ...]) -> None:
         super().begin(ids)
         self.locations: dict[int, str] = {}
+        self._earlier_writes = self.total_writes
+
+    def _note_write(self, index: int) -> None:
+        self.locations[index] = locate_caller()
+        self.total_writes += 1
+        if self.total_writes - self._earlier_writes > self.max_writes:
+            raise OverflowError
 
     def write(self, index: int, value: Any) -> None:
-        self.locations[index] = locate_caller()
+        self._note_write(index)
         super().write(index, value)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        self.locations[index] = locate_caller()
+        self._note_write(index)
         super().apply(index, function, args)
 
 
@@ -61,6 +78,7 @@ class SharingProbe(Probe):
         self._groups_after: dict[Choices, frozenset[Group]] = {}
         self._modified: dict[int, str] = {}
         self._assignments: list[str] = []
+        self._writes_with_copies = 0
 
     @cached_property
     def _root(self) -> SchemaNode:
@@ -69,7 +87,7 @@ class SharingProbe(Probe):
     def require_same_behavior(
         self, instance: Instance, states: Sequence[StateAccessor]
     ) -> dict[Choices, frozenset[frozenset[Group]]]:
-        """Raise `ContractError` if copying changes the outcomes of ``instance`` in ``states``.
+        """Raise `CopyDependenceError` if copying changes the outcomes of ``instance`` in ``states``.
 
         Return the possible groups after each enabled run. There are several if runs differ only in what they share.
         """
@@ -79,7 +97,7 @@ class SharingProbe(Probe):
         groups = [self._read((n, self.index, None, Exact())) for n in range(len(self._states))]
         matches = self._match_references(instance, groups)
         if matches is None:
-            self._reject(instance, groups)
+            raise CopyDependenceError(self._explain(instance, groups))
         return {
             choices: frozenset(self._groups_after.get(other, groups[0]) for other in others)
             for choices, others in matches.items()
@@ -90,7 +108,13 @@ class SharingProbe(Probe):
     ) -> dict[Choices, list[Choices]] | None:
         self._groups_after, self._modified, self._assignments = {}, {}, []
         run = partial(self._run_with_references, instance, groups)
-        return self._match(self._list_outcomes(instance), self._list_outcomes(instance, run))
+        before = self._count_writes()
+        expected = self._list_outcomes(instance)
+        self._writes_with_copies = self._count_writes() - before
+        return self._match(expected, self._list_outcomes(instance, run))
+
+    def _count_writes(self) -> int:
+        return sum(cast("_LocatingAccessor", accessor).total_writes for accessor, _ in self._scratch)
 
     def _run_with_references(
         self, instance: Instance, groups: Sequence[Iterable[Group]], get_choices: Callable[[], Choices]
@@ -107,8 +131,10 @@ class SharingProbe(Probe):
         before = {place.path: place.value for place in sharing.list_places(roots[0])}
         try:
             try:
+                accessors[0].max_writes = self._writes_with_copies + MAX_EXTRA_WRITES
                 result = bool(instance.function(*roots, *instance.arguments))
             finally:
+                accessors[0].max_writes = math.inf
                 self._modified |= accessors[0].locations
                 self._assignments += log.locations.values()
             places = list(sharing.list_places(roots[0]))
@@ -146,17 +172,16 @@ class SharingProbe(Probe):
         for accessor, index, content in writes:
             accessor.write(index, content)
 
-    def _reject(self, instance: Instance, groups: Sequence[frozenset[Group]]) -> NoReturn:
-        """Raise `ContractError` for the first object whose sharing alone changes the outcomes."""
+    def _explain(self, instance: Instance, groups: Sequence[frozenset[Group]]) -> CopyWarning:
+        """Return the warning on the first object whose sharing alone changes the outcomes."""
         sharing, where = self._sharing, self._sharing.initial_location
         if self._match_references(instance, [() for _ in groups]) is None:
             suspects = sorted(frozenset().union(*self._groups_after.values()), key=encode_canonical)
             if not suspects:
-                raise ContractError(
-                    f"the result of {instance} depends on the assigned object being the same as the original, "
-                    "but zabcheck stores a copy",
-                    where=next(iter(self._assignments), where),
-                    remedy="after the assignment, use only the object in its new place; or assign copy.deepcopy(...)",
+                return CopyWarning(
+                    next(iter(self._assignments), where),
+                    f"{instance} depends on whether the assigned object is the same as the original",
+                    "after the assignment, use only the object in its new place; or assign copy.deepcopy(...)",
                 )
             group = next((group for group in suspects if self._locate_write(group)), suspects[0])
         else:
@@ -167,12 +192,8 @@ class SharingProbe(Probe):
         where = next((sharing.locations[path] for path in paths if path in sharing.locations), where)
         write = self._locate_write(group)
         use = f"modifies it at {write}" if write else "modifies it or tests its identity"
-        raise ContractError(
-            f"'{sharing.format_path(first)}' and '{sharing.format_path(second)}' are the same object, and "
-            f"{instance} {use}, but zabcheck stores a separate copy in each place",
-            where=where,
-            remedy=REMEDY,
-        )
+        names = f"'{sharing.format_path(first)}' and '{sharing.format_path(second)}'"
+        return CopyWarning(where, f"{names} are the same object, and {instance} {use}")
 
     def _locate_write(self, paths: Collection[Path]) -> str:
         """Return the line of a write to a field of an object at one of ``paths``, or to the dict that holds it."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from contextlib import suppress
+from dataclasses import replace
 from heapq import heappop, heappush
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -19,6 +20,7 @@ from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind, 
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.evaluation.evaluator import call_model_function
 from zabcheck.checker.exploration.plain_comparison import BudgetExhausted, PlainComparison, StatePair
+from zabcheck.checker.result import add_copy_warning
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -62,8 +64,8 @@ def is_urgent(reason: StopReason | None) -> bool:
 
 def cross_check(
     problem: Problem, stats: SearchStats, result: CheckResult, simulation: Simulation | None
-) -> int:
-    """Compare a sample of evaluations with plain objects, and return its size.
+) -> CheckResult:
+    """Compare a sample of evaluations with plain objects, and return ``result`` with its size and any warning.
 
     Raises:
         ContractError: a function behaves differently on plain objects, or the search missed a violation.
@@ -71,20 +73,21 @@ def cross_check(
     traces = (result.counterexample, result.witness, *result.other_violations)
     paths = [stats.hits[trace.property].build_path() for trace in traces if trace]
     if is_urgent(stats.stop_reason) and not paths:
-        return 0
+        return result
     # Beyond the levels that the search reached, the model's functions need not be well behaved.
     is_complete = stats.stop_reason is None and not result.counterexample
     max_level = simulation.length if simulation else None if is_complete else result.depth
     try:
         sampler = _Sampler(problem, result, max_level)
     except CheckerError:  # the initial states can be generated only once
-        return 0
+        return result
     with suppress(BudgetExhausted):
         for pair, steps in sampler.pair_initial_states(paths):
             sampler.follow_path(pair, steps)
         if not is_urgent(stats.stop_reason):
             sampler.explore(BASE_WORK + result.generated_states // GENERATED_STATES_PER_WORK)
-    return sampler.comparison.count
+    comparison = sampler.comparison
+    return add_copy_warning(replace(result, plain_evaluations=comparison.count), comparison.copy_warning)
 
 
 class _Node(NamedTuple):
@@ -102,7 +105,7 @@ class _Sampler:
         self._problem = problem
         self._result = result
         self._max_level = max_level
-        self.comparison = PlainComparison(problem, self._poll)
+        self.comparison = PlainComparison(problem, self._poll, result.copy_warning)
         self._random = Random(0)
         self._seen: set[tuple[State, tuple[Any, ...]]] = set()
         self._roots: list[StatePair] = []

@@ -1,18 +1,28 @@
-"""Runs one transition or property on the state proxies and on plain objects, and rejects a difference."""
+"""Runs one transition or property on the state proxies and on plain objects, and rejects a difference.
+
+The plain objects keep their identity, as in Python. If a difference disappears once they are copied as zabcheck copies
+them, it becomes a warning, and they are copied from then on.
+"""
 
 from __future__ import annotations
 
 import traceback
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Literal, NoReturn
+from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 
 from zabcheck.checker.dsl.assignments import restore_members
 from zabcheck.checker.dsl.primitives import Cell, NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CHECKER_DIR, CheckerError, ContractError
-from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, Evaluator, PathStep, evaluate_property
+from zabcheck.checker.evaluation.evaluator import (
+    ChoiceEnumerator,
+    Evaluator,
+    PathStep,
+    evaluate_property,
+    no_poll,
+)
 from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainStates, Scratch
-from zabcheck.checker.result import format_step_name
+from zabcheck.checker.result import CopyWarning, format_step_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -20,6 +30,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Declaration, Instance
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.problem import Problem
+
+T = TypeVar("T")
 
 # A transition is first compared on this many combinations of choices, and on all of them only if those differ.
 MAX_RUNS = 32
@@ -82,14 +94,16 @@ class PlainComparison:
     An evaluation that the checker itself rejects is skipped: the search reports that error if it reaches the state.
     """
 
-    def __init__(self, problem: Problem, poll: Callable[[], None]) -> None:
+    def __init__(self, problem: Problem, poll: Callable[[], None], copy_warning: CopyWarning | None) -> None:
         self.count = 0
+        self.copy_warning = copy_warning
         self._calls = 0
         self._poll = poll
         self._runs_left = 0.0
         self.selection = replace(problem.selection, clears_failed_assertions=True)
         self.evaluator = Evaluator(problem.model, problem.scope, self.selection, self._start_run)
         self.states = PlainStates(problem.scope, self._intern)
+        self.states.copies_shared = copy_warning is not None
         self._scratches: dict[_Role, Scratch] = {}
         self._step_checks = self.selection.assertions | {p.name for p, _ in self.selection.step_properties}
 
@@ -117,8 +131,31 @@ class PlainComparison:
         self._runs_left -= 1
         self._calls += 1
 
+    def _allow_copying(self, compare: Callable[[], T]) -> T:
+        """Return ``compare()``, repeated with copies of the shared objects if it finds a difference."""
+        try:
+            return compare()
+        except ContractError as error:
+            if self.states.copies_shared:
+                raise
+            self.copy_warning = CopyWarning(error.where, error.message.removeprefix(f"{error.where}: "))
+        self.states.copies_shared = True
+        self._scratches.clear()
+        poll, self._poll = self._poll, no_poll  # the end of the budget must not hide a difference
+        try:
+            return compare()
+        finally:
+            self._poll = poll
+
     def compare_predicate(self, pair: StatePair, declared: Declaration, instance: Instance) -> bool | None:
         """Return the agreed result of a state predicate or constraint, or ``None`` if it was skipped."""
+        return self._allow_copying(lambda: self._compare_predicate(pair, declared, instance))
+
+    def compare_transition(self, pair: StatePair, instance: Instance) -> list[StatePair]:
+        """Return the agreed successors. They are compared as sets, because the order of choices may differ."""
+        return self._allow_copying(lambda: self._compare_transition(pair, instance, MAX_RUNS))
+
+    def _compare_predicate(self, pair: StatePair, declared: Declaration, instance: Instance) -> bool | None:
         self._poll()
         self._calls += 2
         try:
@@ -137,10 +174,7 @@ class PlainComparison:
         self.count += 1
         return checked
 
-    def compare_transition(
-        self, pair: StatePair, instance: Instance, limit: float = MAX_RUNS
-    ) -> list[StatePair]:
-        """Return the agreed successors. They are compared as sets, because the order of choices may differ."""
+    def _compare_transition(self, pair: StatePair, instance: Instance, limit: float) -> list[StatePair]:
         declared = self.evaluator.model.transitions[instance.name]
         try:
             successors, is_complete = self._run_checked(pair, instance, limit)
@@ -163,7 +197,7 @@ class PlainComparison:
             self.count += 1
             return pairs
         if not (is_complete and is_plain_complete):
-            return self.compare_transition(pair, instance, float("inf"))
+            return self._compare_transition(pair, instance, float("inf"))
         if not outcomes or not successors:
             plain, checked = ("enabled", "disabled") if outcomes else ("disabled", "enabled")
             self.reject(

@@ -85,11 +85,14 @@ class PlainStates:
     becomes a cell. A frozenset has no defined order, so ``intern`` supplies the equal set over which the checker
     iterates. A guarded copy also copies and lists the objects from outside the state that are assigned to it: on
     unguarded objects, a step could modify a module-level template, which must then be restored.
+
+    With ``copies_shared``, no copy has an object in two places, and a guard copies every object that is assigned.
     """
 
     def __init__(self, scope: object, intern: Callable[[Any], Any]) -> None:
         self._scope = scope
         self._intern = intern
+        self.copies_shared = False
         self._layouts: dict[type, _Layout] = {}
         self._value_classes: set[object] = set(ATOMIC_TYPES)
         self._guard_classes: dict[type, type] = {}
@@ -98,24 +101,25 @@ class PlainStates:
         self._attached: dict[int, object] = {}
         # The objects from outside the state that the guards have copied.
         self.outside_objects: Contents = []
-        # The number of assigned values that a guard has replaced under the two rules.
+        # The number of assigned values that a guard has replaced where Python would not.
         self.substitutions = 0
         # The number of members copied or compared, as a machine-independent measure of cost.
         self.work = 0
 
     def copy(self, state: Any, *, is_guarded: bool = False) -> Scratch:
-        """Return a copy of ``state`` that shares no mutable part with it, and shares objects within it as it does."""
+        """Return a copy of ``state`` that shares no mutable part with it."""
+        nodes: list[Any] = []
         copies: dict[int, Any] = {}
 
         def copy_member(value: Any, _key: object) -> Any:
             if not self._is_mutable(value):
                 return value
-            if id(value) not in copies:
+            if self.copies_shared or id(value) not in copies:
                 copies[id(value)] = self._copy_node(value, copy_member, is_guarded=is_guarded)
+                nodes.append(copies[id(value)])
             return copies[id(value)]
 
         copy_member(state, None)
-        nodes = list(copies.values())
         if is_guarded:
             self._attached = dict(zip(map(id, nodes), nodes, strict=True))
         slotted = [node for node in nodes if (layout := self._layouts.get(node.__class__)) and layout.slots]
@@ -184,9 +188,10 @@ class PlainStates:
         if isinstance(current, Cell) and isinstance(value, current.takes):
             self.substitutions += 1
             value = current.__class__(value)
-        if id(value) in self._attached:
+        if id(value) in self._attached and not self.copies_shared:
             return value
         if self._is_mutable(value):
+            self.substitutions += self.copies_shared
             self.outside_objects.append((value, list_members(value) or {}))
 
             def copy_member(member: Any, key: Any) -> Any:

@@ -25,6 +25,7 @@ from zabcheck.checker.result import (
     Trace,
     TransitionCoverage,
     Verdict,
+    add_copy_warning,
 )
 
 if TYPE_CHECKING:
@@ -95,7 +96,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *_describe_starvation(hits[p.name] for p in reported),
         *model_remarks,
     )
-    return CheckResult(
+    result = CheckResult(
         model=problem.model.name,
         scope={f.name: getattr(problem.scope, f.name) for f in list_options(type(problem.scope))},
         variants=problem.variants,
@@ -146,6 +147,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         ),
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
     )
+    return add_copy_warning(result, stats.copy_warning)
 
 
 def _list_undecided_reasons(

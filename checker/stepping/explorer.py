@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.declarations import Property
     from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.dsl.report_data import CopyWarning
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.result import Control, EnsembleView, FieldChange, Trace
 
@@ -70,6 +71,7 @@ class PathSearchResult:
 
     steps: tuple[str, ...] | None
     reason: str = ""
+    copy_warning: CopyWarning | None = None
 
 
 class Explorer:
@@ -205,13 +207,11 @@ class Explorer:
         problem.evaluator.initial = [self._follow_path(root, path)[0][-1]]
         stats = run_search(problem)
         if name not in stats.hits:
-            return PathSearchResult(
-                None, str(stats.stop_reason or "no such state is reachable from here within these bounds")
-            )
+            reason = str(stats.stop_reason or "no such state is reachable from here within these bounds")
+            return PathSearchResult(None, reason, stats.copy_warning)
         _, steps = stats.hits[name].build_path()
-        return PathSearchResult(
-            tuple(self.stepper.format_step(step.instance, step.choices) for step in steps)
-        )
+        names = tuple(self.stepper.format_step(step.instance, step.choices) for step in steps)
+        return PathSearchResult(names, copy_warning=stats.copy_warning)
 
 
 def _negate_goal(prop: Property) -> Property:

@@ -42,7 +42,7 @@ def _render_suite(suite: Suite) -> Iterator[str]:
     if suite.overall_status:
         yield f"**{suite.overall_status}**: {_escape_markdown(sanitize_line(suite.headline))}"
         yield ""
-    for remark in suite.remarks:
+    for remark in suite.notes:
         yield _escape_markdown(replace_controls(sanitize_text(remark)))
         yield ""
     yield "| | Check | zabcheck result |"  # `file_kind` recognizes reports by this line

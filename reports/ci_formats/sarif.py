@@ -32,8 +32,8 @@ _LINK_SYNTAX = re.compile(r"\]\(|\\[\\\[\]]")
 
 
 def render_sarif(suites: Sequence[Suite]) -> bytes:
-    """Render a SARIF log with one result per failed, undecided or vacuous case, and one rule per case name."""
-    reported = [(suite, case) for suite in suites for case in suite.cases if case.level]
+    """Render a SARIF log with one result per annotated case, and one rule per case name."""
+    reported = [(suite, case) for suite in suites for case in suite.annotated_cases]
     rules = {sanitize_text(case.name): case.description for _, case in reported}
     driver = {
         "name": "zabcheck",

@@ -25,20 +25,19 @@ _STATUS_WORDING = {"mistaken": "error", "undecided": "inconclusive"}
 
 
 def render_github_annotations(suites: Sequence[Suite]) -> str:
-    """Return a GitHub workflow command (``::error``, ``::warning``) for each failed, undecided or vacuous case."""
+    """Return a GitHub workflow command (``::error``, ``::warning``) for each annotated case."""
     resolve = make_path_resolver()
     return "".join(
         f"::{case.level} {_format_location(case, resolve)}title={_escape_property(_format_title(case))}"
         f"::{_escape_data(sanitize_text(_format_message(suite, case), _MAX_ANNOTATION_LENGTH))}\n"
         for suite in suites
-        for case in suite.cases
-        if case.level
+        for case in suite.annotated_cases
     )
 
 
 def _format_title(case: Case) -> str:
     status = "vacuous" if case.vacuous else _STATUS_WORDING.get(case.status, case.status)
-    return f"{case.title}: {status}"
+    return case.title if case.is_warning else f"{case.title}: {status}"
 
 
 def _format_message(suite: Suite, case: Case) -> str:

@@ -12,6 +12,7 @@ from zabcheck.reports.ci_formats.suite import (
     Suite,
     distribute_time,
     join_paragraphs,
+    list_copy_warnings,
     wrap_sentences,
 )
 from zabcheck.reports.commands.check_summary import describe_verdict
@@ -45,7 +46,13 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         details = join_paragraphs(_describe_remarks(result), command=command)
         cases.append(Case("search", "undecided", result.reason, details))
     remarks = () if result.verdict == "violated" else list_context(result)
-    return Suite(title, distribute_time(cases, result.seconds), remarks, asked or result.model)
+    return Suite(
+        title,
+        distribute_time(cases, result.seconds),
+        remarks,
+        asked or result.model,
+        warnings=list_copy_warnings(result.copy_warning),
+    )
 
 
 def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command: str) -> Case:

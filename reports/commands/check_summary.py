@@ -71,6 +71,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         lambda console: _print_body(console, result),
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         None if is_composed_pass else Field("Search", _describe_search_size(result, walks)),
+        warnings=(str(result.copy_warning),) if result.copy_warning else (),
     )
 
 

@@ -18,7 +18,14 @@ from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped
-from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_next_commands, print_verdict
+from zabcheck.reports.tty.summary import (
+    Field,
+    Summary,
+    label_warnings,
+    print_fields,
+    print_next_commands,
+    print_verdict,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -64,6 +71,8 @@ class GateResult:
     summary: str = ""  # the main part of the explanation
     labels: PropertyLabels = field(default_factory=PropertyLabels)
     not_covered: Sequence[str] = ()  # what a pass leaves out
+    assumptions: Sequence[str] = ()
+    warning: str = ""  # that the model relies on copying
 
     @property
     def reason_with_hint(self) -> str:
@@ -151,6 +160,7 @@ def summarize_gate(
         print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Report", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if is_shortened else (),
+        warnings=tuple(dict.fromkeys(entry.result.warning for entry in entries if entry.result.warning)),
     )
 
 
@@ -204,7 +214,8 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
             entry,
             f"{entry.title}: {entry.result.description}{', as expected' * entry.expects_failure}",
         )
-        print_fields(console, [Field("Not covered", text) for text in entry.result.not_covered])
+        not_covered = [Field("Not covered", text) for text in entry.result.not_covered]
+        print_fields(console, [*label_warnings(filter(None, [entry.result.warning])), *not_covered])
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
     if any(entry.result.status == "failed" for entry in entries):
@@ -223,7 +234,11 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
-    fields = (Field("Action", result.hint), Field("Check", "" if entry.command else entry.title))
+    fields = (
+        Field("Warning", result.warning),
+        Field("Action", result.hint),
+        Field("Check", "" if entry.command else entry.title),
+    )
     print_fields(console, [field for field in fields if field.text], len("Action"))
     print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], len("Action"))
 

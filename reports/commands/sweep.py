@@ -16,7 +16,7 @@ from zabcheck.reports.commands.guarantees import format_names
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES
-from zabcheck.reports.tty.summary import Summary
+from zabcheck.reports.tty.summary import Summary, label_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -70,10 +70,14 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     if any(row.result and row.result.composition for row in rows):
         suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
+    found = (row.result.copy_warning for row in rows if row.result and row.result.copy_warning)
+    warnings = tuple({warning.where: str(warning) for warning in found}.values())
     return Summary(
         worst,
         f"{model} with {format_count(len(rows), 'combination')} of bounds: {totals}{suffix}",
         print_body=lambda console: _print_table(console, rows),
+        caveats=label_warnings(warnings),
+        warnings=warnings,
         next_commands=(("Details" if worst == "holds" else "Reproduce", first.command),),
     )
 

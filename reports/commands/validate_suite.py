@@ -13,6 +13,7 @@ from zabcheck.reports.ci_formats.suite import (
     Suite,
     distribute_time,
     join_paragraphs,
+    list_copy_warnings,
     wrap_sentences,
 )
 from zabcheck.reports.commands.validate_trace import describe_match
@@ -79,6 +80,7 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
         names[0],
         outcome.status.value,
         format_status_headline(outcome),
+        list_copy_warnings(outcome.copy_warning),
     )
 
 

@@ -14,7 +14,7 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import get_first_word
 from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.console import print_heading, print_wrapped
-from zabcheck.reports.tty.summary import Field, Summary
+from zabcheck.reports.tty.summary import Field, Summary, label_warnings
 from zabcheck.traces.results.details.steps import StepRejected
 
 if TYPE_CHECKING:
@@ -53,7 +53,11 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
         sanitize_line(headline),
         details=(*_describe_findings(outcome), *describe_match(outcome)),
         print_body=partial(_show_steps, outcome=outcome, verbose=verbose) if outcome.findings else None,
-        caveats=tuple(Field("Note", remark) for remark in outcome.remarks),
+        caveats=(
+            *label_warnings(outcome.assumptions),
+            *(Field("Note", remark) for remark in outcome.remarks),
+        ),
+        warnings=outcome.assumptions,
         statistics=Field(
             "Searched", f"{format_count(outcome.match.states, 'state')}, {format_duration(outcome.seconds)}"
         ),
@@ -115,7 +119,7 @@ def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage
         page,
         verdict=outcome.verdict,
         title=headline,
-        summary=(*facts, *outcome.remarks),
+        summary=(*facts, *map(str, label_warnings(outcome.assumptions)), *outcome.remarks),
         diagram=page.diagram and replace(page.diagram, notes=facts),
     )
 

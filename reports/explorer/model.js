@@ -251,6 +251,10 @@ async function extendPath(endpoint, body, busyMessage) {
   setStatus(busyMessage);
   try {
     const result = await callApi(endpoint, { root, path, ...body });
+    if (result.assumptions) {
+      byId("assumptions").textContent = `Warning: ${result.assumptions.join(" ")}`;
+      byId("assumptions").hidden = false;
+    }
     if (!result.steps) setStatus(result.reason, true);
     else if (!result.steps.length) setStatus(NO_STEPS[endpoint]);
     else if (endpoint === "idle") playQuickly({ root, position: path.length, path: [...path, ...result.steps] });

@@ -19,7 +19,7 @@ from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_labelled, print_wrapped
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from rich.console import Console
 
@@ -38,6 +38,11 @@ class Field(NamedTuple):
         return f"{self.label}: {self.text}"
 
 
+def label_warnings(warnings: Iterable[str]) -> tuple[Field, ...]:
+    """Return a labelled line for each warning."""
+    return tuple(Field("Warning", warning) for warning in warnings)
+
+
 @dataclass(frozen=True)
 class Summary:
     """The default terminal output of a command. Empty parts are omitted."""
@@ -49,6 +54,7 @@ class Summary:
     caveats: tuple[Field, ...] = ()  # unchecked or undecided items, with the options that check them
     statistics: Field | None = None
     next_commands: tuple[tuple[str, str], ...] = ()  # label and command line
+    warnings: tuple[str, ...] = ()  # go to standard error if only the verdict line or a report is printed
 
     @property
     def verdict_line(self) -> str:

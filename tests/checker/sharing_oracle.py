@@ -227,7 +227,7 @@ def _freeze(value, numbers=None):
 
 @dataclass
 class Exploration:
-    """The behavior in Python. ``is_harmless`` says that copying changes no evaluation in any reachable state."""
+    """The reachable behavior. ``is_harmless`` says that copying changes no evaluation in any reachable state."""
 
     holds: bool = True
     is_harmless: bool = True
@@ -235,10 +235,11 @@ class Exploration:
     states: set = field(default_factory=set)
 
 
-def explore(source: str) -> Exploration:
+def explore(source: str, *, copies: bool = False) -> Exploration:
+    """Explore the states that Python reaches or, with ``copies``, those that are reached if every assignment copies."""
     names = _COMMON | {"Channel": _Queue, "SetOf": set, "require": _require, "ref": lambda value: value}
     exec(source, names)  # noqa: S102
-    result, start = Exploration(), names["initial"]()
+    result, start = Exploration(), (_unshare if copies else copy)(names["initial"]())
 
     def list_successors(state, arguments, copier, ref):
         successors, names["ref"] = [], ref
@@ -264,7 +265,7 @@ def explore(source: str) -> Exploration:
             successors = list_successors(state, arguments, deepcopy, lambda value: value)
             copied = list_successors(state, arguments, _unshare, _unshare)
             result.is_harmless &= set(map(_freeze, successors)) == set(map(_freeze, copied))
-            for successor in successors:
+            for successor in copied if copies else successors:
                 if (key := _freeze(successor, {})) not in seen:
                     seen.add(key)
                     queue.append(successor)

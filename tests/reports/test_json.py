@@ -43,7 +43,7 @@ def test_every_result_field_is_serialized(samples: Any) -> None:
     document = serialize_check_result(samples.holds)
     omitted = {f.name for f in dataclasses.fields(samples.holds) if f.name not in document}
     # These are serialized as the text in "reason", "notes" and "remarks", and as "property_labels".
-    assert omitted == {"stop_reason", "search_notes", "typed_remarks", "labels"}
+    assert omitted == {"stop_reason", "search_notes", "typed_remarks", "labels", "copy_warning"}
 
 
 def test_serializes_counterexample(samples: Any) -> None:

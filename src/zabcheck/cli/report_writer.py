@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption
 from zabcheck.cli.arguments import add_option
-from zabcheck.cli.exit_status import gate_messages, print_stderr
+from zabcheck.cli.exit_status import gate_messages, print_stderr, print_warning
 from zabcheck.cli.output import (
     check_destination,
     continue_on_error,
@@ -163,6 +163,9 @@ class ReportWriter:
         names: Iterable[str] = (),
     ) -> None:
         """Print the result at the requested verbosity, and its diagram, unless a report goes to standard output."""
+        if brief and (self._quiet or not self.prints_text):
+            for warning in brief.warnings:
+                print_warning(warning)
         if not self.prints_text:
             return
         from zabcheck.reports.tty.console import create_console

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from zabcheck.checker.result import FieldChange
-    from zabcheck.checker.stepping.explorer import Explorer
+    from zabcheck.checker.stepping.explorer import Explorer, PathSearchResult
     from zabcheck.checker.stepping.stepper import PropertyStatus
 
 # Limits per request.
@@ -160,11 +160,16 @@ class ModelEndpoints(Endpoints):
             if result.steps is None:
                 context = f"{result.reason}; with more writes and faults: "
             elif self._explorer.can_follow(root, [*path, *result.steps]):
-                return {"steps": list(result.steps), "reason": ""}
-        result = self._explorer.find_shortest_path(*query)
-        if result.steps is None:
-            return {"steps": None, "reason": context + result.reason}
-        return {"steps": list(result.steps), "reason": ""}
+                return _serialize_search(result)
+        return _serialize_search(self._explorer.find_shortest_path(*query), context)
+
+
+def _serialize_search(result: PathSearchResult, context: str = "") -> dict[str, Any]:
+    """Return the response to a search. ``context`` precedes the reason why it found no path."""
+    warning = {"assumptions": [str(result.copy_warning)]} if result.copy_warning else {}
+    if result.steps is None:
+        return {"steps": None, "reason": context + result.reason} | warning
+    return {"steps": list(result.steps), "reason": ""} | warning
 
 
 def _parse_path(request: dict[str, Any]) -> tuple[int, list[str]]:

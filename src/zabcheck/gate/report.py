@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.reports.artifacts import DIAGRAM_NAME, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
-from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs
+from zabcheck.reports.ci_formats.suite import Case, Suite, build_warning, join_paragraphs
 from zabcheck.reports.commands.gate import GateEntry
 from zabcheck.reports.diagram.index import render_index_page
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
@@ -52,6 +52,7 @@ class GateReport:
                 "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
                 "vacuous": list(result.vacuous),
                 "not_covered": list(result.not_covered),
+                "assumptions": list(result.assumptions),
                 "bounds": dict(result.bounds),
             }
             for number, (check, result) in enumerate(self._results, 1)
@@ -67,7 +68,12 @@ class GateReport:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous)
-        return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path))
+        warnings = tuple(
+            build_warning(f"{case.name}: {result.warning}", case.locations)
+            for case, (_, result) in zip(cases, self._results, strict=True)
+            if result.warning
+        )
+        return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path), warnings=warnings)
 
     @property
     def evidence_files(self) -> dict[str, bytes]:

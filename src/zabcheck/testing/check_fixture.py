@@ -24,6 +24,7 @@ from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
+from zabcheck.testing.plugin import record_copy_warning
 from zabcheck.testing.schedule import Schedule
 
 if TYPE_CHECKING:
@@ -128,7 +129,9 @@ class ModelAssertions:
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         with fail_on_checker_error():
             query = self._build_query(*properties, witness=witness)
-            return query, run_and_explain(query, self.words.get("engine"))
+            result = run_and_explain(query, self.words.get("engine"))
+        record_copy_warning(self.item, result.copy_warning)
+        return query, result
 
 
 def _fail_check(claims: ModelAssertions, query: Query, result: CheckResult, claim: str) -> NoReturn:

@@ -7,10 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
+    from zabcheck.checker.result import CopyWarning
     from zabcheck.testing.check_fixture import CheckFixture
     from zabcheck.testing.recording_fixture import RecordingFixture
 
 RECORDINGS_MARKER = "recordings"
+# The user property that holds a `CopyWarning`. Python's warnings would fail a suite that runs with ``-W error``.
+COPY_WARNING_PROPERTY = "copy_warning"
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -32,6 +35,29 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         folder = metafunc.definition.path.parent
         paths = find_recordings(folder, mark.args)
         metafunc.parametrize("recording", paths, indirect=True, ids=[path.name for path in paths])
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """List the models that rely on copying, whatever the outcome of their tests."""
+    warnings = {
+        text: report.nodeid
+        for reports in terminalreporter.stats.values()
+        for report in reports
+        for name, text in getattr(report, "user_properties", ())
+        if name == COPY_WARNING_PROPERTY and isinstance(text, str)
+    }
+    if warnings:
+        from zabcheck.reports.text.job_log import escape_line  # noqa: PLC0415 - only where it is used
+
+        terminalreporter.section("zabcheck warnings", yellow=True)
+        for text, test in warnings.items():
+            terminalreporter.line(escape_line(f"{test}: {text}"))
+
+
+def record_copy_warning(item: pytest.Item, warning: CopyWarning | None) -> None:
+    """Attach a result's warning to the test, for the terminal summary and pytest's JUnit XML."""
+    if warning and (entry := (COPY_WARNING_PROPERTY, str(warning))) not in item.user_properties:
+        item.user_properties.append(entry)
 
 
 @pytest.fixture
@@ -66,4 +92,4 @@ def recording(request: pytest.FixtureRequest) -> RecordingFixture:
             "the 'recording' fixture requires a marker such as @pytest.mark.recordings(\"recordings/*\")",
             pytrace=False,
         )
-    return RecordingFixture(request.param, mark.kwargs, request.path.parent)
+    return RecordingFixture(request.param, mark.kwargs, request.path.parent, request.node)

@@ -20,6 +20,7 @@ from zabcheck.reports.ci_formats.suite import describe_problems
 from zabcheck.reports.commands.validate_suite import build_validation_suite
 from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
+from zabcheck.testing.plugin import record_copy_warning
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -52,10 +53,13 @@ def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
 class RecordingFixture:
     """The value of the ``recording`` fixture: one recording, validated on first use."""
 
-    def __init__(self, path: Path, options: Mapping[str, Any], folder: Path = Path()) -> None:
+    def __init__(
+        self, path: Path, options: Mapping[str, Any], folder: Path = Path(), item: pytest.Item | None = None
+    ) -> None:
         self.path = Path(os.path.normpath(path))
         self._options = options
         self._folder = folder
+        self._item = item
 
     @cached_property
     def outcome(self) -> Outcome:
@@ -76,7 +80,7 @@ class RecordingFixture:
         model = load_model(source)
         bounds = [field.name for field in dataclasses.fields(model.scope)]
         require_known_options(options, (*MODEL_OPTIONS, *bounds))
-        return validate(
+        outcome = validate(
             self.path,
             model=model,
             scope={name: options[name] for name in bounds if name in options},
@@ -86,6 +90,9 @@ class RecordingFixture:
             clock_skew=options.get("clock_skew", 0),
             limits=parse_limits(options),
         )
+        if self._item:
+            record_copy_warning(self._item, outcome.copy_warning)
+        return outcome
 
     def healthy(self) -> Outcome:
         """Assert that the overall status is ``healthy``: no data loss, divergence, violation or outage."""

@@ -1,8 +1,9 @@
-"""A model is refused if copying a shared object changes its behavior, and keeps its result otherwise."""
+"""A model gets its verdict under copying, with a warning exactly if copying a shared object changes its behavior."""
 
 from __future__ import annotations
 
-import json
+import re
+import time
 from collections import Counter
 from copy import copy, deepcopy
 from dataclasses import dataclass, field, replace
@@ -30,7 +31,6 @@ from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.evaluation.sharing import track_sharing, tracked_model
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.simulation import Simulation
-from zabcheck.cli.main import main
 from zabcheck.model import MODEL_NAMES, shipped
 
 
@@ -48,6 +48,10 @@ class Node:
 class Host:
     node: Node = field(default_factory=Node)
     seen: SetOf = field(default_factory=SetOf)
+
+
+class Outside:
+    node = Node()
 
 
 @ignored("last")
@@ -75,7 +79,7 @@ def make_model(program):
     )
     names = {"__name__": "model"} | {
         value.__name__: value
-        for value in (Node, Host, DictOf, Counter, copy, deepcopy, replace, choose, require)
+        for value in (Node, Host, Outside, Channel, DictOf, Counter, copy, deepcopy, replace, choose, require)
     }
     model = Model("m", "a straight-line program", Scope)
 
@@ -93,6 +97,18 @@ def make_model(program):
     return model
 
 
+def check_program(program, engine=None, **options):
+    return check(make_model(program), Scope(), Options(cache=False, **options), engine=engine)
+
+
+def expect_warning(result, message="same object", verdict="holds"):
+    text = str(result.copy_warning)
+    assert re.search(message, text)
+    assert "deepcopy" in result.copy_warning.remedy
+    assert (result.verdict, result.assumptions, result.remarks.count(text)) == (verdict, (text,), 1)
+
+
+@pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("program", "message"),
@@ -115,15 +131,33 @@ def make_model(program):
         ("pass | s.cell = DictOf({1: s.a}) | s.a.x = 1", r"'a' and 'cell\[1\]'"),
         ("pass | s.b = s.a | s.jobs[1] = s.b; s.b = Node() | s.a.x = 1", r"'a' and 'jobs\[1\]'"),
         ("s.inbox = s.outbox | s.a = s.b | s.out = s.a is s.b", "^model.py:2: 'a' and 'b' .* identity"),
-        ("pass | s.b = s.a | require(s.a is s.b)", "identity"),
+        ("pass | s.b = s.a | require(s.a is not s.b)", "identity"),
         ("pass | n = Node(); s.a = n; s.a.x = 1; s.out = n.x", "^model.py:2: .* same as the original"),
         ("pass | s.b = s.a; s.a.x = 1; s.a = Node()", "^model.py:2: .* same as the original"),
+        ("pass | n = Node(); s.cell = DictOf({1: n}); n.x = 1 | require(not s.cell[1].x)", "^model.py:2: "),
+        ("pass | n = s.a; s.a = Node(); s.cell = DictOf({1: n}); n.x = 1", "^model.py:2: "),
+        # In Python, this loop never ends.
+        ("s.inbox = s.outbox = Channel((1,)) | while s.inbox: s.outbox.send(s.inbox.receive())", "'inbox'"),
+        # Only the comparison with plain objects finds these.
+        ("pass | s.last = s.a | s.last.x = 1 | require(s.a.x == 0)", "differs in 'a.x'"),
+        (
+            "pass | s.a = Outside.node; s.a.x = 1; s.out = Outside.node.x | require(s.out == 0)",
+            "differs in 'out'",
+        ),
     ],
 )
-def test_refuses_a_model_that_depends_on_sharing(program, message, engine):
-    with pytest.raises(ContractError, match=message) as raised:
-        check(make_model(program), Scope(), Options(cache=False), engine=engine)
-    assert "deepcopy" in raised.value.remedy
+def test_warns_of_a_model_that_depends_on_sharing(program, message, engine):
+    result = check_program(program, engine)
+    expect_warning(result, message)
+    assert result.distinct_states == result.plain_evaluations == program.count(" | ") + 1
+
+
+@pytest.mark.parametrize(
+    "program", ["n = s.nodes[1] = Node(); n.x = 1", "n = Node(); s.cell[1] = n; n.x = 1"]
+)
+def test_refuses_a_write_that_would_be_lost(program):
+    with pytest.raises(ContractError, match="would be lost"):
+        check_program(f"pass | {program}")
 
 
 @pytest.mark.usefixtures("cross_checked")
@@ -147,23 +181,31 @@ def test_refuses_a_model_that_depends_on_sharing(program, message, engine):
     ],
 )
 def test_accepts_harmless_sharing_with_the_same_states(program, engine):
-    result = check(make_model(program), Scope(), Options(cache=False), engine=engine)
+    result = check_program(program, engine)
     assert (result.verdict, result.distinct_states) == ("holds", program.count(" | ") + 1)
+    assert (result.copy_warning, result.assumptions) == (None, ())
 
 
+@pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", ["invariant", "step_property", "eventually", "constraint"])
-def test_refuses_a_predicate_that_tests_identity(kind, engine):
+def test_warns_of_a_predicate_that_tests_identity(kind, engine):
     model = make_model("pass | s.a = s.b | pass")
     (model.constraint if kind == "constraint" else getattr(model, kind)())(lambda *s: s[-1].a is not s[-1].b)
-    with pytest.raises(ContractError, match=r"'a' and 'b' .* identity"):
-        check(model, Scope(), Options(cache=False), engine=engine)
+    expect_warning(check(model, Scope(), Options(cache=False), engine=engine), "'a' and 'b' .* identity")
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_refuses_in_a_simulation(engine):
-    with pytest.raises(ContractError, match="same object"):
-        run.simulate(make_model("pass | s.a = s.b | s.a.x = 1"), Scope(), Simulation(walks=1), engine=engine)
+def test_warns_in_a_simulation(engine):
+    model = make_model("pass | s.a = s.b | s.a.x = 1")
+    expect_warning(run.simulate(model, Scope(), Simulation(walks=1), engine=engine), verdict="incomplete")
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("limits", [Limits(depth=4), Limits(states=4)])
+def test_warns_in_an_inconclusive_search(limits, engine):
+    result = check_program("pass | s.a = s.b | s.a.x = 1" + " | pass" * 5, engine, limits=limits)
+    expect_warning(result, verdict="incomplete")
 
 
 def test_searches_once_if_steps_assign_only_new_objects():
@@ -184,12 +226,20 @@ def test_is_inconclusive_if_the_second_search_is_stopped(monkeypatch):
     assert "two places" in " ".join(result.notes)
 
 
+@pytest.mark.parametrize("engine", ENGINES)
+def test_keeps_a_violation_if_the_second_search_overruns_the_time_limit(monkeypatch, engine):
+    monkeypatch.setattr("zabcheck.checker.exploration.tracked_search.SEARCH_GRACE", 0)
+    model = make_model("s.a = s.b | pass")
+    model.invariant(name="inv")(lambda s: time.sleep(60) if tracked_model.get() else s.pc == 0)
+    result = check(model, Scope(), Options(cache=False, limits=Limits(seconds=0.5)), engine=engine)
+    assert (result.verdict, len(result.counterexample.steps), result.copy_warning) == ("violated", 1, None)
+
+
 @needs_core
 def test_remembers_sharing_in_a_checkpoint(tmp_path):
     program, path = "pass | s.a = s.b | pass | pass | pass | s.a.x = 1", tmp_path / "checkpoint"
     assert check(make_model(program), Scope(), Options(limits=Limits(depth=4), checkpoint=path)).depth == 4
-    with pytest.raises(ContractError, match="same object"):
-        check(make_model(program), Scope(), Options(resume=path))
+    expect_warning(check(make_model(program), Scope(), Options(resume=path)))
 
 
 @dataclass
@@ -230,17 +280,22 @@ def test_covers_a_large_state_space(symmetry):
     options = Options(cache=False, symmetry=symmetry)
     result = check(make_cluster(29, writes=False), Scope(), options)
     assert (result.verdict, result.symmetric_states or result.distinct_states) == ("holds", 2 * 30**3 - 1)
-    with pytest.raises(ContractError, match="'leader' and 'nodes"):
-        check(make_cluster(29, writes=True), Scope(), options)
+    assert result.copy_warning is None
+    expect_warning(check(make_cluster(29, writes=True), Scope(), options), "'leader' and 'nodes")
 
 
-@pytest.mark.parametrize(("last", "code"), [("pass", 0), ("s.a.x = 1", 2)])
-def test_validation_tests_sharing(tmp_path, capsys, last, code):
-    model, trace = tmp_path / "shares.py", tmp_path / "trace.jsonl"
-    model.write_text(f"from {__name__} import make_model\nmodel = make_model('pass | s.a = s.b | {last}')\n")
-    trace.write_text(2 * (json.dumps({"action": "step"}) + "\n"))
-    assert main(["validate", str(trace), "--model", str(model)]) == code
-    assert ("same object" in capsys.readouterr().err) == bool(code)
+@needs_core
+@pytest.mark.parametrize("writes", [False, True])
+def test_symmetry_allows_sharing_the_first_of_several_equal_objects(writes):
+    model = make_cluster(2, writes=writes)
+
+    @model.transition()
+    def elect_the_best(s):
+        s.leader = max(s.nodes.values(), key=lambda node: node.x)
+
+    plain, reduced = (check(model, Scope(), Options(cache=False, symmetry=on)) for on in (False, True))
+    assert (reduced.verdict, reduced.symmetric_states) == ("holds", plain.distinct_states)
+    assert bool(reduced.copy_warning) == writes
 
 
 @pytest.mark.slow
@@ -253,20 +308,18 @@ def test_shipped_model_does_not_depend_on_copying(name):
 
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 150), marks=pytest.mark.slow)])
-def test_refuses_exactly_the_random_models_that_depend_on_sharing(seeds):
+def test_warns_of_exactly_the_random_models_that_depend_on_sharing(seeds):
     kinds = set()
     for seed in seeds:
-        source = sharing_oracle.generate(seed)
-        expected, model = sharing_oracle.explore(source), sharing_oracle.build_model(source)
-        arguments = model, sharing_oracle.Scope(), Options(cache=False, all_violations=True)
-        kinds.add(expected.is_harmless)
-        if expected.is_harmless:
-            result = check(*arguments)
-            assert (result.verdict == "holds", result.distinct_states) == (
-                expected.holds,
-                len(expected.states),
-            )
-        else:
-            with pytest.raises(ContractError, match="zabcheck stores"):
-                check(*arguments)
+        source, options = sharing_oracle.generate(seed), Options(cache=False, all_violations=True)
+        in_python = sharing_oracle.explore(source)
+        is_harmless = in_python.is_harmless
+        copied = in_python if is_harmless else sharing_oracle.explore(source, copies=True)
+        result = check(sharing_oracle.build_model(source), sharing_oracle.Scope(), options)
+        assert (result.verdict, result.distinct_states, result.copy_warning is None) == (
+            "holds" if copied.holds else "violated",
+            len(copied.states),
+            is_harmless,
+        ), seed
+        kinds.add(is_harmless)
     assert kinds == {True, False}

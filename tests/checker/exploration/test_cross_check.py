@@ -258,10 +258,25 @@ def read_the_original(s, i):
         (lambda s, i: setattr(s.a, "x", i), lambda: State(a=TEMPLATES[0], b=TEMPLATES[0])),
     ],
 )
-def test_catches_a_shared_object_without_the_second_search(monkeypatch, step, state):
+def test_warns_of_a_shared_object_without_the_second_search(monkeypatch, step, state):
     monkeypatch.setattr("zabcheck.checker.exploration.tracked_search.needs_tracking", lambda _: False)
-    expect_rejection(make_model(step, state=state))
+    result = run_check(make_model(step, state=state))
+    assert result.verdict == "holds"
+    assert result.copy_warning.where.startswith(__file__)
+    assert "on plain Python objects" in result.copy_warning.problem
     assert TEMPLATES[0] == Node(7)
+
+
+@pytest.mark.parametrize("has_second_search", [False, True])
+@pytest.mark.parametrize("step", [write_field, add_key, disable, raise_error, assign_record])
+def test_rejects_another_difference_in_a_model_that_relies_on_copying(monkeypatch, step, has_second_search):
+    def share_then_differ(s, i):
+        (share_a_new_object if s.steps == 1 else step)(s, i)
+
+    monkeypatch.setattr(
+        "zabcheck.checker.exploration.tracked_search.needs_tracking", lambda _: has_second_search
+    )
+    assert "after take(" in str(expect_rejection(make_model(share_then_differ)))
 
 
 def test_catches_a_lost_write(monkeypatch):
@@ -452,7 +467,7 @@ def iterate_over_a_frozenset(s, i):
 )
 def test_accepts_documented_behavior(step):
     result = run_check(make_model(step))
-    assert result.verdict == "holds"
+    assert (result.verdict, result.copy_warning) == ("holds", None)
     assert result.plain_evaluations >= 6
     assert ([Node(7)] * 4, {1: 0, 2: 0}) == (TEMPLATES, NO_FLAGS)
 

@@ -17,7 +17,7 @@ from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.checker.run import run_search
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.search_runner import show_progress
-from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr, print_warning
 from zabcheck.cli.limits import stop_command, with_limits
 from zabcheck.cli.options import add_query_options, add_time_limit, build_query
 from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
@@ -137,6 +137,8 @@ def _check_against_abstract_zab(
     options = Options(query.options.properties, limits, liveness=False, on_progress=listener)
     problem = Problem(query.model, query.varied_scope, options, query.variants)
     stats = run_search(problem)
+    if stats.copy_warning:
+        print_warning(str(stats.copy_warning))
     discoveries = stats.hits
     violated = [
         discoveries[p.name]
