@@ -239,8 +239,9 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
         Field("Action", result.hint),
         Field("Check", "" if entry.command else entry.title),
     )
-    print_fields(console, [field for field in fields if field.text], len("Action"))
-    print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], len("Action"))
+    width = len("Warning" if result.warning else "Action")
+    print_fields(console, [field for field in fields if field.text], width)
+    print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], width)
 
 
 def _print_marked_line(console: Console, entry: GateEntry, text: str) -> None:

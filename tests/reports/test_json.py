@@ -42,7 +42,7 @@ def test_has_documented_keys(samples: Any) -> None:
 def test_every_result_field_is_serialized(samples: Any) -> None:
     document = serialize_check_result(samples.holds)
     omitted = {f.name for f in dataclasses.fields(samples.holds) if f.name not in document}
-    # These are serialized as the text in "reason", "notes" and "remarks", and as "property_labels".
+    # These are serialized as the text in "reason", "notes", "remarks" and "assumptions", and as "property_labels".
     assert omitted == {"stop_reason", "search_notes", "typed_remarks", "labels", "copy_warning"}
 
 
