@@ -85,20 +85,22 @@ dist: .venv-dev/installed  ## the source distribution, and a portable wheel buil
 # Without --capture=sys pytest would swallow a sanitizer's report.
 sanitize: sanitize-address sanitize-thread
 
-sanitize-address: FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-wrapv
+.sanitize/address: FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-wrapv
 sanitize-address: RUN = LD_PRELOAD=$$(gcc -print-file-name=libasan.so) ASAN_OPTIONS=detect_leaks=0 PYTHONMALLOC=malloc
 # kazoo code runs in greenlets, whose C++ exceptions abort a preloaded ASan.
 sanitize-address: MORE_TESTS = tests/fuzz/test_edited_checkpoints.py -k 'not kazoo'
-sanitize-thread: FLAGS = -fsanitize=thread
+.sanitize/thread: FLAGS = -fsanitize=thread
 sanitize-thread: RUN = $(FIXED_ADDRESSES) LD_PRELOAD=$$(gcc -print-file-name=libtsan.so)
 
 # The thread sanitizer of older compilers fails under the address randomization of newer kernels.
 FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 
-sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
-	rm -rf build .sanitize/$*
+.sanitize/address .sanitize/thread: $(SOURCES) .venv-dev/installed
+	rm -rf build $@
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
-		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
+		$(DEV) $(PIP) --no-build-isolation --no-deps --target $@ .
+
+sanitize-address sanitize-thread: sanitize-%: .sanitize/%
 	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS)
 
 # growth.py imports the tests' generators, which need the test packages.

@@ -8,20 +8,21 @@ from pathlib import Path
 import pytest
 
 from tests.durations import FILE, is_defined, read_durations, write_durations
-from tests.tiers import CASES, MIN_SLOT_SECONDS, Case, Tier, build_slots, hash_code, sum_seconds
+from tests.tiers import (
+    CASES,
+    MIN_SLOT_SECONDS,
+    ORACLES,
+    Case,
+    Tier,
+    build_slots,
+    hash_code,
+    mark_always,
+    sum_seconds,
+)
 
 pytest_plugins = ["pytester"]
 
 ROOT = Path(__file__).parents[1]
-# The independent oracles, and how many cases of each every CI run must include.
-ORACLES = {
-    "tests/model/zab/test_state_counts.py::test_native_engine_matches_tlc_with_all_properties": 3,
-    "tests/model/zab/test_variants.py::test_variant_is_caught": 10,
-    "tests/model/zookeeper/test_variants.py::test_variant_is_caught": 10,
-    "tests/traces/rules/test_mutation_recall.py::test_first_mutant_gets_allowed_verdict": 10,
-    "tests/reports/test_untrusted_text.py::test_output_is_bounded_and_free_of_injected_content": 100,
-    "tests/real/test_validate.py::test_recording_of_leader_failure_conforms": 1,
-}
 SUITE = """
 import pytest
 
@@ -41,7 +42,7 @@ def test_slow(cost): pass
 def test_servers(cost): pass
 """
 DURATIONS = {
-    "test_suite.py::test_plain": {"cheap": 0.1, "costly": 5},
+    "test_suite.py::test_plain": {"cheap": 0.1, "costly": 0.5},
     "test_suite.py::test_quick": {"": 5},
     "test_suite.py::test_slow": {"cheap": 0.1} | dict.fromkeys("abcdef", MIN_SLOT_SECONDS / 2),
     "test_suite.py::test_servers": dict.fromkeys("abc", 30),
@@ -84,8 +85,27 @@ def test_every_rotating_case_has_exactly_one_slot(cases):
 
 @pytest.mark.parametrize("function", ORACLES)
 def test_every_ci_run_includes_cases_of_each_oracle(cases, function):
-    always = [case for case in cases if case.key[0] == function and case.tier is not Tier.ROTATING]
+    always = [case for case in cases if case.key[0] == f"tests/{function}" and case.tier is not Tier.ROTATING]
     assert len(always) >= ORACLES[function]
+
+
+@pytest.mark.parametrize(
+    ("function", "markers", "rotating"),
+    [
+        ("tests/test_a.py::test_a", (), [3, 4]),
+        ("tests/test_a.py::test_a", ("slow",), [3, 1, 4]),
+        ("tests/test_a.py::test_a", ("servers",), [3, 4]),
+        ("tests/test_a.py::test_a", ("slow", "always"), []),
+        ("tests/compatibility/test_a.py::test_a", (), []),
+        ("tests/compatibility/test_a.py::test_a", ("slow",), [3, 1, 4]),
+        ("tests/model/zookeeper/test_source_mutants.py::test_the_suite_fails", ("slow",), [4]),
+    ],
+)
+def test_which_costly_cases_rotate(function, markers, rotating):
+    cases = mark_always(
+        [Case((function, str(seconds)), frozenset(markers), seconds) for seconds in (3, 1, 4)]
+    )
+    assert [case.seconds for case in cases if case.tier is Tier.ROTATING] == rotating
 
 
 @pytest.mark.quick
@@ -119,7 +139,7 @@ def test_recording_replaces_only_the_durations_of_cases_that_ran(run_suite, pyte
     run_suite("--record-durations", "-k", "test_slow")
     after = read_durations(pytester.path)
     assert after.get(("test_suite.py::test_slow", "a"), 0) < before["test_suite.py::test_slow", "a"]
-    assert after["test_suite.py::test_plain", "costly"] == 5
+    assert after["test_suite.py::test_plain", "costly"] == 0.5
 
 
 def test_recording_drops_deleted_tests(tmp_path):

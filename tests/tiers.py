@@ -5,8 +5,8 @@ rotating tier. A case without a recorded duration counts as free, so CI runs a n
 """
 
 import hashlib
-import math
-from dataclasses import dataclass
+from collections import Counter
+from dataclasses import dataclass, replace
 from enum import Enum
 
 import pytest
@@ -14,14 +14,52 @@ import pytest
 from tests.durations import get_key, read_durations
 
 MAX_QUICK_SECONDS = 0.1
-ROTATE_ABOVE_SECONDS = {"servers": 2.0, "slow": 0.5}
-"""Cases with one of these markers rotate, except for the cheap ones."""
-MIN_SLOT_SECONDS = 600
+MAX_STANDARD_SECONDS, MAX_STANDARD_SERVER_SECONDS = 0.5, 2.0
+"""Costlier cases rotate, except for those that `mark_always` keeps."""
+MIN_SLOT_SECONDS = 300
 """CPU seconds of each slot, not counting server tests."""
 START_FIRST_SECONDS = 60
 """Longer cases start first, so that no worker is left alone with one at the end."""
 CODE_FOLDERS = ("model", "checker", "traces", "implementation", "reports", "src/zabcheck", "tests")
 CODE_SUFFIXES = (".py", ".c", ".h")
+ORACLES = {
+    # TLC's state counts
+    "model/zab/test_state_counts.py::test_native_engine_matches_tlc_with_all_properties": 3,
+    "model/zab/test_state_counts.py::test_interpreted_engine_matches_tlc": 3,
+    # Brute force
+    "checker/dsl/test_python_idioms.py::test_generated_models_agree_with_brute_force": 1,
+    "checker/exploration/test_liveness.py::test_interpreter_matches_the_oracle_on_random_models": 1,
+    "checker/exploration/test_fairness.py::test_engines_match_the_oracle_on_random_graphs": 1,
+    "checker/native_engine/test_symmetry_check.py::test_stores_the_orbits_that_brute_force_finds": 1,
+    "checker/proof/test_quorum_intersection.py::test_analysis_matches_brute_force": 1,
+    "traces/linearizability/test_check.py::test_small_histories_get_the_verdict_and_prefix_of_a_brute_force_search": 4,
+    "traces/step_matching/test_log_oracle.py::test_agrees_with_brute_force": 1,
+    # Mutants of the models, the proof, the reference server and recordings
+    "model/zab/test_variants.py::test_variant_is_caught": 10,
+    "model/zookeeper/test_variants.py::test_variant_is_caught": 10,
+    "model/zookeeper/test_source_mutants.py::test_the_suite_fails": 2,
+    "model/abstract/test_second_solver.py::test_cvc5_does_not_confirm_a_mutant": 1,
+    "implementation/quorum/test_mutants.py::test_validation_fails_when_a_function_is_broken": 6,
+    "traces/rules/test_mutation_recall.py::test_first_mutant_gets_allowed_verdict": 10,
+    # The same run without a reduction, a fast reader or a cache
+    "model/zookeeper/test_reductions.py::test_reduced_and_full_search_give_the_same_verdicts": 4,
+    "traces/readers/test_native_disks.py::test_generated_ensembles_have_the_same_outcome": 1,
+    "checker/native_engine/test_cache.py::test_cached_tables_give_the_same_counterexample": 1,
+    # The model's traces on the reference server
+    "traces/oracle/test_agreement.py::test_a_violation_is_named_and_never_holds_with_less_evidence": 3,
+    "traces/oracle/test_agreement.py::test_p1s_holds_if_a_correct_run_carries_a_commit": 2,
+    # Apache servers
+    "cli/checking/test_replay_apache.py::test_replays_fine_grained_election": 1,
+    "real/test_validate.py::test_recording_of_leader_failure_conforms": 1,
+    "real/test_diagnosis.py::test_sample_meets_targets": 1,
+    "real/test_recovery.py::test_predicts_whether_and_where_servers_start": 1,
+    "real/test_remedies.py::test_advice_restores_the_complete_tree_on_all_servers": 1,
+    "real/test_differential.py::test_checker_reaches_every_outcome_on_the_server": 1,
+    "testing/kazoo/test_znodes.py::test_the_model_answers_like_apache_zookeeper": 1,
+    # Parsers of the output formats
+    "reports/test_untrusted_text.py::test_output_is_bounded_and_free_of_injected_content": 100,
+}
+"""The tests against independent oracles, below ``tests/``, and how many cases of each every CI run includes."""
 
 
 class Tier(Enum):
@@ -42,8 +80,8 @@ class Case:
             return Tier.QUICK
         if self.seconds <= MAX_QUICK_SECONDS and self.markers.isdisjoint({"slow", "servers", "browser"}):
             return Tier.QUICK
-        rotates = any(self.seconds > ROTATE_ABOVE_SECONDS.get(marker, math.inf) for marker in self.markers)
-        return Tier.ROTATING if rotates and "always" not in self.markers else Tier.STANDARD
+        limit = MAX_STANDARD_SERVER_SECONDS if "servers" in self.markers else MAX_STANDARD_SECONDS
+        return Tier.ROTATING if self.seconds > limit and "always" not in self.markers else Tier.STANDARD
 
 
 CASES = pytest.StashKey[list[Case]]()
@@ -53,6 +91,23 @@ SUMMARY = pytest.StashKey[str]()
 
 def sum_seconds(cases):
     return sum(case.seconds for case in cases)
+
+
+def mark_always(cases):
+    """Return the cases in order, with the marker ``always`` on those that represent their test in every run.
+
+    These are the cheapest cases of each oracle. Of the cases that are marked neither ``slow`` nor ``servers``, they are
+    also the cheapest of each test, and all that test compatibility.
+    """
+    kept, counts = set(), Counter()
+    for case in sorted(cases, key=lambda case: ("always" not in case.markers, case.seconds, case.key)):
+        function = case.key[0].removeprefix("tests/")
+        is_unmarked = case.markers.isdisjoint({"slow", "servers"})
+        is_needed = counts[function] < ORACLES.get(function, int(is_unmarked))
+        if is_needed or "always" in case.markers or (is_unmarked and function.startswith("compatibility/")):
+            kept.add(case)
+            counts[function] += 1
+    return [replace(case, markers=case.markers | {"always"}) if case in kept else case for case in cases]
 
 
 def balance(cases, count):
@@ -113,10 +168,11 @@ def pytest_addoption(parser):
 @pytest.hookimpl(tryfirst=True)  # before -m and -k, so that the slots do not depend on them
 def pytest_collection_modifyitems(config, items):
     durations = read_durations(config.rootpath)
-    cases = config.stash[CASES] = [
+    collected = [
         Case(key, frozenset(marker.name for marker in item.iter_markers()), durations.get(key, 0.0))
         for item, key in zip(items, map(get_key, items), strict=True)
     ]
+    cases = config.stash[CASES] = mark_always(collected)
     match config.getoption("tier"):
         case "quick":
             selected = {case for case in cases if case.tier is Tier.QUICK}

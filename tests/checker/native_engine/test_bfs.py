@@ -43,7 +43,7 @@ def test_two_phase_commit_is_the_same_in_both_engines(rms: int, variant: str | N
         assert result.distinct_states == TWO_PHASE_COUNTS[rms]
 
 
-@pytest.mark.parametrize("rms", [6, 7, pytest.param(8, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("rms", [6, *(pytest.param(rms, marks=pytest.mark.slow) for rms in (7, 8))])
 def test_two_phase_commit_matches_published_state_counts(rms: int) -> None:
     results = [
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=rms), workers=workers, store=store)
