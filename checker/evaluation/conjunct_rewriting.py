@@ -337,7 +337,7 @@ def _is_stateless(function: ast.expr) -> bool:
 def _may_create_function(function: ast.expr) -> bool:
     """Return whether a helper may be new, with a closure or defaults that its conjuncts would share unwatched."""
     return not isinstance(function, ast.Attribute) and any(
-        isinstance(node, (ast.Call, ast.Lambda)) for node in ast.walk(function)
+        isinstance(node, ast.Call) for node in ast.walk(function)
     )
 
 

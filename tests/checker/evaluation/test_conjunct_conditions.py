@@ -5,6 +5,7 @@ A case is the body of the invariant ``p``, or a module that defines it. The orac
 
 import runpy
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import permutations
 from textwrap import indent
 
@@ -15,8 +16,10 @@ from zabcheck.checker import ContractError, Id, Model, SetOf, UsageError, ignore
 from zabcheck.checker.evaluation import conjuncts
 from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
 from zabcheck.checker.evaluation.conjunct_rewriting import rewrite_function
-from zabcheck.checker.evaluation.evaluator import DirectAccessor
+from zabcheck.checker.evaluation.evaluator import DirectAccessor, no_poll
+from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 from zabcheck.checker.evaluation.state_schema import StateSchema
+from zabcheck.checker.native_engine.state_layout import Layout
 
 pytestmark = needs_core
 
@@ -39,6 +42,10 @@ class Secretive(SetOf):
         return ()
 
 
+class Unpartitioned(SetOf):
+    by_member = frozenset()
+
+
 @ignored("turns")
 @dataclass
 class State:
@@ -49,6 +56,7 @@ class State:
     sent: SetOf = field(default_factory=SetOf)
     doubled: Doubled = field(default_factory=Doubled)
     secretive: Secretive = field(default_factory=Secretive)
+    unpartitioned: Unpartitioned = field(default_factory=Unpartitioned)
 
 
 def start(scope):
@@ -186,6 +194,7 @@ SHARED_OBJECTS = {
     "second list": f"other = []\nseen = []\n{DISTINCT}",
     "list in a frozen record": f"box = Frozen(0, [])\nreturn all(is_new(box.seen, v) {EACH})",
     "list in a tuple": f"box = (0, [])\nreturn all(is_new(box[1], v) {EACH})",
+    "member of a loop": f"return all(is_new(seen, v) for seen in [[]] {EACH})",
     "list in a dict": f"box = {{0: []}}\nreturn all(is_new(box[0], v) {EACH})",
     "mutable record": f"box = Mutable()\nreturn all(box.follows_zero(v) {EACH})",
     "item of a list": f"totals = [0]\nreturn all(add(totals, v) {EACH})",
@@ -198,7 +207,7 @@ SHARED_OBJECTS = {
     "subject of match": f"match []:\n    case seen:\n        pass\n{DISTINCT}",
     "star pattern": f"match ():\n    case [*seen]:\n        pass\n{DISTINCT}",
     "mapping pattern": f"match {{0: 0}}:\n    case {{**rest}}:\n        pass\nreturn all(add(rest, v) {EACH})",
-    "local function": f"def f(v, seen=[]):\n    return is_new(seen, v)\nreturn all(f(v) {EACH})",
+    "local function": f"def f(v, seen=[]):\n    return is_new(seen, v)\nreturn all(f(v) is True {EACH})",
     "keyword default of a mapped lambda": "return all(map(lambda v, *, seen=[]: is_new(seen, v), s.x.values()))",
     "mapped method": "return all(map(Mutable().follows_zero, s.x.values()))",
     "keyword argument": f"def f(s, seen):\n    {DISTINCT}\ndef p(s):\n    return f(s, seen=[])",
@@ -225,7 +234,7 @@ SHARED_VARIABLES = {
     "attribute in else": f"_ = BOX.follows_zero(0)\n{EACH}:\n    if BOX.last and v:\n        return False\n"
     "    else:\n        BOX.last = v\nreturn True",
     "attribute after a loop": "_ = BOX.follows_zero(0)\n"
-    + compare_neighbours("BOX.last", "for _ in ():\n    pass\nelse:\n    BOX.last = v"),
+    + compare_neighbours("BOX.last", "for i in ():\n    pass\nelse:\n    BOX.last = v"),
 }
 OTHER_MEANINGS = {
     "global all": f"all = few\ndef p(s):\n    {FEW}",
@@ -281,6 +290,12 @@ HOLDING = {
     "early return of a call": f"if s.zero == 0:\n    return bool(1)\n{FEW}",
     "early return beside a failure": f"if s.zero == 0:\n    assert s.zero < 1\n    return True\n{FEW}",
     "continue": f"{EACH}:\n    if v:\n        assert v == 1\n        continue\n    assert v == 0\nreturn True",
+    "return in a loop": "def f(s):\n    for key in s.x:\n        return key == 2\np = lambda s: f(s)",
+    "return after any": "if any(key == 3 for key in s.x):\n    return True",
+    "statements as a whole": f"{READ_MUCH}assert s.zero == 0\nreturn True",
+    "starred arguments": "return all(map(max, *[KEYS, KEYS]))",
+    "lambda in the first line": "def p(s, f=lambda: 0):\n    return True",
+    "lambda in another line": "f = lambda: 0\np = lambda s: True",
     "any": "return any(key == 3 for key in s.x)",
     "not all": "return not all(key == 3 for key in s.x)",
     "any in if": "return any(key == 3 for key in s.x) if s.zero == 0 else False",
@@ -293,6 +308,8 @@ HOLDING = {
     "the same, as a whole": f"{READ_MUCH}return all(member == 3 for member in s.sent.of(int, real=3))",
     "set outside the state": "return all(m for m in SetOf(KEYS)) and all(m for m in SetOf(KEYS).of(int))",
     "another method of": "class Keys:\n    of = staticmethod(range)\np = lambda s: all(k < 2 for k in Keys.of(2))",
+    "set without parts": "return all(member for member in s.unpartitioned)",
+    "another method as of": "return all(member for member in type('', (), {'of': s.sent.__or__}).of({1}))",
     "enumerated lists": "return all(i + 2 == key for i, [key] in enumerate([key] for key in KEYS))",
 }
 
@@ -304,6 +321,24 @@ def test_true_invariant_has_only_true_conjuncts(name, tmp_path, whole_evaluation
     assert not whole_evaluations
 
 
+def test_loop_over_reordered_keys_needs_no_test_of_their_order(tmp_path, whole_evaluations):
+    model = build(define("return all(key for key in s.x)", tmp_path))
+    model.transition(name="reorder")(lambda s: setattr(s, "x", {key: s.x[key] for key in KEYS[::-1]}))
+    assert (native(model, Scope()).verdict, whole_evaluations) == ("holds", [])
+
+
+@pytest.mark.parametrize("keys", ["KEYS", "iter(KEYS)"], ids=["too many", "not listable"])
+def test_nothing_is_split_inside_a_loop_that_is_not(keys, tmp_path, monkeypatch):
+    """The conjuncts would be all combinations of the choices in each iteration."""
+    monkeypatch.setattr(conjuncts, "MAX_CONJUNCTS", 2)
+    monkeypatch.setattr(conjuncts.ConjunctEvaluator, "_take_option", lambda *_: pytest.fail("splits"))
+    assert check_split(define(f"return all(key > 0 and key < 9 for key in {keys})", tmp_path))[0] == "holds"
+
+
+def test_file_that_was_edited_and_imported_again_is_rewritten(tmp_path):
+    assert all(rewrite_function(define(code, tmp_path)) for code in ("return True", FEW))
+
+
 def test_match_is_rewritten_only_together_with_loops_over_sets(tmp_path):
     """Older checkpoints have the decision tree of the whole function."""
     predicate = define(SHARED_OBJECTS["subject of match"], tmp_path)
@@ -311,14 +346,25 @@ def test_match_is_rewritten_only_together_with_loops_over_sets(tmp_path):
     assert not rewrite_function(predicate)
 
 
-def test_each_member_of_a_set_with_several_parts_is_a_conjunct(tmp_path, whole_evaluations):
-    predicate = define("seen = set()\np = lambda s: all(seen.add(m) is None for m in s.sent)", tmp_path)
+def check_many_members(predicate):
     model = Model("many", "sends many messages at once", Scope)
     model.initial(start)
     model.transition(name="send")(lambda s: s.sent.update(range(2, 26)))
     model.invariant(name="p")(predicate)
-    assert native(model, Scope()).verdict == "holds"
+    return native(model, Scope()).verdict
+
+
+def test_each_member_of_a_set_with_several_parts_is_a_conjunct(tmp_path, whole_evaluations, monkeypatch):
+    parts = {StateSchema(start(Scope()), Scope(), "").index["sent",]: 4}
+    monkeypatch.setattr("zabcheck.checker.native_engine.session.Layout", partial(Layout, parts))
+    predicate = define("seen = set()\np = lambda s: all(seen.add(m) is None for m in s.sent)", tmp_path)
+    assert check_many_members(predicate) == "holds"
     assert (predicate.__globals__["seen"], whole_evaluations) == (set(range(2, 26)), [])
+
+
+def test_ignored_field_is_no_error_in_a_conjunct_that_python_does_not_reach(tmp_path):
+    predicate = define("return all(m != 2 and s.turns is None for m in s.sent)", tmp_path)
+    assert check_many_members(predicate) == "violated"
 
 
 @pytest.mark.parametrize("members", ["s.x", "s.sent"])
@@ -335,6 +381,17 @@ def test_member_of_a_set_has_an_image_among_the_conjuncts(tmp_path, monkeypatch)
     )
     predicate = define("return all(s.x[key] for key in s.sent)", tmp_path)
     assert native(build(predicate), Scope(IDS), symmetry=True).verdict == "holds"
+
+
+def test_image_must_make_all_the_choices_of_its_conjunct(tmp_path):
+    model = build(define("return True", tmp_path))
+    memo = ValueInterner(schema := StateSchema(start(Scope()), Scope(), ""))
+    proxy = schema.build_proxy(tracker := TrackingAccessor(memo))
+    evaluator = conjuncts.ConjunctEvaluator(memo, tracker, proxy, no_poll, frozenset("p"), is_symmetric=True)
+    (instance,) = model.properties["p"].instantiate(Scope())
+    evaluator.evaluate_image(instance, ())
+    with pytest.raises(NoImageError):
+        evaluator.evaluate_image(instance, ((2, 0),))
 
 
 @pytest.mark.parametrize(

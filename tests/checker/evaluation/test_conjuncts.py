@@ -136,6 +136,18 @@ def test_checkpoint_resumes_whether_or_not_it_was_split(predicate, was_split, tm
     assert facts(native(model, scope, resume=path)) == facts(interpreted(model, scope))
 
 
+@pytest.mark.parametrize(("symmetry", "method"), [(False, "_select_member"), (True, "evaluate")])
+def test_checkpoint_from_before_sets_were_split_keeps_its_trees(symmetry, method, monkeypatch):
+    monkeypatch.setattr("zabcheck.checker.native_engine.session.Layout", lambda **_: Layout())
+    monkeypatch.setattr(ConjunctEvaluator, method, lambda *_: pytest.fail("splits more than that release"))
+    assert native(messages.build(set_forms.operand), messages.Scope(1), symmetry=symmetry).verdict == "holds"
+
+
+def test_goal_is_not_split(monkeypatch):
+    monkeypatch.setattr(ConjunctEvaluator, "evaluate", lambda *_: pytest.fail("splits a goal"))
+    assert native(build(forms.values, "goal"), Scope(2)).distinct_states == 9
+
+
 def test_file_that_was_edited_after_its_import_is_not_split(tmp_path):
     path, source = tmp_path / "edited.py", "def p(s):\n    return all(v <= {} for v in s.x.values())\n"
     path.write_text(source.format(1))

@@ -10,6 +10,7 @@ import pytest
 from tests.checker.agreement import native, needs_core
 from zabcheck.checker import Channel, ContractError, Model, choose, require
 from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
+from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, Evaluator
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.evaluation.operation_names import OperationNames
@@ -120,7 +121,7 @@ def test_predicate_is_evaluated_once_for_each_combination_of_its_reads():
         ids = memo.intern_state(memo.schema.flatten(state))
         assert memo.evaluate(*memo.evaluator.selection.predicates[0], ids) == predicate(state)
         assert memo.render_field(ids, 0) == str(state.a)
-        assert memo.render_field(ids, 3) == "0"
+        assert memo.render_field(ids, 1) == render(state.net.value)
     assert memo.evaluations == 1 + 2 * 3
 
 
@@ -154,10 +155,12 @@ def test_footprint_has_the_fields_of_all_choices(code, reads, writes):
 
 def test_address_of_a_discarded_object_does_not_stand_for_its_value():
     memo = memoize(build(define("pass")))
-    for number in range(20):
-        for _ in range(3):
-            assert memo.values[0][memo.intern(0, (number, number))] == (number, number)
-            assert memo.projections[memo.find_projection_slot(1, pair, ((number,),))][2] == ((number,),)
+    for start in (0, 0, 100):  # the second round's objects equal the first's, so no table has them
+        values = [frozenset([start + number]) for number in range(100)]
+        assert [memo.values[0][memo.intern(0, value)] for value in values] == values
+        slots = [memo.find_projection_slot(1, pair, (value,)) for value in map(frozenset, map(list, values))]
+        assert [memo.projections[slot][2][0] for slot in slots] == values
+        values.clear()
 
 
 def test_snapshot_has_its_own_deferred_operations():

@@ -17,9 +17,12 @@ import pytest
 
 from tests.checker.agreement import interpreted
 from zabcheck.checker import Channel, ContractError, Model, SetOf, because, choose, require
+from zabcheck.checker.dsl.declarations import Instance
 from zabcheck.checker.dsl.primitives import NotEnabled
 from zabcheck.checker.evaluation import dict_order
+from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.iteration_sites import find_chosen_attribute, is_order_independent
+from zabcheck.checker.evaluation.selection import build_selection
 
 KEYS = (1, 2, 3)
 ORDERS = tuple(permutations(KEYS))
@@ -79,7 +82,7 @@ def build(run):
 
 
 def describe(s):
-    return s.out, repr(s.x), repr(s.y), tuple(s.net), frozenset(s.sent)
+    return s.out, repr(s.x), repr(s.y), s.e.get(0), tuple(s.net), frozenset(s.sent)
 
 
 def store_result(run):
@@ -162,6 +165,7 @@ CALLS = {
     "iterator in a variable": "pairs = enumerate(chain(s.d))\nreturn max(pairs)",
     "iterator in a loop": "for t in enumerate(chain(s.d)):\n    if t == (0, 2):\n        return True",
     "iterator in a list": "rows = [map(tuple, [s.d])]\nreturn max(rows[0])",
+    "iterator in a dict": "rows = {0: map(tuple, [s.d])}\nreturn max(rows.get(0))",
     "iterator from a method": "return max(s.list_keys())",
     "lazy reversal": "return max(s.last_keys)",
     "lazy popitem": "return max(s.last_items)",
@@ -199,7 +203,7 @@ LOOPS = {
     "variable of an outer loop too": f"for k in (0,):\n{indent(loop('require(k)', after='return k'), '    ')}",
     "item as the variable": "LAST = [0]\ndef f(s):\n    for LAST[0] in s.d:\n        require(True)\n"
     "def run(s):\n    return f(s) or LAST[0]",
-    "field as the variable": "for s.x in s.d:\n    require(True)",
+    "field as the variable": "def f(s, d):\n    for s.x in d:\n        require(True)\ndef run(s):\n    f(s, s.d)",
 }
 # The outcomes that the test of other orders must tell apart.
 OUTCOMES = {
@@ -211,6 +215,11 @@ OUTCOMES = {
     "type of an argument": "s.y = s.net.view(tuple.__add__, (1 if next(iter(s.d)) == 1 else True,))",
     "order of messages": "for k in s.d:\n    s.net.send(k)",
     "order of changes to one member": "for k in s.d:\n    (s.sent.add if k == 1 else s.sent.discard)(0)",
+    "changes to a member and to the set": loop(
+        "s.sent.add(k)\ns.sent.apply(frozenset.intersection, frozenset([k]))"
+    ),
+    "order of writes to one key": "for k in s.d:\n    s.e[0] = k",
+    "dict that the step clears": "s.x = next(iter(s.d))\ns.d.clear()",
     "write in another order only": "if next(iter(s.d)) != 1:\n    s.x = 1",
     "write in the first order only": "if list(s.d) == [1, 2, 3]:\n    s.x = 1",
     "enabled in another order only": "require(next(iter(s.d)) == 2)",
@@ -295,15 +304,6 @@ def add_assertion(model):
     model.transition(name="test")(lambda s: assertion.check(starts_with_one(s)))
 
 
-def add_second_function(model):
-    model.invariant(name="keys")(has_its_keys)
-    model.invariant(name="p")(starts_with_one)
-
-
-def add_second_instance(model):
-    model.invariant(name="p", over=lambda _: (4, 2))(lambda s, key: next(iter(s.d), 1) != key)
-
-
 def add_later_state(model):
     model.invariant(name="p")(lambda s: starts_with_one(s) or not s.out)
 
@@ -314,11 +314,59 @@ def add_step_property(model):
 
 @pytest.mark.parametrize(
     "add_property",
-    [add_assertion, add_second_function, add_second_instance, add_later_state, add_step_property],
+    [add_assertion, add_later_state, add_step_property],
 )
 def test_property_is_violated_in_another_order(add_property):
     add_property(model := build(id))
     assert interpreted(model, Scope()).properties["p"].verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    "predicate", [lambda s: max(s.last_keys) == 2, starts_with_one], ids=["lazy", "eager"]
+)
+def test_dependence_on_reordered_fixed_keys_is_refused_also_without_other_dicts(predicate):
+    model = Model("fixed", "reverses a dict with fixed keys", Scope)
+    model.initial(lambda _: State({1: SetOf(), 2: SetOf()}, e=None))
+    model.transition(name="reverse")(lambda s: setattr(s, "d", {2: SetOf(), 1: SetOf()}))
+    model.invariant(name="p")(predicate)
+    with pytest.raises(ContractError, match="assigns its keys in another order"):
+        interpreted(model, Scope())
+
+
+def does_not_start_with(s, key):
+    return next(iter(s.d)) != key
+
+
+def test_passed_test_is_not_reused_for_another_instance():
+    model = build(id)
+    model.invariant(name="p")(has_its_keys)
+    evaluator = Evaluator(model, Scope(), build_selection(model, Scope()))
+    ((_, state),) = evaluator.successors(evaluator.initial[0], evaluator.selection.transitions[0])
+
+    def evaluate(function, arguments):
+        return evaluator.evaluate(state, model.properties["p"], Instance("p", function, arguments))
+
+    same = (2,)
+    assert evaluate(has_its_keys, same)
+    with pytest.raises(dict_order.DictOrderError):
+        evaluate(does_not_start_with, same)
+    assert evaluate(does_not_start_with, (len(KEYS) + 1,))
+    with pytest.raises(dict_order.DictOrderError):
+        evaluate(
+            does_not_start_with, (len(KEYS),)
+        )  # would get the address of the previous tuple, if that were freed
+
+
+def test_interrupted_function_is_not_run_in_other_orders():
+    calls = []
+
+    def interrupt(s):
+        calls.append(list(s.d))
+        raise KeyboardInterrupt
+
+    with suppress(KeyboardInterrupt):
+        interpreted(build(interrupt), Scope())
+    assert len(calls) == 1
 
 
 # These need no test of other orders.
@@ -369,7 +417,7 @@ class Spy:
         ("choose(sorted(s.d.others()))", ""),
         ("choose(sorted(s.d, key=abs))", ""),
         ("choose(list(s.d)[1:])", ""),
-        ("choose(reversed(list(s.d)))", ""),
+        ("choose(chain(list(s.d)))", ""),
         ("choose(list(s.d), s)", ""),
         ("len(sorted(s.d))", ""),
     ],

@@ -10,7 +10,7 @@ from textwrap import indent
 
 import pytest
 
-from zabcheck.checker import Channel, ContractError, DictOf, Model, SetOf, constant, durable, ignored
+from zabcheck.checker import Channel, ContractError, DictOf, Model, SetOf, constant, durable, ignored, require
 from zabcheck.checker.dsl.primitives import ignored_writes
 from zabcheck.checker.evaluation.evaluator import Evaluator, call_model_function
 from zabcheck.checker.evaluation.ignored_fields import affects_fairness
@@ -58,6 +58,7 @@ class Statistics:
     count: int = 0
     other: int = 0
     log: Channel = field(default_factory=Channel)
+    d: dict = field(default_factory=dict)
 
 
 @ignored("count")
@@ -88,7 +89,7 @@ def with_attribute(value):
 
 
 def define(code):
-    exec(f"def run(s):\n{indent(code, '    ')}", names := dict(globals(), DictOf=DictOf))  # noqa: S102 - the case under test
+    exec(f"def run(s):\n{indent(code, '    ')}", names := dict(globals(), DictOf=DictOf, require=require))  # noqa: S102
     return names["run"]
 
 
@@ -145,6 +146,8 @@ def test_result_is_that_of_plain_python(it, code):
         (defaultdict(int), "s.it = defaultdict()", "the same default"),
         (Entry(), "s.it = with_attribute(Entry())", "'room', which is not a field"),
         (SetOf(), "s.it = with_attribute(SetOf())", "'room'"),
+        (SetOf([1]), "s.it.add(True)", "the types differ"),
+        (0, "for _ in 'ab': s.it = type('Pair', (tuple,), {})()", "a name that two classes"),
         (Derived(), "getattr(s.it, 'double', None)", "'double', which is not a field"),
         (Config([1]), "s.it.peers.append(2)", "is modified"),
         (
@@ -153,6 +156,7 @@ def test_result_is_that_of_plain_python(it, code):
             "would be lost",
         ),
         (Statistics(), "s.it.count is None", "marked @ignored"),
+        (Statistics(), "require(s.it.count is None)", "marked @ignored"),
         (Statistics(), "count = s.it.count; s.it.other = 1", "marked @ignored"),
         (Counted(), "old = s.it; s.it = Counted(); return old.count is None", "marked @ignored"),
         (OrderedDict(a=Counted()), "return s.it['a'].count is None", "marked @ignored"),
@@ -221,6 +225,7 @@ def test_no_other_model_function_may_read_an_ignored_field():
     [
         ("s.it.count += 1", True),
         ("s.it.log.send(1)", True),
+        ("s.it.d.update(a=1, b=2); list(s.it.d); s.it.count += 1", True),  # also runs in the other order
         ("s.it.count += 0", False),
         ("s.it.count |= 1", False),
         ("s.it.count -= frozenset([1])", False),
