@@ -264,7 +264,10 @@ class _Rewriter:
                 values[last] = self._rewrite_condition(values[last], wanted=wanted)
             case ast.Call(args=[members], keywords=[]) if name == ("all" if wanted else "any"):
                 node.args = [self._rewrite_members(members, wanted=wanted)]
-            case ast.Call() if wanted and not name and not _may_create_function(node.func):
+            case ast.Call() if wanted and not name:
+                is_method = isinstance(node.func, ast.Attribute)
+                if not is_method and any(isinstance(part, ast.Call) for part in ast.walk(node.func)):
+                    node.func = _call_selector("share_captured", node.func)  # the helper may be new
                 node.func = _call_selector("resolve", node.func)
         return node
 
@@ -332,13 +335,6 @@ def _is_stateless(function: ast.expr) -> bool:
     if isinstance(function, ast.Lambda):
         return not (function.args.defaults or function.args.kw_defaults)
     return isinstance(function, ast.Name)
-
-
-def _may_create_function(function: ast.expr) -> bool:
-    """Return whether a helper may be new, with a closure or defaults that its conjuncts would share unwatched."""
-    return not isinstance(function, ast.Attribute) and any(
-        isinstance(node, ast.Call) for node in ast.walk(function)
-    )
 
 
 def _require_plain_targets(statement: ast.stmt) -> None:

@@ -314,6 +314,15 @@ class ConjunctEvaluator:
             raise _SharedObjectError
         return value
 
+    def share_captured(self, value: Any) -> Any:
+        """Like `share`, but for a function, share its closure and defaults."""
+        if type(value) is not FunctionType:
+            return self.share(value)
+        cells = [cell.cell_contents for cell in value.__closure__ or ()]
+        for captured in (*cells, *(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()):
+            self.share_captured(captured)
+        return value
+
     def _watch(self, value: Any) -> bool:
         """Record the content of the containers in ``value``; return false if it has any other mutable part."""
         kind = type(value)

@@ -172,7 +172,9 @@ def always_split(monkeypatch):
 def whole_evaluations(monkeypatch):
     """List the evaluations that the original function decides."""
     calls, evaluate = [], conjuncts.evaluate_property
-    monkeypatch.setattr(conjuncts, "evaluate_property", lambda *args: calls.append(args) or evaluate(*args))
+    monkeypatch.setattr(
+        conjuncts, "evaluate_property", lambda *args: calls.append(args[1]) or evaluate(*args)
+    )
     return calls
 
 
@@ -216,6 +218,7 @@ SHARED_OBJECTS = {
     "closure of a new helper": f"def make(seen):\n    def f(s):\n        {DISTINCT}\n    return f\n"
     "p = lambda s: make([])(s)",
     "default of a new helper": f"return (lambda seen=[]: all(is_new(seen, v) {EACH}))()",
+    "keyword default of a new helper": f"return (lambda *, seen=[]: all(is_new(seen, v) {EACH}))()",
     "list that a generator reuses": "return all(key != 2 or not s.x[key] for [key] in reuse_list(KEYS))",
     "the same, zipped": "return all(key != 2 or not s.x[key] for [key], in zip(reuse_list(KEYS)))",
     "the same, in pairs": "import itertools\n"
@@ -308,6 +311,9 @@ HOLDING = {
     "the same, as a whole": f"{READ_MUCH}return all(member == 3 for member in s.sent.of(int, real=3))",
     "set outside the state": "return all(m for m in SetOf(KEYS)) and all(m for m in SetOf(KEYS).of(int))",
     "another method of": "class Keys:\n    of = staticmethod(range)\np = lambda s: all(k < 2 for k in Keys.of(2))",
+    "new helper": "def each(ok):\n    return lambda s: all(ok(key) for key in s.x)\n"
+    "def p(s):\n    return each(lambda key, low=0: key > low)(s)",
+    "method of a result": "class C(Frozen):\n    def f(self): return True\np = lambda s: C().f()",
     "set without parts": "return all(member for member in s.unpartitioned)",
     "another method as of": "return all(member for member in type('', (), {'of': s.sent.__or__}).of({1}))",
     "enumerated lists": "return all(i + 2 == key for i, [key] in enumerate([key] for key in KEYS))",
@@ -360,6 +366,19 @@ def test_each_member_of_a_set_with_several_parts_is_a_conjunct(tmp_path, whole_e
     predicate = define("seen = set()\np = lambda s: all(seen.add(m) is None for m in s.sent)", tmp_path)
     assert check_many_members(predicate) == "holds"
     assert (predicate.__globals__["seen"], whole_evaluations) == (set(range(2, 26)), [])
+
+
+@pytest.mark.parametrize(("test", "last"), [("m > 0", {"p"}), ("m in s.sent.value", set())])
+def test_set_is_no_longer_split_if_a_conjunct_reads_all_of_it(test, last, tmp_path, monkeypatch):
+    finely_split = []
+    monkeypatch.setattr(
+        "zabcheck.checker.native_engine.table_builder.ConjunctEvaluator",
+        lambda *args, **options: (
+            finely_split.append(args[4]) or conjuncts.ConjunctEvaluator(*args, **options)
+        ),
+    )
+    assert check_split(define(f"return all({test} for m in s.sent)", tmp_path))[0] == "holds"
+    assert finely_split[-1] == last
 
 
 def test_ignored_field_is_no_error_in_a_conjunct_that_python_does_not_reach(tmp_path):

@@ -113,6 +113,13 @@ def test_successors_are_those_of_plain_python(code):
         assert [repr(memo.decode_state(after)) for _, after in memo.successors(ids)] == expected
 
 
+def test_transition_is_run_once_for_each_combination_of_its_reads():
+    memo = memoize(build(define("s.b = s.a; s.net.send(2)")))
+    for state in memo.evaluator.initial:
+        list(memo.successors(memo.intern_state(state)))
+    assert memo.evaluations == 3
+
+
 def test_predicate_is_evaluated_once_for_each_combination_of_its_reads():
     model = build(define("pass"))
     model.invariant(name="p")(predicate := lambda s: len(s.net) == 1 or s.a is True)

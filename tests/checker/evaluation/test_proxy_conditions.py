@@ -116,6 +116,7 @@ def run_step(it, code):
     ("it", "code"),
     [
         (Counter("a"), "return ('b', 0) in s.it.items()"),
+        (Counter(a=1, b=0), "return [s.it == Counter(keys) for keys in ('', 'a', 'aa')]"),
         (OrderedDict(b=1, a=2), "return list(s.it), s.it.copy(), s.it == OrderedDict(a=2, b=1)"),
         (OrderedDict(), "s.it['b'] = 1; s.it['a'] = 2; del s.it['b']; s.it['b'] = 3; return list(s.it)"),
         (OrderedDict(a=1), "s.it.clear(); s.it.update(dict.fromkeys('zbyaxc')); return list(s.it)"),
