@@ -1,6 +1,8 @@
 """Recognizes loops whose result cannot depend on the order of iteration, such as ``sum(d.values())``.
 
-The analysis is conservative and only saves time: any other loop is tested by running it in several orders.
+The analysis only saves time: any other loop is tested by running it in several orders. It assumes that the items are
+totally ordered unless `_has_ties` finds a class, and that attribute reads and `_PURE_METHODS` raise nothing and have no
+side effects.
 `find_chosen_attribute` recognizes the narrower case in which only one item is used.
 """
 
