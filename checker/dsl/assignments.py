@@ -106,7 +106,9 @@ def log_assignment(value: Any, destination: object) -> None:
     # zabcheck's own models do not depend on copying, and must not pay for a second search.
     if not log.may_share and not is_shipped_module(frame.f_globals.get("__name__", "")):
         has_proxies = bool(proxies) or any(isinstance(record, StateProxy) for record in sources)
-        log.may_share = has_proxies or _has_other_references(ids, log, frame)
+        log.may_share = (
+            has_proxies or _has_other_references(ids, log, frame) or bool(ids and _binds_next(frame))
+        )
     log.update(proxies)
     if contents:
         # Assigning the object to the same place again stores the writes made in between.
@@ -123,6 +125,12 @@ def _has_other_references(ids: list[int], log: AssignmentLog, frame: FrameType) 
     assigned += (record for copy in copies for record in copy.sources)
     others = map(id, (*variables, *gc.get_referents(*variables), *assigned))
     return len(set(ids)) < len(ids) or not set(ids).isdisjoint(others)
+
+
+def _binds_next(frame: FrameType) -> bool:
+    """Return whether the next instruction assigns a variable, as in ``s.a = node = Node()``."""
+    names = (dis.opname[opcode] for opcode in frame.f_code.co_code[frame.f_lasti + 2 :: 2])
+    return next((name for name in names if name not in ("CACHE", "EXTENDED_ARG")), "").startswith("STORE_")
 
 
 def guard_constant(label: str, value: Any) -> property | None:

@@ -7,8 +7,9 @@ hold one proxy, and an assignment stores the object itself. See `sharing`.
 from __future__ import annotations
 
 import math
+import sys
 from functools import cached_property, partial, reduce
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Self
 
 from zabcheck.checker.dsl.assignments import assignment_logs, restore_members
 from zabcheck.checker.dsl.dict_of import DictOf
@@ -26,6 +27,7 @@ from zabcheck.checker.evaluation.sharing import (
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
+    from types import FrameType
 
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.primitives import StateAccessor
@@ -35,34 +37,49 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.state_schema import StateSchema
 
 # A loop that moves items from one place to another never ends if both places hold one object. A run with references
-# therefore counts as different once it has made this many more writes than all runs with copies together.
-MAX_EXTRA_WRITES = 1000
+# therefore counts as different once it has executed this many more lines than all runs with copies together.
+MAX_EXTRA_LINES = 10_000
 
 
 class _LocatingAccessor(ScratchAccessor):
-    """Counts the writes of a run, and notes the line of each for the warning."""
-
-    total_writes = 0
-    max_writes = math.inf  # of one run
+    """Notes the line of each write, for the warning."""
 
     def begin(self, ids: tuple[int, ...]) -> None:
         super().begin(ids)
         self.locations: dict[int, str] = {}
-        self._earlier_writes = self.total_writes
-
-    def _note_write(self, index: int) -> None:
-        self.locations[index] = locate_caller()
-        self.total_writes += 1
-        if self.total_writes - self._earlier_writes > self.max_writes:
-            raise OverflowError
 
     def write(self, index: int, value: Any) -> None:
-        self._note_write(index)
+        self.locations[index] = locate_caller()
         super().write(index, value)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        self._note_write(index)
+        self.locations[index] = locate_caller()
         super().apply(index, function, args)
+
+
+class _LineCounter:
+    """Counts the executed lines of the user's code, and raises `OverflowError` beyond ``limit``."""
+
+    def __init__(self, limit: float = math.inf) -> None:
+        self.count, self._limit = 0, limit
+
+    def __enter__(self) -> Self:
+        self._previous = sys.gettrace()
+        sys.settrace(self._on_call)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        sys.settrace(self._previous)
+
+    def _on_call(self, frame: FrameType, _event: str, _argument: object) -> Any:
+        package = frame.f_globals.get("__name__", "").partition(".")[0]
+        return None if package == "zabcheck" or package in sys.stdlib_module_names else self._on_line
+
+    def _on_line(self, _frame: FrameType, event: str, _argument: object) -> Any:
+        self.count += event == "line"
+        if self.count > self._limit:
+            raise OverflowError
+        return self._on_line
 
 
 class SharingProbe(Probe):
@@ -78,7 +95,6 @@ class SharingProbe(Probe):
         self._groups_after: dict[Choices, frozenset[Group]] = {}
         self._modified: dict[int, str] = {}
         self._assignments: list[str] = []
-        self._writes_with_copies = 0
 
     @cached_property
     def _root(self) -> SchemaNode:
@@ -107,17 +123,17 @@ class SharingProbe(Probe):
         self, instance: Instance, groups: Sequence[Iterable[Group]]
     ) -> dict[Choices, list[Choices]] | None:
         self._groups_after, self._modified, self._assignments = {}, {}, []
-        run = partial(self._run_with_references, instance, groups)
-        before = self._count_writes()
-        expected = self._list_outcomes(instance)
-        self._writes_with_copies = self._count_writes() - before
+        with _LineCounter() as lines:
+            expected = self._list_outcomes(instance)
+        run = partial(self._run_with_references, instance, groups, lines.count + MAX_EXTRA_LINES)
         return self._match(expected, self._list_outcomes(instance, run))
 
-    def _count_writes(self) -> int:
-        return sum(cast("_LocatingAccessor", accessor).total_writes for accessor, _ in self._scratch)
-
     def _run_with_references(
-        self, instance: Instance, groups: Sequence[Iterable[Group]], get_choices: Callable[[], Choices]
+        self,
+        instance: Instance,
+        groups: Sequence[Iterable[Group]],
+        max_lines: int,
+        get_choices: Callable[[], Choices],
     ) -> Any:
         """Call ``instance`` with the given groups in each state, then store the first state's objects as a tree."""
         sharing, log = self._sharing, assignment_logs[-1]
@@ -131,10 +147,9 @@ class SharingProbe(Probe):
         before = {place.path: place.value for place in sharing.list_places(roots[0])}
         try:
             try:
-                accessors[0].max_writes = self._writes_with_copies + MAX_EXTRA_WRITES
-                result = bool(instance.function(*roots, *instance.arguments))
+                with _LineCounter(max_lines):
+                    result = bool(instance.function(*roots, *instance.arguments))
             finally:
-                accessors[0].max_writes = math.inf
                 self._modified |= accessors[0].locations
                 self._assignments += log.locations.values()
             places = list(sharing.list_places(roots[0]))

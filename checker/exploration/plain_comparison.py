@@ -138,14 +138,25 @@ class PlainComparison:
         except ContractError as error:
             if self.states.copies_shared:
                 raise
-            self.copy_warning = CopyWarning(error.where, error.message.removeprefix(f"{error.where}: "))
+            difference = error
+        assigned = {id(value): value for value, _ in self.states.outside_objects}
         self.states.copies_shared = True
         self._scratches.clear()
         poll, self._poll = self._poll, no_poll  # the end of the budget must not hide a difference
         try:
-            return compare()
+            result = compare()
         finally:
             self._poll = poll
+        # The copies have guard classes, which also hide a difference in type(). Copying is not the cause if nothing
+        # is shared in the state, and each run assigns only objects of its own.
+        is_new = assigned and assigned.keys().isdisjoint(
+            id(value) for value, _ in self.states.outside_objects
+        )
+        if is_new and not self.evaluator.schema.sharing.is_possible:
+            raise difference
+        where = difference.where
+        self.copy_warning = CopyWarning(where, difference.message.removeprefix(f"{where}: "))
+        return result
 
     def compare_predicate(self, pair: StatePair, declared: Declaration, instance: Instance) -> bool | None:
         """Return the agreed result of a state predicate or constraint, or ``None`` if it was skipped."""

@@ -136,7 +136,13 @@ def expect_warning(result, message="same object", verdict="holds"):
         ("pass | s.b = s.a; s.a.x = 1; s.a = Node()", "^model.py:2: .* same as the original"),
         ("pass | n = Node(); s.cell = DictOf({1: n}); n.x = 1 | require(not s.cell[1].x)", "^model.py:2: "),
         ("pass | n = s.a; s.a = Node(); s.cell = DictOf({1: n}); n.x = 1", "^model.py:2: "),
-        # In Python, this loop never ends.
+        # In Python, these loops never end.
+        (
+            "pass | s.jobs = s.running = {1: Node()}\nwhile s.jobs: s.running[1] = s.jobs.pop(1)",
+            "^model.py:2: ",
+        ),
+        ("pass | s.a = s.b = Outside.node\nwhile s.a.x <= s.b.x: s.a.x += 1", "^model.py:2: "),
+        ("pass | s.b = s.a | s.a.x = 1\nwhile s.a.x == s.b.x: pass", "^model.py:2: 'a' and 'b'"),
         ("s.inbox = s.outbox = Channel((1,)) | while s.inbox: s.outbox.send(s.inbox.receive())", "'inbox'"),
         # Only the comparison with plain objects finds these.
         ("pass | s.last = s.a | s.last.x = 1 | require(s.a.x == 0)", "differs in 'a.x'"),
@@ -150,6 +156,12 @@ def test_warns_of_a_model_that_depends_on_sharing(program, message, engine):
     result = check_program(program, engine)
     expect_warning(result, message)
     assert result.distinct_states == result.plain_evaluations == program.count(" | ") + 1
+
+
+@pytest.mark.usefixtures("cross_checked")
+def test_does_not_blame_copying_for_a_test_of_the_exact_class():
+    with pytest.raises(ContractError, match="differs in 'out'"):
+        check_program("pass | s.jobs = {1: Node()}; s.out = type(s.jobs) is dict")
 
 
 @pytest.mark.parametrize(

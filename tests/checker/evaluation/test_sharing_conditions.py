@@ -56,12 +56,13 @@ def build(*lines, **names):
         (("s.out = choose((0, 1)); s.a = (s.b, s.c)[s.out]", "s.b.x = 1"), "model.py:1"),
         (("s.out = choose((0, 1)); s.a = (s.b, s.c)[s.out]", "s.c.x = 1"), "model.py:1"),
         (("s.b = Node(1)", "n = Node(); s.a = n; s.a.x = 1; s.out = n.x"), "model.py:2"),
+        (("pass", "s.a = n = Node(); s.a.x = 1; s.out = n.x"), "model.py:2"),
         (("s.a = s.b", "s.cell[1] = Node(); s.cell[1].x = 1"), None),
         (("s.a = s.b", "for _ in range(9): s.out += 1"), None),
     ],
 )
 def test_warns_exactly_if_a_step_depends_on_copying(lines, where, monkeypatch):
-    monkeypatch.setattr("zabcheck.checker.evaluation.sharing_probe.MAX_EXTRA_WRITES", 3)
+    monkeypatch.setattr("zabcheck.checker.evaluation.sharing_probe.MAX_EXTRA_LINES", 3)
     warning = interpreted(build(*lines), Scope()).copy_warning
     assert (warning and warning.where) == where
 
