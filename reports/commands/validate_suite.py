@@ -27,6 +27,7 @@ from zabcheck.reports.text.status import (
     format_status_line,
     list_other_remarks,
 )
+from zabcheck.reports.tty.summary import label_warnings
 from zabcheck.traces.results.details.clients import OperationCannotFollow
 from zabcheck.traces.results.status import Status as OverallStatus
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
@@ -174,7 +175,7 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     )
     facts = [f"{label}: {text}" for label, text in own]
     if isinstance(outcome, ModelTraceOutcome):
-        facts += map(str, describe_match(outcome))
+        facts += map(str, (*describe_match(outcome), *label_warnings(outcome.assumptions)))
     distinct = {(other.property, other.detail): other for other in others if other.detail != first.detail}
     related = [f"{outcome.labels[other.property]}: {other.observed}" for other in distinct.values()]
     explanation = (

@@ -114,12 +114,15 @@ def _show_steps(console: Console, outcome: ModelTraceOutcome, *, verbose: bool) 
 def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage:
     """Replace the wording for ensembles in an HTML report, and add the model and the matching prefix."""
     headline = sanitize_line(format_trace_headline(outcome))
-    facts = tuple(sanitize_line(str(field)) for field in describe_match(outcome))
+    facts = tuple(
+        sanitize_line(str(field))
+        for field in (*describe_match(outcome), *label_warnings(outcome.assumptions))
+    )
     return replace(
         page,
         verdict=outcome.verdict,
         title=headline,
-        summary=(*facts, *map(str, label_warnings(outcome.assumptions)), *outcome.remarks),
+        summary=(*facts, *outcome.remarks),
         diagram=page.diagram and replace(page.diagram, notes=facts),
     )
 

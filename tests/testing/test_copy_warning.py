@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import json
 import subprocess
 import sys
@@ -100,6 +101,13 @@ def test_json_lists_the_warning_under_assumptions(capfd, command, verdict, statu
     document = json.loads(capfd.readouterr().out)
     for result in [row["result"] for row in document.get("results", ())] or [document]:
         assert list(map(count_warnings, result["assumptions"])) == [1]
+
+
+@pytest.mark.parametrize("command", [["check", "shares.py"], VALIDATE])
+def test_evidence_of_a_violation_has_the_warning(command):
+    assert main([*command, "--limit", "1", "--evidence", "evidence"]) == 1
+    for name in ("README.txt", "page.html"):
+        assert count_warnings(html.unescape(Path("evidence", name).read_text())) >= 1
 
 
 def run_with_ci_reports(command, capsys):

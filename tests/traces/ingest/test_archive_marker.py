@@ -66,6 +66,13 @@ def test_a_marker_that_was_saved_again_is_read(capsys, suffix, content):
     assert validate(capsys, "recording") == unmarked
 
 
+def test_each_does_not_take_the_marker_for_a_recording(capsys):
+    expected = validate(capsys, "--each", "recording/s1")["exit code"]
+    MARKER.write_text(CURRENT)
+    result = validate(capsys, "--each", "recording/s1", str(MARKER))
+    assert (result["exit code"], len(result["recordings"])) == (expected, 1)
+
+
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -84,6 +91,7 @@ def test_a_newer_format_is_refused(capsys, arguments):
     out, err = capsys.readouterr()
     assert (out, is_one_error(err)) == ("", True)
     assert "--redact" in arguments or f"{MARKER}: the archive has format_version 2" in " ".join(err.split())
+    assert "2, but this release supports only up to 1" in " ".join(err.split())
     assert "upgrade zabcheck" in err
 
 
