@@ -123,10 +123,16 @@ class SharingProbe(Probe):
         self, instance: Instance, groups: Sequence[Iterable[Group]]
     ) -> dict[Choices, list[Choices]] | None:
         self._groups_after, self._modified, self._assignments = {}, {}, []
+        expected, run = self._list_outcomes(instance), partial(self._run_with_references, instance, groups)
+        matches = self._match(expected, self._list_outcomes(instance, partial(run, MAX_EXTRA_LINES)))
+        if matches is not None:
+            return matches
+        # Counting is slow, so the runs with copies are counted only now.
         with _LineCounter() as lines:
-            expected = self._list_outcomes(instance)
-        run = partial(self._run_with_references, instance, groups, lines.count + MAX_EXTRA_LINES)
-        return self._match(expected, self._list_outcomes(instance, run))
+            self._list_outcomes(instance)
+        return self._match(
+            expected, self._list_outcomes(instance, partial(run, lines.count + MAX_EXTRA_LINES))
+        )
 
     def _run_with_references(
         self,
