@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 # A loop that moves items from one place to another never ends if both places hold one object. A run with references
 # therefore counts as different once it has executed this many more lines than all runs with copies together.
-MAX_EXTRA_LINES = 10_000
+MAX_EXTRA_LINES = 1000
 
 
 class _LocatingAccessor(ScratchAccessor):

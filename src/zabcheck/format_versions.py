@@ -46,7 +46,7 @@ class FileFormat(NamedTuple):
             raise FormatVersionError(f"{self.key} must be a positive integer, such as {self.version}")
         if version > self.version:
             raise FormatVersionError(
-                f"the {self.name} has {self.key} {version}, but this release supports only up to {self.version}",
+                f"the {self.name} has {self.key} {version:d}, but this release supports only up to {self.version:d}",
                 hint=f"upgrade zabcheck; installed: {__version__}",
             )
 

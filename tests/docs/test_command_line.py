@@ -31,15 +31,21 @@ SECTIONS = {
     **dict.fromkeys(("validate", "validate-each"), ("`validate`", "Timelines")),
     **dict.fromkeys(("quorum", "quorum-change"), ("`quorum`",)),
     **dict.fromkeys(("model", "models", "properties", "variants", "bugs", "releases"), ("Listings",)),
-    **{name: (f"`{name}`",) for name in ("gate", "prove", "refine", "graph")},
-    "replay": ("`replay`", "Traces", "Timelines"),
+    "graph": ("`graph`",),
+    **dict.fromkeys(("gate", "gate-init", "gate-list"), ("`gate`",)),
+    **dict.fromkeys(("prove", "prove-mutants", "prove-smtlib"), ("`prove`",)),
+    "bugs-jars": ("`bugs --jars`",),
+    "follow": ("Changes of status", "`validate`"),
+    **{name: (f"`{name}`", "Traces", "Timelines") for name in ("conform", "refine", "replay")},
 }
-# Objects whose keys are names of properties, bounds or model switches.
+# Objects whose keys are names of properties, transitions, bounds or model switches.
 NAME_MAPS = (
     ".properties",
     ".property_details",
     ".property_aliases",
     ".property_labels",
+    ".guarantees",
+    ".taken",
     ".unmet",
     ".switches",
 )

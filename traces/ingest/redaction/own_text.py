@@ -33,7 +33,7 @@ REFERENCE_SERVER_SOURCES = ("implementation/quorum/*.py", "implementation/wire/*
 MODEL_SOURCES = ("model/**/*.py", "checker/dsl/values.py", "checker/counterexample/builder.py")
 # The names of inserted values that are positions, sizes or server ids.
 NUMERIC_NAME_PATTERN = re.compile(
-    r"[A-Z_]+|len|(?:\w+_)?(?:sid|voters|observers|number|offset|length|count|size|seq|limit|version)"
+    r"[A-Z_]+|len|(?:\w+_)?(?:sid|voters|observers|number|offset|length|count|size|seq|limit)"
 )
 # A phrase has at least two words, because a single word may be a user's name for something.
 # "at byte" is excluded, because it is part of a location.
