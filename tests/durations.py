@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 FILE = "tests/durations.json"
-MIN_RECORDED_SECONDS = 0.1
+MIN_RECORDED_SECONDS = 0.05
 """Cheaper cases are left out of the file, and count as free."""
 
 

@@ -42,7 +42,7 @@ def test_slow(cost): pass
 def test_servers(cost): pass
 """
 DURATIONS = {
-    "test_suite.py::test_plain": {"cheap": 0.1, "costly": 0.5},
+    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.5},
     "test_suite.py::test_quick": {"": 5},
     "test_suite.py::test_slow": {"cheap": 0.1} | dict.fromkeys("abcdef", MIN_SLOT_SECONDS / 2),
     "test_suite.py::test_servers": dict.fromkeys("abc", 30),
