@@ -42,7 +42,7 @@ def test_slow(cost): pass
 def test_servers(cost): pass
 """
 DURATIONS = {
-    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.5},
+    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.2},
     "test_suite.py::test_quick": {"": 5},
     "test_suite.py::test_slow": {"cheap": 0.1} | dict.fromkeys("abcdef", MIN_SLOT_SECONDS / 2),
     "test_suite.py::test_servers": dict.fromkeys("abc", 30),
@@ -139,7 +139,7 @@ def test_recording_replaces_only_the_durations_of_cases_that_ran(run_suite, pyte
     run_suite("--record-durations", "-k", "test_slow")
     after = read_durations(pytester.path)
     assert after.get(("test_suite.py::test_slow", "a"), 0) < before["test_suite.py::test_slow", "a"]
-    assert after["test_suite.py::test_plain", "costly"] == 0.5
+    assert after["test_suite.py::test_plain", "costly"] == 0.2
 
 
 def test_recording_drops_deleted_tests(tmp_path):

@@ -14,7 +14,7 @@ import pytest
 from tests.durations import get_key, read_durations
 
 MAX_QUICK_SECONDS = 0.05
-MAX_STANDARD_SECONDS, MAX_STANDARD_SERVER_SECONDS = 0.5, 2.0
+MAX_STANDARD_SECONDS, MAX_STANDARD_SERVER_SECONDS = 0.2, 2.0
 """Costlier cases rotate, except for those that `mark_always` keeps."""
 MIN_SLOT_SECONDS = 300
 """CPU seconds of each slot, not counting server tests."""
