@@ -56,7 +56,7 @@ EVENT_LOG = FileFormat("recording", 1, key="schema")
 CLIENT_HISTORY = FileFormat("client history", 1)
 GATE_FILE = FileFormat("gate file", 1)
 EVIDENCE_FOLDER = FileFormat("evidence directory", 1)
-# What `zabcheck collect` packs. The marker is a JSON file beside the servers' directories, so it survives unpacking.
+# The output of `zabcheck collect`. The marker is a JSON file beside the servers' directories, so it survives unpacking.
 ARCHIVE = FileFormat("archive", 1)
 ARCHIVE_MARKER = "zabcheck-archive.json"
 # Tests of version 1 state no version, use the fixture `check` and do not request a search.

@@ -15,7 +15,7 @@ from zabcheck.explorer.endpoints import Endpoints
 
 # The last finding of many-findings.jsonl is not shrunk, so it includes a role_taken event.
 ARGUMENTS = {"model": [ZAB], "recording": ["two-leaders.jsonl", "many-findings.jsonl"]}
-"""What `explore` opens for each page."""
+"""The inputs of `explore` for each kind of page."""
 REQUEST = {"root": 0, "path": [], "steps": 1, "seed": 0, "property": "Agreement", "at": 1}
 """The parameters of all routes. Each route ignores those of the others."""
 
