@@ -122,10 +122,10 @@ class Scope:
         choices=("cold", "divergent", "serving"),
     )
     revision: int = option(
-        2,
-        "revision of the model; files of zabcheck 0.2.0 use 1",
+        3,
+        "revision of the model; files of zabcheck 0.2.0 use 1, and those of 0.3.0 use 2",
         minimum=1,
-        maximum=2,
+        maximum=3,
         minor=True,
         formerly=1,
     )
