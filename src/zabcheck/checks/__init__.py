@@ -1,7 +1,8 @@
 """Checks that take several searches, and the explanation of their counterexamples.
 
-`suite` runs the standard suite, `composition` the parts of ``--compose``, and `reduction` a reduced model before the
-unreduced one. `abstract_refinement` compares a model with abstract Zab, and `root_cause` finds a trace's faulty step.
+`suite` builds the standard suite and `suite_runner` runs it. `composition` runs the parts of ``--compose``, and
+`reduction` a reduced model before the unreduced one. `abstract_refinement` compares a model with abstract Zab, and
+`root_cause` finds a trace's faulty step.
 
 May import `checker` and `model`.
 """

@@ -1,4 +1,4 @@
-"""Runs the standard suite, which `zabcheck.model.zookeeper.presets.suite` defines, and combines its results."""
+"""Builds the queries of the scopes in `zabcheck.model.zookeeper.presets.suite`, and combines their results."""
 
 from __future__ import annotations
 
@@ -11,15 +11,13 @@ from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
-from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult
-from zabcheck.checks.abstract_refinement import check_as_property
 from zabcheck.model.zookeeper.bounds import NOUNS, describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, PropertyResult
@@ -71,23 +69,17 @@ def _build_scope_query(
     return replace(build_query(model, bounds, options, variant), remarks=plain.remarks)
 
 
-def run_suite(
-    queries: Sequence[Query],
-    run: Callable[[Query], CheckResult],
-    refine: Callable[[Query], CheckResult] = check_as_property,
+def summarize_suite(
+    queries: Sequence[Query], results: Sequence[CheckResult]
 ) -> tuple[CheckResult, Query | None]:
-    """Check the scopes with ``run``, or with ``refine`` if they check refinement. They share the time limit.
+    """Return the suite's result, given those of its scopes up to the first that does not hold.
 
-    Return the result of the first scope that does not hold, with its query. If all hold, return their combined result
-    and ``None``.
+    The second value is that scope's query, or ``None`` if all hold.
     """
-    results: list[CheckResult] = []
-    with enforce_limits(queries[0].options.limits):
-        for scope, query in zip(suite.SCOPES, queries, strict=True):
-            results.append(result := (refine if scope.refines else run)(query))
-            if result.verdict != "holds":
-                return replace(result, suite=tuple(_summarize_scopes(queries, results))), query
-    return replace(_combine(queries[0], results), suite=tuple(_summarize_scopes(queries, results))), None
+    rows = tuple(_summarize_scopes(queries, results))
+    if results[-1].verdict != "holds":
+        return replace(results[-1], suite=rows), queries[len(results) - 1]
+    return replace(_combine(queries[0], results), suite=rows), None
 
 
 def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]:

@@ -14,7 +14,8 @@ from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, UsageError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.run import run_query
-from zabcheck.checks.suite import list_arguments, prepare_suite, run_suite
+from zabcheck.checks.suite import list_arguments, prepare_suite
+from zabcheck.checks.suite_runner import run_suite
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.presets import reductions, suite

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME
 from zabcheck.checks.abstract_refinement import check_as_property
-from zabcheck.checks.suite import list_arguments, make_model_error, prepare_suite, run_suite
+from zabcheck.checks.suite import list_arguments, make_model_error, prepare_suite
+from zabcheck.checks.suite_runner import run_suite
 from zabcheck.cli.arguments import get_scope_overrides
 from zabcheck.cli.checking.search_runner import search, show_progress
 from zabcheck.cli.exit_status import print_stderr
