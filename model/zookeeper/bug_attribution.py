@@ -80,8 +80,9 @@ def _list_active_release_bugs(scope: Scope) -> list[Bug]:
 
 
 def _is_injected(scope: Scope, bug: Bug) -> bool:
-    """Return whether the scope's variants set all the switches of ``bug``."""
-    return bug.switches.items() <= dict(scope.changed).items()
+    """Return whether the scope's variants set enough of the switches of ``bug`` to enable it."""
+    combine = any if bug.any_switch_injects else all
+    return combine(setting in dict(scope.changed).items() for setting in bug.switches.items())
 
 
 def _is_part_of_mutant(bug: Bug, variants: Container[str]) -> bool:

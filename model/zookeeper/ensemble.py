@@ -44,6 +44,7 @@ class Spent:
     timeouts: int = 0
     resets: int = 0
     write_failures: int = 0
+    late_acks: int | None = optional()
 
 
 @dataclass
@@ -285,10 +286,11 @@ def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
     peers = [other for other in scope.sids if other != sid]
     epoch, log = disk or make_cold_disks(scope)[sid]
     configuration = make_initial_configuration(scope, sid)
-    reports_snapshots = scope.tells_files_apart and scope.switches.truncs_snapshots
+    snapshot = ZERO_ZXID if scope.tells_files_apart and scope.switches.truncs_snapshots else None
+    late_acks = () if scope.late_acks else None
     return Server(
         scope=scope,
-        handlers={peer: Handler(snapshot=ZERO_ZXID if reports_snapshots else None) for peer in peers},
+        handlers={peer: Handler(snapshot=snapshot, late_acks=late_acks) for peer in peers},
         recvset=dict.fromkeys(voter(scope)),
         outofelection=dict.fromkeys(voter(scope)),
         sid=sid,
@@ -335,7 +337,7 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
         mail={to: {sender: Mailbox() for sender in sids if sender != to} for to in sids},
         last_votes={to: dict.fromkeys(sid for sid in sids if sid != to) for to in sids},
         apart={scope.get_pair_key(one, other): False for one, other in pair(scope)},
-        spent=Spent(),
+        spent=Spent(late_acks=0 if scope.late_acks else None),
         ghosts=Ghosts(
             established_epoch=epoch,
             initial_history=log,

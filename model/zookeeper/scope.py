@@ -129,6 +129,11 @@ class Scope:
         minor=True,
         formerly=1,
     )
+    late_acks: int = option(
+        0,
+        "maximum number of follower connections that break with ACKs that reach the leader later",
+        minor=True,
+    )
     reduced: bool = field(default=True, kw_only=True)
     """Enables reductions that no transition or property can observe. Tests compare with the unreduced search."""
     quorum_system: QuorumVerifier | None = field(default=None, kw_only=True)
@@ -142,6 +147,8 @@ class Scope:
     def switches(self) -> Switches:
         """The release's switches, with the overrides in ``changed``."""
         changed: dict[str, Any] = {"resigns_for_later_epoch": False} if self.revision == 1 else {}
+        if self.revision < 3:
+            changed["ignores_late_acks"] = False
         changed.update(self.changed)
         return replace(RELEASE_SWITCHES[self.release], **changed)
 
@@ -257,6 +264,11 @@ def describe_release(scope: Scope) -> str:
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
     return "ZooKeeper" if scope.changed else "ZooKeeper (known bugs fixed)"
+
+
+def assumes_no_repair(scope: Scope) -> bool:
+    """Return whether liveness must not depend on a restart or a healed partition. Before revision 3, it could."""
+    return scope.revision > 2
 
 
 def server(scope: Scope) -> tuple[int, ...]:

@@ -37,7 +37,11 @@ def _register(name: str, sentence: str, changed: Mapping[str, Any], **metadata: 
     """Register a variant that overrides the switches in ``changed``."""
 
     def apply(scope: Scope) -> Scope:
-        return replace(scope, changed=(*scope.changed, *changed.items()))
+        # Checkpoints store `Scope.changed`. Before revision 3, this switch did not exist, and so is already off.
+        items = (
+            item for item in changed.items() if scope.revision >= 3 or item != ("ignores_late_acks", False)
+        )
+        return replace(scope, changed=(*scope.changed, *items))
 
     model.variant(name, sentence, **metadata)(apply)
 

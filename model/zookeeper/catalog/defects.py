@@ -81,6 +81,9 @@ class Bug(Defect):
     sign: str = ""  # known symptoms in logs and recordings
     # The releases on which real servers showed the bug. Required for a bug without a JIRA issue.
     reproduced_on: tuple[str, ...] = ()
+    any_switch_injects: bool = (
+        False  # each switch is one part of the fix, and the bug remains without any of them
+    )
 
     @property
     def fixed_in(self) -> tuple[str, ...]:

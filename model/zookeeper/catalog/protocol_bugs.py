@@ -238,9 +238,10 @@ PROTOCOL_BUGS = (
         sign='"Truncating log to get in sync with the leader" while clients write. `zabcheck validate` identifies '
         "this bug.",
         sentence="The leader sends TRUNC for any transaction that is not in its committedLog, even one that is "
-        "committed but not yet applied, or whose ACK it has counted. The transaction is resent at once, but until "
+        "committed but not yet applied, or whose ACK it counts. The transaction is resent at once, but until "
         "the follower logs it again, the commit relies on a copy that is not on disk.",
-        switches={"spares_committed": False},
+        switches={"spares_committed": False, "ignores_late_acks": False},
+        any_switch_injects=True,
         caught_by=("CommittedLogDurability", "P1s"),
         source="LearnerHandler.syncFollower, FinalRequestProcessor",
         reproduced_on=("3.8.0", "3.9.4", "3.9.5"),

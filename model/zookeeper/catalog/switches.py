@@ -138,6 +138,8 @@ class Switches:
     # TRUNC spares transactions that are committed but not yet applied, and the leader discards the learner's
     # acknowledgements of truncated proposals. No release is known to do this.
     spares_committed: bool = True
+    # Once it has synchronized a learner, a leader ignores ACKs on the learner's previous connections. No release does.
+    ignores_late_acks: bool = True
     # A new leader advances its last zxid to the new epoch before it has any follower (ZOOKEEPER-790).
     leader_zxid_early: bool = False
     # NEWLEADER is queued behind the sync packets instead of overtaking them (ZOOKEEPER-1136).

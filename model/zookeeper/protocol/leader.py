@@ -212,6 +212,8 @@ def sync_learner(me: Server, learner: int, out: Outbox) -> None:
             pending.with_acks(pending.acks - {learner}) if pending.txn.zxid > sync_plan.last_seen else pending
             for pending in me.outstanding.value
         )
+    if me.scope.switches.ignores_late_acks:
+        handler.discard_late_acks()
     if me.last_proposed > sync_plan.last_seen:
         for packet in make_commit_packets(
             tuple(txn for txn in me.to_apply.value if txn.zxid > sync_plan.last_seen)

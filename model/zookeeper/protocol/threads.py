@@ -114,6 +114,7 @@ def clear_role_state(me: Server) -> None:
     for handler in me.handlers.values():
         handler.stage = Stage.ABSENT
         handler.clear_report()
+        handler.discard_late_acks()
     if membership := me.membership:
         membership.announced = membership.successor = None
         membership.observing, membership.may_commit = frozenset(), True

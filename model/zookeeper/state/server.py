@@ -76,6 +76,7 @@ class Handler:
     stage: Stage = Stage.ABSENT
     reported: Zxid = ZERO_ZXID  # the learner's last zxid, from ACKEPOCH
     snapshot: Zxid | None = optional()  # the zxid of the learner's newest snapshot, if ACKEPOCH has it
+    late_acks: tuple[Zxid, ...] | None = optional()  # received on previous connections, and not yet counted
 
     def is_in(self, *stages: Stage) -> bool:
         """Return whether the stage is one of these. A loop over all handlers would read every mix of stages."""
@@ -86,6 +87,11 @@ class Handler:
         self.reported = ZERO_ZXID
         if self.snapshot is not None:
             self.snapshot = ZERO_ZXID
+
+    def discard_late_acks(self) -> None:
+        """Stop handling the learner's previous connections."""
+        if self.late_acks is not None:
+            self.late_acks = ()
 
 
 @durable("committed", "last_seen")

@@ -48,6 +48,10 @@ def explain_unsupported(scope: Scope) -> str:
         return "the in-process ensemble does not support reconfiguration; use `--on apache`"
     if scope.election == "abstract":
         return "the in-process ensemble does not support the abstract election; use `--on apache`"
+    if scope.late_acks:
+        return (
+            "a reference server closes a follower's connection before it accepts the next, so no ACK is late"
+        )
     if not scope.switches.logs_what_was_proposed:
         return "the variant corrupts transactions in a way that real servers cannot encode"
     return ""
