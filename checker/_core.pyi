@@ -38,6 +38,9 @@ Dump: TypeAlias = tuple[
 # Shrink the engine's id limits and quotient by this many bits, so that tests reach them with small models.
 def narrow(bits: int, /) -> None: ...
 
+# Run at most this many workers of any core at once, from the next call into it.
+def limit_threads(count: int, /) -> None: ...
+
 class Statistics(TypedDict):
     states: int  # in the visited set
     generated: int  # initial states and successors, including duplicates

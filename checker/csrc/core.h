@@ -451,6 +451,7 @@ void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes);
 double monotonic_seconds(void);
 void core_lock(void);
 void core_unlock(void);
+extern u32 core_thread_limit;
 void run_in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument);
 
 /* search/visited_set.c */

@@ -26,12 +26,16 @@ static void *thread_main(void *argument) {
     return NULL;
 }
 
+/* The most threads that may run at once. It changes between calls into the core, when other processes share the CPUs. */
+u32 core_thread_limit = UINT32_MAX;
+
 /* Runs `task` on up to `count` threads and joins them. The caller is thread 0. If a thread cannot be created, fewer
  * are used, so tasks must share their work dynamically. */
 void run_in_threads(u32 count, void (*task)(void *argument, u32 threads), void *argument) {
     ThreadGroup group = {task, argument, 1};
     pthread_t threads[count];
     u32 started = 1;
+    if (count > core_thread_limit) count = core_thread_limit;
     while (started < count && !pthread_create(&threads[started], NULL, thread_main, &group)) started++;
     task(argument, 0);
     while (--started) pthread_join(threads[started], NULL);

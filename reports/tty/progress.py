@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Self, TextIO
 from rich.live import Live
 from rich.text import Text
 
+from zabcheck.checker.result import SuiteProgress
 from zabcheck.reports.text.humanize import (
     format_approximate,
     format_bytes,
@@ -108,7 +109,10 @@ class RateEstimator:
 
 
 def _format_statistics(progress: Progress, estimator: RateEstimator) -> list[str]:
-    """Return the items of a progress line, for a simulation, a phase after the search, or the search itself."""
+    """Return the items of a progress line, for the suite, a simulation, a phase after the search, or the search."""
+    if isinstance(progress, SuiteProgress):
+        done = f"{progress.done} of {format_count(progress.total, 'scope')} done"
+        return [format_duration(progress.seconds), done, format_bytes(progress.memory_bytes)]
     if not progress.depth:  # a simulation, which stores no states
         step_rate = format_rate(progress.generated_states, progress.seconds, "steps")
         return [
@@ -137,6 +141,15 @@ def _format_statistics(progress: Progress, estimator: RateEstimator) -> list[str
     return items
 
 
+def _format_running_scopes(progress: Progress) -> list[str]:
+    """Return an indented line for each scope that the suite is running."""
+    running = progress.running if isinstance(progress, SuiteProgress) else {}
+    return [
+        f"  {name}: {format_count(scope.distinct_states, 'state')}" + f", {scope.phase}" * bool(scope.phase)
+        for name, scope in running.items()
+    ]
+
+
 class LogReporter(ProgressReporter):
     """Prints a plain progress line every `LOG_INTERVAL_SECONDS`."""
 
@@ -158,7 +171,8 @@ class LogReporter(ProgressReporter):
             self._next_line_at = progress.seconds + LOG_INTERVAL_SECONDS
             items = _format_statistics(progress, self._estimator)
             items.append(self._estimator.describe_remaining(progress))
-            print(escape_line("  ".join(items).rstrip()), file=self._stream, flush=True)
+            for line in ("  ".join(items).rstrip(), *_format_running_scopes(progress)):
+                print(escape_line(line), file=self._stream, flush=True)
         except OSError:
             self._stream = None
 
@@ -211,6 +225,7 @@ class LiveReporter(ProgressReporter):
         lines = [
             self._fit_line(self._title, "bold"),
             self._fit_line("  " + " · ".join(items[:4])),
+            *(self._fit_line("  " + line, "dim") for line in _format_running_scopes(progress)),
         ]
         if progress.depth and not progress.phase:
             lines += [

@@ -1,5 +1,7 @@
 """Tells whether zabcheck is the main program of this process, or a library of another program."""
 
+import sys
+
 _is_own = False
 
 
@@ -9,5 +11,10 @@ def claim_process() -> None:
     _is_own = True
 
 
-def is_own_process() -> bool:
-    return _is_own
+def can_fork() -> bool:
+    """Return whether this process may fork.
+
+    Another program may have threads, locks and fork handlers, which a copy of its process would inherit in any state.
+    The system libraries of macOS are not safe after a fork.
+    """
+    return _is_own and sys.platform == "linux"

@@ -596,7 +596,16 @@ static PyObject *narrow(PyObject *Py_UNUSED(module), PyObject *bits) {
     Py_RETURN_NONE;
 }
 
+/* Sets the most threads that any core of this process runs at once. */
+static PyObject *limit_threads(PyObject *Py_UNUSED(module), PyObject *count) {
+    unsigned long limit = PyLong_AsUnsignedLong(count);
+    if (PyErr_Occurred() || !check_index((Py_ssize_t)limit - 1, MAX_WORKERS, "number of threads")) return NULL;
+    core_thread_limit = (u32)limit;
+    Py_RETURN_NONE;
+}
+
 static PyMethodDef functions[] = {
+    {"limit_threads", (PyCFunction)limit_threads, METH_O, "limit_threads(count): run at most this many workers at once"},
     {"narrow", (PyCFunction)narrow, METH_O, "narrow(bits): shrink the id limits by this many bits; for tests"},
     {NULL, NULL, 0, NULL},
 };

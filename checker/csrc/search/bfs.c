@@ -118,8 +118,8 @@ int expand_level(Core *core, double seconds) {
         refresh_derived_tables(core);
         keys_widen_if_needed(core);
         /* A small level does not repay the threads, and the logs need a deterministic order. */
-        u32 workers =
-            core->unit_count < 8 * core->worker_count || core->parent_log || core->edge_log ? 1 : core->worker_count;
+        u32 workers = core->worker_count < core_thread_limit ? core->worker_count : core_thread_limit;
+        if (core->unit_count < 8 * workers || core->parent_log || core->edge_log) workers = 1;
         core->near_state_limit = core->visited.count + workers * MAX_UNREPORTED_STATES >= state_limit;
         if (core->near_state_limit) workers = 1;
         for (u32 w = 0; w < workers; w++) eval_cache_resize(&core->workers[w]);

@@ -305,7 +305,8 @@ static size_t estimate_capacity(const Core *core) {
 bool visited_grow(Core *core) {
     VisitedSet *set = &core->visited;
     u64 other_bytes = core->allocated - visited_bytes(set);
-    u32 threads = set->capacity < SEGMENT_BUCKETS * core->worker_count ? 1 : core->worker_count;
+    u32 threads = core->worker_count < core_thread_limit ? core->worker_count : core_thread_limit;
+    if (set->capacity < SEGMENT_BUCKETS * threads) threads = 1;
     for (size_t extra = estimate_capacity(core) - set->capacity; extra >= set->capacity / 16; extra -= extra / 8) {
         Migration migration = {*set, plan_table(core, set->capacity + extra), threads == 1, 0};
         double growth =

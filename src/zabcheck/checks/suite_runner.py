@@ -1,11 +1,18 @@
-"""Runs the scopes of the standard suite."""
+"""Runs the scopes of the standard suite. The result is that of running them one by one, even if they overlap."""
 
 from __future__ import annotations
 
+import time
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.exploration.problem import read_current_memory
 from zabcheck.checker.exploration.watchdog import enforce_limits
+from zabcheck.checker.result import SuiteProgress
 from zabcheck.checks.abstract_refinement import check_as_property
+from zabcheck.checks.scope_processes import Job, ScopeProcesses, count_processes
 from zabcheck.checks.suite import summarize_suite
 from zabcheck.model.zookeeper.presets import suite
 
@@ -13,23 +20,65 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from zabcheck.checker.exploration.query import Query
-    from zabcheck.checker.result import CheckResult
+    from zabcheck.checker.result import CheckResult, Progress
 
 
 def run_suite(
     queries: Sequence[Query],
     run: Callable[[Query], CheckResult],
-    refine: Callable[[Query], CheckResult] = check_as_property,
+    listener: Callable[[SuiteProgress], None] | None = None,
+    on_error: Callable[[suite.SuiteScope, Query], None] = lambda _scope, _query: None,
 ) -> tuple[CheckResult, Query | None]:
-    """Check the scopes with ``run``, or with ``refine`` if they check refinement. They share the time limit.
+    """Check the scopes with ``run``, unless they check refinement. They share the workers, the time and the memory.
 
     Return the result of the first scope that does not hold, with its query. If all hold, return their combined result
-    and ``None``.
+    and ``None``. ``listener`` replaces those of the queries, and ``on_error`` gets a scope that raises an error.
     """
-    results: list[CheckResult] = []
-    with enforce_limits(queries[0].options.limits):
-        for scope, query in zip(suite.SCOPES, queries, strict=True):
-            results.append((refine if scope.refines else run)(query))
+    started, options, peak_memory = time.monotonic(), queries[0].options, 0
+    jobs = [
+        Job(query, check_as_property if scope.refines else run, uses_threads=not scope.refines)
+        for scope, query in zip(suite.SCOPES, queries, strict=True)
+    ]
+
+    def report(done: int, running: dict[int, Progress], memory: int) -> None:
+        nonlocal peak_memory
+        peak_memory = max(peak_memory, memory)
+        if listener:
+            scopes = {suite.SCOPES[number].name: running[number] for number in sorted(running)}
+            remarks = tuple(remark for progress in scopes.values() for remark in progress.remarks)
+            seconds = time.monotonic() - started
+            listener(
+                SuiteProgress(
+                    seconds, memory_bytes=memory, remarks=remarks, done=done, total=len(jobs), running=scopes
+                )
+            )
+
+    def on_children(done: int, running: dict[int, Progress]) -> None:
+        report(done, running, read_current_memory() + sum(each.memory_bytes for each in running.values()))
+
+    def on_own_progress(number: int, progress: Progress) -> None:
+        report(len(finished), {number: progress}, progress.memory_bytes)
+
+    def run_here(number: int) -> CheckResult:
+        query = queries[number]
+        try:
+            return jobs[number].run(
+                query.with_progress_listener(partial(on_own_progress, number)) if listener else query
+            )
+        except CheckerError:
+            on_error(suite.SCOPES[number], query)
+            raise
+
+    with enforce_limits(options.limits):
+        count = count_processes(options)
+        finished = ScopeProcesses(jobs, count).run(on_children) if count > 1 else {}
+        results = []
+        for number in range(len(jobs)):
+            if number not in finished:
+                finished[number] = run_here(number)
+            results.append(finished[number])
             if results[-1].verdict != "holds":
-                break
-    return summarize_suite(queries, results)
+                return summarize_suite(queries, results)
+    peak_memory = max(peak_memory, *(result.peak_memory_bytes for result in results))
+    combined, _ = summarize_suite(queries, results)
+    return replace(combined, seconds=time.monotonic() - started, peak_memory_bytes=peak_memory), None

@@ -2,16 +2,12 @@
 
 Threads would not help, because most of a scan holds the interpreter lock. A worker is only an accelerator: if it
 fails in any way, such as on an unreadable file, the main process repeats what is missing and reports the error.
-
-Only the command line forks. A program that calls the Python API may have threads, locks and fork handlers, which a
-copy of its process would inherit in any state.
 """
 
 from __future__ import annotations
 
 import os
 import signal
-import sys
 import warnings
 from contextlib import suppress
 from dataclasses import dataclass
@@ -19,7 +15,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from zabcheck.checker.exploration.problem import count_usable_cpus, read_current_memory
 from zabcheck.checker.exploration.watchdog import get_memory_limit
-from zabcheck.own_process import is_own_process
+from zabcheck.own_process import can_fork
 from zabcheck.traces.readers.logs.keywords import compile_keywords, has_hyperscan
 from zabcheck.traces.readers.supervision import get_supervision
 
@@ -47,9 +43,7 @@ class _Worker:
 def start_workers(scans: Sequence[LogScan]) -> None:
     """Run the scans in worker processes until the current supervision ends, if that is safe and saves time."""
     supervision = get_supervision()
-    # The system libraries of macOS are not safe after a fork.
-    can_fork = is_own_process() and sys.platform == "linux"
-    if supervision is None or not can_fork or sum(scan.size for scan in scans) < MIN_TOTAL_BYTES:
+    if supervision is None or not can_fork() or sum(scan.size for scan in scans) < MIN_TOTAL_BYTES:
         return
     count = min(len(scans), _count_workers())
     if count < 2:

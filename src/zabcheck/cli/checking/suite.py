@@ -6,13 +6,12 @@ import shlex
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.errors import CheckerError
+from zabcheck.api import run_and_explain
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME
-from zabcheck.checks.abstract_refinement import check_as_property
 from zabcheck.checks.suite import list_arguments, make_model_error, prepare_suite
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.cli.arguments import get_scope_overrides
-from zabcheck.cli.checking.search_runner import search, show_progress
+from zabcheck.cli.checking.search_runner import show_progress
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.model.zookeeper.presets import failover
 from zabcheck.option_parsing import parse_search_options
@@ -24,6 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult
     from zabcheck.cli.arguments import CommandParser
+    from zabcheck.model.zookeeper.presets.suite import SuiteScope
 
 
 def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argparse.Namespace, list[Query]]:
@@ -39,20 +39,14 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
 def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[CheckResult, Query]:
     """Run the suite. If a scope does not hold, return its query, and make ``args`` describe a check of it alone."""
 
-    def refine(query: Query) -> CheckResult:
-        with show_progress(query, quiet=args.quiet, engine="interpreted") as listener:
-            return check_as_property(query.with_progress_listener(listener))
+    def name_scope(scope: SuiteScope, query: Query) -> None:
+        command = ["zabcheck", "refine" if scope.refines else "check", *list_arguments(query)]
+        print_stderr(f"zabcheck: note: stopped in `{shlex.join(command)}`")
 
-    def run_scope(command: str, query: Query) -> CheckResult:
-        try:
-            return refine(query) if command == "refine" else search(args, query)
-        except CheckerError:
-            print_stderr(
-                f"zabcheck: note: stopped in `zabcheck {command} {shlex.join(list_arguments(query))}`"
-            )
-            raise
-
-    result, failed = run_suite(queries, partial(run_scope, "check"), partial(run_scope, "refine"))
+    with show_progress(queries[0], quiet=args.quiet, engine=args.engine, title="standard suite") as listener:
+        result, failed = run_suite(
+            queries, partial(run_and_explain, engine=args.engine), listener, name_scope
+        )
     if failed:
         command = "refine" if REFINEMENT_PROPERTY in result.properties else "check"
         args.model, args.query_words = (
