@@ -74,6 +74,10 @@ class ContractError(CheckerError):
         self.remedy = remedy
 
 
+class PremiseError(CheckerError):
+    """The model contradicts the premise of a state-space reduction, so a search with it is inconclusive."""
+
+
 class CheckpointError(UsageError):
     """A checkpoint that is damaged, or belongs to another query."""
 

@@ -16,6 +16,7 @@ A server's *tree* is the sequence of transactions applied to its in-memory data 
 `ensemble`, `starts`             the global state; initial states
 `transitions`                    guards that schedule the handlers; faults
 `assertions`, `properties`       checks inside handlers; properties of states and runs
+`premises`                       tests of the premises on which reductions drop messages and steps
 `variants`, `bug_attribution`    bugs as variants; the known bugs that a result shows or misses
 `lifecycle`, `picture`           per-transaction summary of a counterexample; the ensemble picture
 `presets`                        the models ``failover``, ``fle`` and ``fle-voter``; ``--compose``

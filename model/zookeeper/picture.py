@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView, EntryView, MessageView, ServerView
+from zabcheck.checker.dsl.erased import Erased
 from zabcheck.model.properties import GUARANTEE_CLAIMS
 from zabcheck.model.zookeeper.protocol.election import make_initial_vote
 from zabcheck.model.zookeeper.scope import model
@@ -104,7 +105,7 @@ def _describe_notification(state: State, notification: Notification) -> str:
     vote = notification.vote
     if notification.role is not Role.LOOKING:
         return f"{notification.role.name}, leader is {vote.leader}"
-    if vote.leader not in state.scope.sids:
+    if isinstance(vote.leader, Erased) or vote.leader not in state.scope.sids:
         return "query for the leader"
     return f"vote ({vote.epoch}, {vote.zxid}, {vote.leader}), round {notification.round}"
 

@@ -240,6 +240,19 @@ class Scope:
         """Whether snapshots and the txn log are modeled as separate files (``--storage fine``)."""
         return self.storage == "fine"
 
+    @cached_property
+    def premise_failures(self) -> dict[str, str]:
+        """By premise of a reduction that has been tested so far: what the handlers do against it, or ``""``."""
+        return {}
+
+    def may_assume(self, premise: str) -> bool:
+        """Return whether reductions are enabled and the handlers pass the test of ``premise`` (see `premises`)."""
+        if self.reduced and premise not in self.premise_failures:
+            from zabcheck.model.zookeeper.premises import explain_failure  # noqa: PLC0415 - runs the handlers
+
+            self.premise_failures[premise] = explain_failure(self, premise)
+        return self.reduced and not self.premise_failures[premise]
+
     def get_pair_key(self, one: int, other: int) -> Any:
         """Return the key of two servers, in either order, in `State.apart`."""
         return min(one, other), max(one, other)

@@ -20,6 +20,7 @@ STOP_REASONS = [
     StopReason(StopCause.SYMMETRY, properties=tuple("ABCDEF")),
     StopReason(StopCause.OTHER, detail="a caller's own reason"),
     StopReason(StopCause.IGNORED_FIELD, properties=("Done",), detail="error"),
+    StopReason(StopCause.PREMISE, detail="vote reads Server.round, which a reduction has erased"),
     StopReason(StopCause.BOUND, properties=("Done",)),
     StopReason(StopCause.BOUND, properties=("Done",), detail="the bound --rounds disables retry(1)"),
 ]

@@ -11,6 +11,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 from zabcheck.checker.dsl.dict_of import Kept
+from zabcheck.checker.dsl.erased import Erased
 from zabcheck.checker.dsl.process import Answer, Task
 from zabcheck.checker.dsl.values import LEAF_TYPES, Exact, Id, get_stable_class_name
 from zabcheck.checker.errors import SHAPE_ERRORS
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
 
 UNPICKLING_ERRORS = (pickle.UnpicklingError, struct.error, *SHAPE_ERRORS)
-CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer)
+CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer, Erased)
 
 
 class ValueUnpickler(PickleReader):

@@ -33,6 +33,8 @@ UNPRESERVED_PROPERTIES = (
 # The properties of `failover` that the Zab part skips.
 SKIPPED_PROPERTIES = frozenset({*UNPRESERVED_PROPERTIES, *voter.model.properties})
 
+# The election part relies on these, which `premises` tests, and on the assumptions, which nothing tests in full.
+PREMISES = ("late votes", "election inputs")
 ASSUMPTIONS = (
     "an election affects Zab only through each server's choice of a leader (checked for epochs, disk and tree)",
     "Zab changes neither that choice nor a LOOKING server's history",

@@ -1,8 +1,8 @@
 """Three reductions of the vote-by-vote election of ``failover``, as two models that wrap its transitions.
 
 *Discovery quorums* and *settled mail* erase state that no later step can observe, so they preserve every property.
-*Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. No shipped
-property reads what the reductions change. `zabcheck.checks.reduction` takes every trace from the unreduced model.
+*Duplicate votes* add runs, and preserve only a pass of the safety properties and of Deadlock. Reading what
+is erased raises an error. `zabcheck.checks.reduction` takes every trace from the unreduced model.
 """
 
 from __future__ import annotations
@@ -12,9 +12,13 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from zabcheck.checker import SetOf, require
+from zabcheck.checker.dsl.erased import PremiseError
+from zabcheck.checker.dsl.values import is_same_value
+from zabcheck.model.zookeeper.premises import explain_failure
 from zabcheck.model.zookeeper.presets import failover
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.protocol.leader import is_epoch_decided
+from zabcheck.model.zookeeper.state.erased import ANY_REQUEST, CONNECTING, ELECTED, ELECTING, erase
 from zabcheck.model.zookeeper.state.messages import Notification, Role
 from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.model.zookeeper.transitions.election import process_notification
@@ -29,12 +33,12 @@ if TYPE_CHECKING:
 
     Step = Callable[..., None]
 
-# Stands for any notification from a LOOKING server.
+# What `ANY_REQUEST` was before revision 3.
 REQUEST = Notification(election.NULL_VOTE, 0, Role.LOOKING)
 DECIDED_ROLES = (Role.FOLLOWING, Role.LEADING)
 
 
-class UnsettledError(Exception):
+class UnsettledError(PremiseError):
     """A settled server has lost its role, so its mail was erased in error. The reduced search is then invalid."""
 
 
@@ -49,9 +53,9 @@ def forget_discovery_quorums(me: Server) -> None:
     `Server.connecting` is read only to tell whether it is a quorum, and `Server.electing` only during discovery.
     """
     if me.is_leading and is_epoch_decided(me):
-        me.connecting = frozenset(me.scope.voters)
+        me.connecting = erase(me.scope, CONNECTING, frozenset(me.scope.voters))
         if me.phase is not Phase.DISCOVERY:
-            me.electing = frozenset()
+            me.electing = erase(me.scope, ELECTING, frozenset[int]())
 
 
 def is_settled(state: State, sid: int) -> bool:
@@ -79,13 +83,13 @@ def erase_settled_mail(state: State, candidates: Iterable[int]) -> None:
             if sender in settled:
                 box.clear()
             else:
-                box.apply(_as_request)
+                box.apply(_as_request, *erase(state.scope, (ANY_REQUEST,), ()))
         if len(settled) == len(state.scope.sids):
-            state.servers[receiver].elected = None
+            state.servers[receiver].elected = erase(state.scope, ELECTED, None)
 
 
-def _as_request(notification: Notification | None) -> Notification | None:
-    return REQUEST if notification is not None and notification.role is Role.LOOKING else None
+def _as_request(notification: Notification | None, request: Notification = REQUEST) -> Notification | None:
+    return request if notification is not None and notification.role is Role.LOOKING else None
 
 
 def deliver_and_keep(state: State, receiver: int, sender: int) -> None:
@@ -100,7 +104,7 @@ def deliver_and_keep(state: State, receiver: int, sender: int) -> None:
     earlier_reply = is_quiet and reply.value
     process_notification(state, receiver, sender)
     # A quiet receiver can only reply. Repeating a reply would change nothing, but give a deadlock a successor.
-    require(not is_quiet or reply.value != earlier_reply)
+    require(not is_quiet or not is_same_value(reply.value, earlier_reply))
     box.put(notification)
     state.drop_futile(receiver)
 
@@ -129,7 +133,7 @@ def _reduce_after(step: Step, *, is_election: bool) -> Step:
         me = state.servers[sid]
         is_decided = me.role in DECIDED_ROLES
         if not is_decided and sid in _get_settled(state):  # for example, it exits on an unexpected COMMIT
-            raise UnsettledError(sid)
+            raise UnsettledError(f"server {sid} loses its role after a reduction has erased its mail")
         forget_discovery_quorums(me)
         # Only these steps send notifications or settle a server. The last crash can settle the other servers.
         if is_election or not is_decided:
@@ -139,9 +143,13 @@ def _reduce_after(step: Step, *, is_election: bool) -> Step:
 
 
 def _list_initial_states(scope: failover.FailoverScope) -> Iterator[State]:
+    if failure := explain_failure(scope, "late votes"):  # most notifications are dropped, not only erased
+        raise PremiseError(failure)
     for state in failover.model.initial_states(scope):
         state.ghosts.settled = SetOf(frozenset())
         erase_settled_mail(state, scope.sids)
+        for me in state.servers.values() if scope.revision >= 3 else ():
+            forget_discovery_quorums(me)
         yield state
 
 

@@ -201,7 +201,7 @@ def prune_losing_votes(me: Server) -> None:
     The server's vote only improves within a round, so these can never count again. Votes for a third server must
     stay, because they also count when joining an elected leader.
     """
-    if me.scope.reduced and me.scope.switches.decides_by_quorum:
+    if me.scope.switches.decides_by_quorum and me.scope.may_assume("losing votes"):
         votes = me.recvset
         for sid in votes:
             if view_item(votes, sid, is_self_vote, sid) and not view_item(

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import require, require_bound
+from zabcheck.checker.dsl.erased import Erased
 from zabcheck.model.configuration import get_proposed_configuration
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.assertions import ack_consistent, state_consistent
@@ -147,7 +148,9 @@ def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> N
 
 def is_epoch_decided(me: Server) -> bool:
     """Return whether a quorum, including the leader, has reported its accepted epoch (``waitingForNewEpoch``)."""
-    return me.phase is not Phase.DISCOVERY or is_discovery_quorum(me, me.connecting)
+    if me.phase is not Phase.DISCOVERY or isinstance(me.connecting, Erased):  # only a quorum is erased
+        return True
+    return is_discovery_quorum(me, me.connecting)
 
 
 def is_discovery_quorum(me: Server, sids: frozenset[int]) -> bool:

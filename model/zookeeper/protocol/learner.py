@@ -331,7 +331,7 @@ def continue_sync(me: Server, out: Outbox) -> None:
 
 def skip_noop_steps(me: Server) -> None:
     """Skip scheduled steps that have no effect (a reduction: crashing before or after one gives the same state)."""
-    while me.scope.reduced and me.steps and is_noop_step(me, me.steps[0]):
+    while me.scope.may_assume("no-op steps") and me.steps and is_noop_step(me, me.steps[0]):
         me.steps = me.steps[1:]
 
 

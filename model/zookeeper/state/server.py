@@ -243,7 +243,11 @@ class Server:
         Servers may have elected the same leader with different peer epochs. Without this update, a server that
         joins later would not count their votes as equal (ZOOKEEPER-1732, 1805).
         """
-        if self.elected is not None and self.scope.switches.vote_equality is VoteEquality.RELAXED:
+        # An erased vote stays erased.
+        if (
+            isinstance(self.elected, Notification)
+            and self.scope.switches.vote_equality is VoteEquality.RELAXED
+        ):
             vote = self.elected.vote
             self.elected = Notification(
                 Vote(vote.leader, vote.zxid, epoch), self.elected.round, self.elected.role

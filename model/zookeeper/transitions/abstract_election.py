@@ -2,24 +2,28 @@
 
 This allows every outcome of the vote-by-vote election: a leader elected by stale votes, several leaders at once,
 followers of a server that does not lead, and servers that decide at different times. The transitions `elect` and
-`join` call these functions.
+`join` call these functions. There are no rounds or final votes, so `Server.round` and `Server.elected` are erased.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker import require
-from zabcheck.model.zookeeper.protocol.leader import become_leader, is_epoch_decided, on_followerinfo
+from zabcheck.model.zookeeper.protocol.leader import is_epoch_decided, on_followerinfo, take_role
 from zabcheck.model.zookeeper.protocol.learner import connect
-from zabcheck.model.zookeeper.protocol.threads import become_learner
+from zabcheck.model.zookeeper.state.erased import CONNECTING, ELECTED, ELECTING, erase
 from zabcheck.model.zookeeper.state.messages import FollowerInfo, Role
 from zabcheck.model.zookeeper.state.server import Stage
 from zabcheck.model.zookeeper.transitions import effects, narration
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.scope import Scope
+    from zabcheck.model.zookeeper.state.messages import Notification
+    from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 
 def defers_decisions(scope: Scope) -> bool:
@@ -27,11 +31,11 @@ def defers_decisions(scope: Scope) -> bool:
 
     Until then, a decision changes no history or epoch, so the server can count as LOOKING. No other step is disabled:
     a leader with fewer prospective followers can only resign sooner, and eligibility is never lost. The reduction is
-    off if taking or leaving a role has an effect of its own.
+    off if taking or leaving a role has an effect of its own, by a switch or by the test of the premise.
     """
     switches = scope.switches
     has_effect = scope.tells_files_apart or switches.leader_zxid_early or not switches.retains_database
-    return scope.reduced and scope.phases == "all" and not has_effect
+    return scope.phases == "all" and not has_effect and scope.may_assume("brief roles")
 
 
 def _require_decision(state: State, server: int, leader: int) -> None:
@@ -40,30 +44,42 @@ def _require_decision(state: State, server: int, leader: int) -> None:
     require(state.ghosts.votes is None or state.ghosts.votes.allows(leader))
 
 
+def _decide(
+    state: State, sid: int, leader: int, describe: Callable[[effects.Effect], str] = effects.Effect.describe
+) -> None:
+    """End the election of server ``sid``, as ``leave_election`` does."""
+
+    def leave(me: Server, out: Outbox) -> None:
+        if state.scope.revision >= 3 and not me.membership:  # a reconfig passes the final vote on
+            me.elected = cast("Notification", ELECTED)
+        take_role(me, leader, out)
+
+    effects.act(state, sid, leave, describe)
+
+
+def _describe_decision(effect: effects.Effect) -> str:
+    return effect.describe("ends its election")
+
+
 def lead(state: State, leader: int) -> None:
     """End a server's election with itself as the leader."""
     require(not defers_decisions(state.scope) or state.scope.is_quorum(frozenset({leader})))
     _require_decision(state, leader, leader)
-    effects.act(state, leader, become_leader, lambda effect: effect.describe("ends its election"))
+    _decide(state, leader, leader, _describe_decision)
 
 
 def follow(state: State, learner: int, leader: int) -> None:
     """End a server's election with another server as the leader. A deferred decision includes the first packet."""
     _require_decision(state, learner, leader)
     if not defers_decisions(state.scope):
-        effects.act(
-            state,
-            learner,
-            lambda me, _: become_learner(me, leader),
-            lambda effect: effect.describe("ends its election"),
-        )
+        _decide(state, learner, leader, _describe_decision)
         return
     other = state.servers[leader]
     require(other.role in (Role.LOOKING, Role.LEADING))
     require(other.handlers[learner].stage is Stage.ABSENT and not state.are_apart(learner, leader))
     if not other.is_leading:
-        effects.act(state, leader, become_leader, effects.Effect.describe)
-    effects.act(state, learner, lambda me, _: become_learner(me, leader), effects.Effect.describe)
+        _decide(state, leader, leader)
+    _decide(state, learner, leader)
     state.act(learner, connect)
     packet = state.links[leader][learner].take(FollowerInfo)
     effects.act(
@@ -73,10 +89,10 @@ def follow(state: State, learner: int, leader: int) -> None:
         lambda effect: narration.describe_packet(effect, learner, packet),
     )
     if other.is_leading and is_epoch_decided(other):
-        other.connecting = frozenset(state.scope.voters)  # a reduction: the members no longer matter
+        other.connecting = erase(state.scope, CONNECTING, frozenset(state.scope.voters))
 
 
 def forget_epoch_acks(state: State, leader: int) -> None:
-    """Clear the quorum that completed discovery, which no later step reads (a state-space reduction)."""
+    """Erase the quorum that completed discovery, which no later step reads (a state-space reduction)."""
     if state.scope.election == "abstract" and state.scope.reduced:
-        state.servers[leader].electing = frozenset()
+        state.servers[leader].electing = erase(state.scope, ELECTING, frozenset[int]())

@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flags, list_main_bounds, list_options
@@ -22,6 +23,8 @@ from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.native_engine.persistence.destination import read_stored_query
 from zabcheck.checker.result import NoteKind, PartResult, PropertyResult, Remark, RemarkKind, append_remarks
 from zabcheck.checker.run import native_available, run_query
+from zabcheck.checks.reduction import has_false_premise
+from zabcheck.model.zookeeper.premises import explain_failure
 from zabcheck.model.zookeeper.presets import composition, failover, symmetric, voter
 
 if TYPE_CHECKING:
@@ -102,6 +105,7 @@ def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckR
     election_query, zab_query = _assign_checkpoints(query)
     with enforce_limits(query.options.limits):
         election = run(replace(election_query, given=frozenset(), remarks=()))
+        election = _test_premises(election_query, election) if election.verdict == "holds" else election
         zab = run(zab_query) if election.verdict == "holds" else None
     zab_claim = SYMMETRIC_CLAIM if zab and zab.symmetric_states is not None else ZAB_CLAIM
     parts = (
@@ -123,6 +127,15 @@ def run_composition(query: Query, run: Callable[[Query], CheckResult]) -> CheckR
     )
 
 
+def _test_premises(query: Query, election: CheckResult) -> CheckResult:
+    """Return the election part's pass, or an inconclusive result if that part omits something that a handler uses."""
+    for premise in composition.PREMISES:
+        if failure := explain_failure(query.varied_scope, premise):
+            reason = StopReason(StopCause.PREMISE, detail=f"{failure}, which the composition excludes")
+            return replace(election, verdict="incomplete", reason=str(reason), stop_reason=reason)
+    return election
+
+
 def run_part(query: Query, engine: str | None) -> CheckResult:
     """Search one part as `run_query` does, in fewer states if its symmetric form decides the query."""
     if (symmetric_query := _build_symmetric_query(query, engine)) is None:
@@ -135,7 +148,7 @@ def run_part(query: Query, engine: str | None) -> CheckResult:
     except (ContractError, UsageError):
         pass  # too many ids, an asymmetry, or an ineligible leader; any other error recurs below
     else:
-        if not result.trace and result.verdict != "violated":
+        if not (result.trace or result.verdict == "violated" or has_false_premise(result)):
             return replace(result, model=query.model.name)
         counterexample = result.counterexample
     result = run_query(replace(query, options=replace(query.options, resume=None)), engine)
@@ -231,6 +244,8 @@ def _list_remarks(query: Query, result: CheckResult) -> Iterator[Remark]:
     """Yield the caveats of the composition. The model itself labels a counterexample of the Zab part."""
     if result.model == voter.model.name:
         yield Remark(RemarkKind.WARNING, BROKEN_INTERFACE)
+    if has_false_premise(result):
+        yield Remark(RemarkKind.WARNING, "the composition does not apply to these handlers; omit --compose")
     if result.witness:
         yield Remark(RemarkKind.WARNING, "the vote-by-vote election may not realize this witness")
     if result.verdict == "holds":

@@ -1,7 +1,8 @@
 """Checks the vote-by-vote ``failover`` in a reduced model first, and takes every trace from the unreduced one.
 
 `zabcheck.model.zookeeper.presets.reductions` defines the reduced models. Their runs skip or repeat notifications, so
-they would not replay on servers. A reduced search therefore decides a query only if it has no trace to show.
+they would not replay on servers. A reduced search therefore decides a query only if it has no trace to show,
+and the model has not contradicted the premise of a reduction.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS, PropertyKind
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.exploration.cross_check import has_user_code
@@ -38,7 +40,7 @@ def run_reduced(query: Query, engine: str | None) -> CheckResult:
         if is_resumed and reductions.is_reducible(query.varied_scope):
             return append_remarks(result, UNREDUCED_CHECKPOINT)
         return result
-    options, counterexample = query.options, None
+    options, counterexample, remarks = query.options, None, []
     # The first violation is enough to start the unreduced search, which needs the remaining time.
     reduced = replace(
         query, model=reduction.build_model(), options=replace(options, all_violations=False), earlier=()
@@ -47,13 +49,20 @@ def run_reduced(query: Query, engine: str | None) -> CheckResult:
         # If the error is in the protocol rather than in a reduction, the unreduced search raises it again.
         with suppress(ContractError):
             result = run_query(reduced, engine)
-            if not result.trace:
+            if has_false_premise(result):
+                remarks.append(f"the search was repeated without reductions, because {result.reason}")
+            elif not result.trace:
                 return replace(result, model=query.model.name, reductions=reduction.names)
             counterexample = result.counterexample
         result = run_query(replace(query, options=replace(options, resume=None)), engine)
     if counterexample is None or result.verdict == "violated":
-        return result
+        return append_remarks(result, *remarks)
     return _add_unconfirmed_violation(result, counterexample.property)
+
+
+def has_false_premise(result: CheckResult) -> bool:
+    """Return whether a search has stopped because the model contradicts the premise of a reduction."""
+    return result.stop_reason is not None and result.stop_reason.cause is StopCause.PREMISE
 
 
 def _add_unconfirmed_violation(result: CheckResult, name: str) -> CheckResult:

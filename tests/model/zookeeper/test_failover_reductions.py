@@ -162,7 +162,8 @@ def test_a_settled_server_that_exits_turns_the_reductions_off(monkeypatch):
     monkeypatch.setitem(learner.SYNC_STEP_HANDLERS, Sync.START, exit_after_a_failover)
     reduced, unreduced = (run(SMALL, properties=("Leadership1",)) for run in (check_reduced, check_unreduced))
     assert (reduced.verdict, reduced.reductions) == ("holds", ())
-    assert facts(reduced) == facts(unreduced)
+    assert facts(replace(reduced, remarks=reduced.remarks[:-1])) == facts(unreduced)
+    assert "without reductions, because server 1 loses its role" in reduced.remarks[-1]
 
 
 def test_a_violation_that_needs_a_duplicate_becomes_an_assumption(monkeypatch):

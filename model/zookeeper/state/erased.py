@@ -1,0 +1,24 @@
+"""What the reductions leave in place of the values that they erase. Reading one makes the search invalid."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from zabcheck.checker.dsl.erased import Erased
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
+
+if TYPE_CHECKING:
+    from zabcheck.model.zookeeper.scope import Scope
+
+T = TypeVar("T")
+
+CONNECTING, ELECTING = Erased("Server.connecting"), Erased("Server.electing")
+ELECTED, ROUND = Erased("Server.elected"), Erased("Server.round")
+_CONTENT: Any = Erased("the content of a notification")
+# Stands for any notification from a LOOKING server.
+ANY_REQUEST = Notification(Vote(_CONTENT, _CONTENT, _CONTENT), _CONTENT, Role.LOOKING)
+
+
+def erase(scope: Scope, erased: Any, former: T) -> T:
+    """Return ``erased``, or else the ordinary value that checkpoints before revision 3 hold in its place."""
+    return erased if scope.revision >= 3 else former  # type: ignore[no-any-return]
