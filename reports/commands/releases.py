@@ -93,7 +93,7 @@ def print_bug_list(
         _print_bug_table(console, "Bugs in earlier releases, and the fixes", others, shows_fixes=True)
     note = (
         "The catalog has selected consensus bugs, not every ZooKeeper bug. zabcheck found those without a "
-        "JIRA number; they are not reported upstream. * Not modeled."
+        "JIRA number; this project has not reported them. * Not modeled."
     )
     more = "" if full else f", or `zabcheck bugs --all` for {len(others)} more"
     for line in (note, f"Run `zabcheck bugs NAME` for details{more}."):

@@ -81,6 +81,7 @@ class Bug(Defect):
     sign: str = ""  # known symptoms in logs and recordings
     # The releases on which real servers showed the bug. Required for a bug without a JIRA issue.
     reproduced_on: tuple[str, ...] = ()
+    upstream_status: str = "not reported upstream"  # of a bug without a JIRA issue
     any_switch_injects: bool = (
         False  # each switch is one part of the fix, and the bug remains without any of them
     )
@@ -103,7 +104,7 @@ class Bug(Defect):
     @property
     def evidence(self) -> str:
         """The status of a bug that has no JIRA issue, and the releases on which it was reproduced."""
-        return f"reproduced on {join_with_and(self.reproduced_on)}; not reported upstream"
+        return f"reproduced on {join_with_and(self.reproduced_on)}; {self.upstream_status}"
 
     @property
     def url(self) -> str:
@@ -123,7 +124,7 @@ class Bug(Defect):
     def describe_fix(self, after: str = "0") -> str:
         """Describe the releases later than ``after`` that fix the bug, or say that it is not fixed."""
         if not self.url:
-            return "not reported upstream, no fix released"
+            return f"{self.upstream_status}, no fix released"
         fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
         if self.is_open:
             return f"fixed in {fixed} but not in later release lines" if fixed else "no fix released"

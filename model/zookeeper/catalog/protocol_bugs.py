@@ -262,6 +262,7 @@ PROTOCOL_BUGS = (
         caught_by=("CatchUp",),
         source="Leader.getEpochToPropose, Learner.registerWithLeader",
         reproduced_on=("3.8.0", "3.9.5"),
+        upstream_status="may be ZOOKEEPER-4040 and 3481",
     ),
     Bug(
         name="ZOOKEEPER-3642",

@@ -41,6 +41,8 @@ def test_each_harm_has_its_own_label() -> None:
 @pytest.mark.parametrize("bug", [bug for bug in BUGS if not bug.url], ids=lambda bug: bug.name)
 def test_a_bug_without_an_issue_states_its_evidence(bug: Bug) -> None:
     assert bug.reproduced_on
+    is_attributed = bug.name == "epoch-strands-server"
     for text in (bug.history, model.variants[bug.name].source):
-        assert "not reported upstream" in text
+        assert ("ZOOKEEPER-4040 and 3481" in text) == is_attributed
+        assert ("not reported upstream" in text) != is_attributed
         assert all(release in text for release in bug.reproduced_on)
