@@ -87,12 +87,12 @@ class Fairness:
 
 
 def collect_fairness(model: Model[Any], selection: Selection) -> Fairness:
-    """Return the fairness that ``model`` declares. Faults are never fair: the liveness graph omits them."""
+    """Return the fairness that ``model`` declares. Faults and repairs are never fair."""
     transitions = [model.transitions[instance.name] for instance in selection.transitions]
     fair = {
         number: transition.fair
         for number, transition in enumerate(transitions)
-        if transition.fair and not transition.fault
+        if transition.fair and transition.name not in selection.unreliable
     }
     return Fairness(frozenset(fair), frozenset(number for number in fair if fair[number] == "strongly"))
 
@@ -190,8 +190,8 @@ def explain_invalid_lasso(
         return "the path ends at a bound"
     if liveness.prop.kind is PropertyKind.RECOVERY:
         return ""
-    transitions = evaluator.model.transitions
-    if any(transitions[step.instance.name].fault for step in path[since:]):
+    transitions, unreliable = evaluator.model.transitions, evaluator.selection.unreliable
+    if any(step.instance.name in unreliable for step in path[since:]):
         return f"there is a fault after step {since}"
     assert violation.cycle_from is not None  # noqa: S101 - always set for "eventually"
     cycle, taken = states[violation.cycle_from :], {t.instance for t in path[violation.cycle_from :]}
@@ -199,7 +199,7 @@ def explain_invalid_lasso(
         return "the cycle does not close"
     for instance in evaluator.selection.transitions:
         transition = transitions[instance.name]
-        if transition.fault or not transition.fair or instance in taken:
+        if instance.name in unreliable or not transition.fair or instance in taken:
             continue
         enabled = [
             any(after != state for _, after in evaluator.successors(state, instance)) for state in cycle

@@ -28,8 +28,8 @@ class Continuation(Enum):
 
 def search_continuations(evaluator: Evaluator, liveness: LivenessInstance, start: State) -> Continuation:
     """Search the states after ``start``, depth first because a recovery takes many steps."""
-    selection, transitions = evaluator.selection, evaluator.model.transitions
-    instances = [instance for instance in selection.transitions if not transitions[instance.name].fault]
+    selection = evaluator.selection
+    instances = [instance for instance in selection.transitions if instance.name not in selection.unreliable]
     seen, stack = {start}, [start]
     for _ in range(MAX_STATES):
         state = stack.pop()

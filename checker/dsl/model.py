@@ -208,6 +208,7 @@ class Model(Generic[C]):
         fault: bool = False,
         fair: FairnessSetting = True,
         environment: bool = False,
+        repair: bool | Callable[[C], bool] = False,
     ) -> Callable[[F], F]:
         """Register a transition: a function of the state and of one member of ``over(scope)``.
 
@@ -215,11 +216,14 @@ class Model(Generic[C]):
         forever without being taken (weak fairness). With ``fair="strongly"``, none is enabled infinitely often without
         being taken (strong fairness). The first argument is the actor, on whose track a recording has the step. Set
         ``environment`` for a step that affects several actors or the links between them.
+
+        A ``repair``, such as a restart, undoes a fault and may never happen. As with a fault, liveness is required
+        before and after it, and must not depend on it. The setting can also be a function of the scope.
         """
 
         def register(function: F) -> F:
             transition = Transition(
-                name or get_default_name(function), function, over, fault, fair, environment
+                name or get_default_name(function), function, over, fault, fair, environment, repair=repair
             )
             if fair not in (True, False, "strongly"):
                 raise ContractError(

@@ -433,9 +433,9 @@ class Evaluator:
             yield self._choices.taken, State(accessor.values)
 
     def find_bound(self, state: State) -> tuple[Instance, BoundReached] | None:
-        """Return a step, other than a fault, that `require_bound` disables in ``state``, and that call's exception."""
+        """Return a step, not a fault or repair, that `require_bound` disables in ``state``, and its exception."""
         for instance in self.selection.transitions:
-            if not self.model.transitions[instance.name].fault:
+            if instance.name not in self.selection.unreliable:
                 self._last_bound = None
                 list(self.successors(state, instance))
                 if self._last_bound is not None:

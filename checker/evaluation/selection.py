@@ -61,6 +61,8 @@ class Selection:
     # Set if the search continues after a violation, so that successors do not inherit failed assertions.
     clears_failed_assertions: bool = False
     declared: frozenset[str] = frozenset()  # the labels of all declarations, selected or not
+    # The names of the faults and repairs: the transitions that the liveness graph omits.
+    unreliable: frozenset[str] = frozenset()
 
     def require_current(self, model: Model[Any]) -> None:
         """Raise `ContractError` if ``model`` has gained a declaration since this selection was built."""
@@ -146,7 +148,7 @@ def build_selection(
     ]
 
     def explain_unchecked(prop: Property) -> str:
-        is_opt_in = not names and _is_opt_in(prop, scope)
+        is_opt_in = not names and _read_setting(prop, "opt_in", scope)
         return _describe_unmet_needs(prop, scope) or excluded(prop) or (OPT_IN_HERE if is_opt_in else "")
 
     unchecked = {p.name: reason for p in wanted if (reason := explain_unchecked(p))}
@@ -205,6 +207,9 @@ def build_selection(
         unchecked=unchecked,
         constraints=constraints,
         declared=declared,
+        unreliable=frozenset(
+            t.name for t in model.transitions.values() if t.fault or _read_setting(t, "repair", scope)
+        ),
     )
 
 
@@ -228,12 +233,12 @@ def _narrow_trigger(prop: Property, spare_bounds: Callable[[Any], Any]) -> Calla
     return narrowed
 
 
-def _is_opt_in(prop: Property, scope: object) -> bool:
-    """Return whether ``prop`` is checked in ``scope`` only if it is named."""
-    if not callable(decide := prop.opt_in):
-        return decide
+def _read_setting(declaration: Declaration, name: str, scope: object) -> bool:
+    """Return a setting of a declaration that is a flag, or a function of the scope that returns one."""
+    if not callable(decide := getattr(declaration, name)):
+        return bool(decide)
     return call_model_function(
-        f"the opt_in= function of {prop.label}", lambda: bool(decide(scope)), prop.where
+        f"the {name}= function of {declaration.label}", lambda: bool(decide(scope)), declaration.where
     )
 
 

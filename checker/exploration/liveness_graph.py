@@ -25,7 +25,7 @@ SINK = -1
 
 
 class InterpretedGraph:
-    """The `LivenessGraph` of a finished interpreted search: all states and the non-fault steps between them."""
+    """The `LivenessGraph` of a finished interpreted search: all states, and all steps except faults and repairs."""
 
     def __init__(self, search: InterpretedSearch) -> None:
         self._search = search
@@ -34,9 +34,10 @@ class InterpretedGraph:
         search.problem.poll_now()
         self._states = list(search.visited)
         self._levels = [depth for depth, size in enumerate(search.level_sizes, 1) for _ in range(size)]
-        transitions = self._problem.model.transitions
-        instances = list(enumerate(self._problem.selection.transitions))
-        self._non_fault_instances = [(n, i) for n, i in instances if not transitions[i.name].fault]
+        selection = self._problem.selection
+        self._instances = [
+            (n, i) for n, i in enumerate(selection.transitions) if i.name not in selection.unreliable
+        ]
         self._fairness = collect_fairness(self._problem.model, self._problem.selection)
         numbers = {state: number for number, state in enumerate(self._states)}
         # (state, instance) -> an ignored field that a self-loop writes, perhaps without changing it.
@@ -50,10 +51,10 @@ class InterpretedGraph:
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
     def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
-        """Return the outgoing edges of a state, without faults and stuttering steps."""
+        """Return the outgoing edges of a state, without faults, repairs and stuttering steps."""
         self._search.poll()
         edges, transitions = [], self._problem.model.transitions
-        for number, instance in self._non_fault_instances:
+        for number, instance in self._instances:
             for choices, after in self._problem.evaluator.successors(state, instance):
                 if after != state:
                     edges.append((number, numbers[after]))

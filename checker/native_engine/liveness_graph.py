@@ -34,7 +34,7 @@ def is_triggered(session: NativeSession, liveness: LivenessInstance) -> bool:
 
 
 class NativeGraph:
-    """The `LivenessGraph` of a completed native search: all states, and all steps between them except faults."""
+    """The `LivenessGraph` of a completed native search: all states, and all steps except faults and repairs."""
 
     def __init__(self, search: NativeSearch) -> None:
         self._search = search
@@ -78,7 +78,8 @@ class NativeGraph:
         problem = self._search.problem
         fair = {False: _core.ROLE_UNFAIR, True: _core.ROLE_FAIR, "strongly": _core.ROLE_STRONGLY_FAIR}
         transitions_declared = [problem.model.transitions[i.name] for i in problem.selection.transitions]
-        return [_core.ROLE_FAULT if t.fault else fair[t.fair] for t in transitions_declared]
+        omitted = problem.selection.unreliable
+        return [_core.ROLE_FAULT if t.name in omitted else fair[t.fair] for t in transitions_declared]
 
     @property
     def _too_large_stop(self) -> StopSearch:

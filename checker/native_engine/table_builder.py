@@ -372,7 +372,7 @@ class TableBuilder(ValueInterner):
                     with attribute_errors_to(declared):
                         self._check_step_properties()
                 except NotEnabled as disabled:
-                    if isinstance(disabled, BoundReached) and not declared.fault:
+                    if isinstance(disabled, BoundReached) and declared.name not in self.selection.unreliable:
                         self._add_bound(tuple(tracker.path))
                     for index in (*tracker.assigned, *tracker.applied):
                         if index in self.partitions.slots:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from zabcheck.model.zookeeper.scope import model
 
 state_consistent = model.assertion("StateConsistent")
@@ -14,3 +16,6 @@ initial_history_integrity = model.assertion("InitialHistoryIntegrity")
 decision_support = model.assertion("DecisionSupport")
 own_round = model.assertion("OwnRound")
 no_false_election = model.assertion("NoFalseElection")
+# Liveness exempts a stopped server, so a server must not be able to stop itself.
+no_exit = model.assertion("NoExit", unreachable=True)
+model.properties["NoExit"] = replace(model.properties["NoExit"], needs={"revision": 3})

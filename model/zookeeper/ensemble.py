@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
 from zabcheck.model.formatting import format_log, format_zxid_list
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
-from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
+from zabcheck.model.zookeeper.assertions import ack_durability, initial_history_integrity, leadership, no_exit
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.model.zookeeper.protocol.election import ensure_round_started, without_futile
 from zabcheck.model.zookeeper.protocol.learner import continue_sync
 from zabcheck.model.zookeeper.protocol.threads import apply_next, write_next
-from zabcheck.model.zookeeper.scope import Scope, pair, voter
+from zabcheck.model.zookeeper.scope import Scope, assumes_no_repair, pair, voter
+from zabcheck.model.zookeeper.state.erased import ROUND
 from zabcheck.model.zookeeper.state.events import (
     ConfigurationActivated,
     EpochEstablished,
@@ -25,7 +26,15 @@ from zabcheck.model.zookeeper.state.events import (
     TxnProposed,
 )
 from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored, make_log
-from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Link, Mailbox, Notification, Packet, Role
+from zabcheck.model.zookeeper.state.messages import (
+    CLOSED_LINK,
+    Ack,
+    Link,
+    Mailbox,
+    Notification,
+    Packet,
+    Role,
+)
 from zabcheck.model.zookeeper.state.server import Handler, Membership, Phase, Server
 from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.state.vote_history import CastVotes, VoteHistory
@@ -117,9 +126,10 @@ class State:
         """
         me, switches = self.servers[sid], self.scope.switches
         if (
-            self.scope.reduced
-            and switches.decides_by_quorum
+            switches.decides_by_quorum
             and not me.membership
+            and self.scope.may_assume("losing votes")
+            and self.scope.may_assume("late votes")
             and me.proposal is not None
         ):
             for sender, box in self.mail[sid].items():
@@ -144,6 +154,8 @@ class State:
         self.let(me, action)
         if self.ghosts.votes is not None and me.role is Role.LOOKING:
             self.ghosts.votes.record(me.vote, self.scope)
+        if self.scope.election == "abstract" and self.scope.revision >= 3:
+            me.round = cast("int", ROUND)
         if self.scope.election == "fine":
             self.let(me, ensure_round_started)
             self.drop_futile(sid)
@@ -154,6 +166,8 @@ class State:
                 self.let(me, task)
         if self.scope.revision > 1 and me.phase is Phase.BROADCAST:
             self._observe_commits(me)
+        elif assumes_no_repair(self.scope) and me.phase is Phase.ELECTION:
+            no_exit.check(me.role is not Role.DOWN, lambda: f"server {sid} exits")
 
     def _observe_commits(self, me: Server) -> None:
         """Count what a serving server has applied as committed, whatever the handlers have reported.
@@ -194,6 +208,8 @@ class EnsembleOutbox:
 
     def send(self, to: int, packet: Packet) -> None:
         """Send a packet to a leader or learner. It is lost if the connection is closed."""
+        if isinstance(packet, Ack) and packet.zxid.counter == 0 and self._state.scope.revision >= 3:
+            _check_history_on_disk(self._state.servers[self._sid])
         self._state.links[to][self._sid].send(packet)
 
     def open(self, leader: int) -> None:
@@ -250,6 +266,16 @@ class EnsembleOutbox:
                 if new.version > changes.latest.version:
                     narrate(lambda: f"configuration {new.describe()} is active")
                     changes.latest = new
+
+
+def _check_history_on_disk(me: Server) -> None:
+    """Assert AckDurability for what a follower has applied. Its handler checks only the commits that it buffers."""
+    if me.is_participant:
+        missing = [txn.zxid for txn in me.tree.log if txn not in me.disk.log]
+        ack_durability.check(
+            not missing,
+            lambda: f"server {me.sid} acknowledges NEWLEADER without {format_zxid_list(missing)} on disk",
+        )
 
 
 def _describe_commits(zxids: list[Zxid]) -> str:
@@ -351,6 +377,7 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
         changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )
     if scope.election != "coarse":
-        for sid in sids:
-            state.act(sid, lambda _me, _out: None)
+        for sid, me in state.servers.items():
+            if me.role is not Role.DOWN:
+                state.act(sid, lambda _me, _out: None)
     return state

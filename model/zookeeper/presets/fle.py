@@ -12,6 +12,7 @@ from zabcheck.model.zookeeper.properties.liveness import (
     can_elections_fail,
     has_spare_bounds,
     is_election_complete,
+    must_recover,
 )
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope, learner_and_leader, voter
@@ -118,6 +119,7 @@ def has_election_ended(state: State) -> bool:
 @model.eventually(
     name="ElectionEndsEventually",
     opt_in=can_elections_fail,
+    when=must_recover,
     spare_bounds=has_spare_bounds,
     needs=NEEDS_ELECTION_ONLY,
     exercised_by="ElectionEnded",

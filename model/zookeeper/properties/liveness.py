@@ -1,16 +1,23 @@
 """Allowed terminal states, and liveness properties that must hold once faults stop.
 
 A ``recoverable`` goal must stay reachable without further faults; an ``eventually`` goal must be reached in every
-fair run. Restarts and healed partitions are not faults. Recovery takes an election and an epoch, so it is
-required from the states in which the bounds leave one of each (`has_spare_bounds`).
+fair run. Neither may depend on a restart or a healed partition, so `connectivity` says which servers must recover.
+`spare_bounds` says from which states the bounds leave room for that.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.model.zookeeper.properties.connectivity import (
+    awaits_repair,
+    can_restart,
+    is_retired,
+    list_connected,
+)
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES, is_serving_as
-from zabcheck.model.zookeeper.scope import model, server, voter
+from zabcheck.model.zookeeper.properties.spare_bounds import has_room_to_recover, has_spare_bounds
+from zabcheck.model.zookeeper.scope import assumes_no_repair, model, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -20,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def is_recovered(state: State) -> bool:
-    """Return whether one leader is serving, and all other running servers follow it and have the same tree."""
+    """Return whether one leader is serving, and all other connected servers follow it and have the same tree."""
     leaders = [me for me in state.servers.values() if is_serving_as(me, Role.LEADING)]
     if len(leaders) != 1:
         return False
@@ -28,18 +35,15 @@ def is_recovered(state: State) -> bool:
     return all(
         me is leader
         or (me.leader == leader.sid and me.phase is Phase.BROADCAST and me.tree.log == leader.tree.log)
-        for me in state.servers.values()
-        if me.role is not Role.DOWN
+        for me in map(state.servers.__getitem__, list_connected(state))
     )
 
 
 def is_election_complete(state: State) -> bool:
-    """Return whether exactly one server leads, no server follows another one, and none is LOOKING."""
+    """Return whether exactly one server leads, and all other connected servers have chosen it."""
     leaders = [sid for sid, me in state.servers.items() if me.role is Role.LEADING]
-    return (
-        len(leaders) == 1
-        and all(me.leader in (None, leaders[0]) for me in state.servers.values())
-        and all(me.role is not Role.LOOKING for me in state.servers.values())
+    return len(leaders) == 1 and all(
+        sid in leaders or state.servers[sid].has_chosen(leaders[0]) for sid in list_connected(state)
     )
 
 
@@ -62,17 +66,9 @@ def is_stable(state: State) -> bool:
     )
 
 
-def has_spare_bounds(state: State, more_epochs: int = 0) -> bool:
-    """Return whether every server can still start another election round and accept another epoch.
-
-    A pending reconfig needs one more epoch, because its commit can move the leadership.
-    """
-    scope = state.scope
-    return all(
-        (scope.election != "fine" or me.round < scope.rounds)
-        and me.promised_epoch + len(me.configurations) + more_epochs <= scope.epochs
-        for me in state.servers.values()
-    )
+def must_recover(state: State) -> bool:
+    """Return whether the ensemble needs no operator: no rolling restart is under way, and it awaits no repair."""
+    return is_stable(state) and not awaits_repair(state)
 
 
 def _has_serving_leader(state: State) -> bool:
@@ -81,8 +77,8 @@ def _has_serving_leader(state: State) -> bool:
 
 @model.recoverable(
     name="Recovery",
-    when=is_stable,
-    spare_bounds=has_spare_bounds,
+    when=must_recover,
+    spare_bounds=has_room_to_recover,
     needs=NEEDS_ALL_PHASES,
     exercised_by="LeaderInBroadcast",
 )
@@ -93,53 +89,65 @@ def recovery(state: State) -> bool:
 
 @model.recoverable(
     name="Progress",
-    when=is_stable,
-    spare_bounds=has_spare_bounds,
+    when=must_recover,
+    spare_bounds=has_room_to_recover,
     needs=NEEDS_ALL_PHASES,
     exercised_by="LeaderInBroadcast",
 )
 def progress(state: State) -> bool:
-    """Return whether a leader is serving with a quorum and no proposal is outstanding."""
-    return _has_serving_leader(state) and all(me.outstanding.first is None for me in state.servers.values())
+    """Return whether a leader is serving with a quorum, no proposal is outstanding, and writes are accepted."""
+    return (
+        _has_serving_leader(state)
+        and all(me.outstanding.first is None for me in state.servers.values())
+        and (not assumes_no_repair(state.scope) or _accepts_writes(state))
+    )
+
+
+def _accepts_writes(state: State) -> bool:
+    """Return whether a leader has committed a proposal of its own, or no write is left with which to show that."""
+    return state.spent.transactions == state.scope.transactions or any(
+        me.last_committed.counter for me in state.servers.values()
+    )
 
 
 @model.recoverable(
     name="CatchUp",
-    when=is_stable,
-    spare_bounds=has_spare_bounds,
+    when=must_recover,
+    spare_bounds=has_room_to_recover,
     needs=NEEDS_ALL_PHASES,
     exercised_by="LeaderInBroadcast",
 )
 def catch_up(state: State) -> bool:
-    """Return whether all running servers are serving and have caught up with the leader."""
+    """Return whether all connected servers are serving and have caught up with the leader."""
     return is_recovered(state)
 
 
 @model.recoverable(
-    name="ElectionTerminates", when=is_stable, spare_bounds=has_spare_bounds, exercised_by="LeaderElected"
+    name="ElectionTerminates",
+    when=must_recover,
+    spare_bounds=has_room_to_recover,
+    exercised_by="LeaderElected",
 )
 def election_terminates(state: State) -> bool:
     """Return whether the election has ended with a single leader."""
     return is_election_complete(state)
 
 
-def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the same for every server
-    """Adapt `is_stable` to a property that ranges over servers."""
-    return is_stable(state)
+def _must_join(state: State, server: int) -> bool:
+    """Return whether a server must be able to start, or else to find a leader."""
+    if state.servers[server].role is Role.DOWN:
+        return is_stable(state)
+    return must_recover(state) and server in list_connected(state)
 
 
 @model.recoverable(
-    name="Join", over=server, when=_is_stable_for, spare_bounds=has_spare_bounds, exercised_by="LeaderElected"
+    name="Join", over=server, when=_must_join, spare_bounds=has_room_to_recover, exercised_by="LeaderElected"
 )
 def join(state: State, server: int) -> bool:
-    """Return whether a server is running and not LOOKING, or cannot start."""
-    return state.servers[server].role not in (Role.DOWN, Role.LOOKING) or _cannot_start(state, server)
-
-
-def _cannot_start(state: State, server: int) -> bool:
-    """Return whether a server is down for good: it is ``--absent``, or its own configuration does not list it."""
-    me = state.servers[server]
-    return me.role is Role.DOWN and (server in state.scope.missing or server not in me.configuration.sids)
+    """Return whether a running server has a leader, or a stopped one can restart. It must then join too."""
+    if (role := state.servers[server].role) is not Role.DOWN:
+        return role is not Role.LOOKING
+    return is_retired(state, server) or (assumes_no_repair(state.scope) and can_restart(state, server))
 
 
 def can_elections_fail(scope: Scope) -> bool:
@@ -158,7 +166,7 @@ def _has_spare_bounds_for_reconfigs(state: State) -> bool:
 @model.eventually(
     name="RecoversEventually",
     opt_in=can_elections_fail,
-    when=is_stable,
+    when=must_recover,
     spare_bounds=_has_spare_bounds_for_reconfigs,
     needs=NEEDS_ALL_PHASES,
     exercised_by="LeaderInBroadcast",
@@ -171,15 +179,19 @@ def recovers_eventually(state: State) -> bool:
 @model.eventually(
     name="CommittedEventually",
     opt_in=True,
-    when=is_stable,
+    when=must_recover,
     spare_bounds=_has_spare_bounds_for_reconfigs,
     needs=NEEDS_ALL_PHASES,
     exercised_by="CommittedEverywhere",
 )
 def committed_eventually(state: State) -> bool:
-    """Return whether every server that can run has applied every committed transaction."""
+    """Return whether every connected server has applied every committed transaction.
+
+    A reconfig that is accepted just after a crash can leave the ensemble without a running quorum.
+    """
+    if assumes_no_repair(state.scope):
+        sids = () if awaits_repair(state) else list_connected(state)
+    else:
+        sids = tuple(sid for sid in state.scope.sids if not is_retired(state, sid))
     committed = sorted(state.ghosts.committed.value)
-    return all(
-        _cannot_start(state, sid) or all(txn in me.tree.log for txn in committed)
-        for sid, me in state.servers.items()
-    )
+    return all(txn in state.servers[sid].tree.log for sid in sids for txn in committed)

@@ -9,8 +9,9 @@ from zabcheck.checker import because
 from zabcheck.model.configuration import get_proposed_configuration
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.transaction import ZERO_ZXID
-from zabcheck.model.zookeeper.properties.liveness import has_spare_bounds, is_stable
+from zabcheck.model.zookeeper.properties.liveness import must_recover
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
+from zabcheck.model.zookeeper.properties.spare_bounds import has_room_to_recover
 from zabcheck.model.zookeeper.scope import model, nonempty_subsets, server
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -102,7 +103,7 @@ def _serves_without_pending_change(state: State, leader: int) -> bool:
 
 
 @model.recoverable(
-    name="ChangeEnds", when=is_stable, spare_bounds=has_spare_bounds, needs=NEEDS_MEMBERSHIP_CHANGE
+    name="ChangeEnds", when=must_recover, spare_bounds=has_room_to_recover, needs=NEEDS_MEMBERSHIP_CHANGE
 )
 def change_ends(state: State) -> bool:
     """Return whether some leader is serving with no membership change pending."""
