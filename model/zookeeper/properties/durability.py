@@ -14,14 +14,14 @@ from zabcheck.model.broadcast_properties import filter_before_epoch, find_missin
 from zabcheck.model.formatting import format_disks
 from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, server, voter
-from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.model.zookeeper.state.server import Phase, SyncMode
+from zabcheck.model.zookeeper.state.messages import Ack, Role
+from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
 
 if TYPE_CHECKING:
     from zabcheck.model.broadcast_properties import Txns, Verdict
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
-    from zabcheck.model.zookeeper.state.server import Server
+    from zabcheck.model.zookeeper.state.messages import End, Packet
 
 
 def list_committed_before(state: State, epoch: int) -> Txns:
@@ -105,13 +105,20 @@ def describe_under_replication(state: State, txn: Txn) -> str:
 def commit_consistency(state: State, server: int) -> Verdict:
     """Check that a server serving in the latest epoch has applied that epoch's initial history.
 
-    An observer is exempt until it catches up: in every release it starts serving before applying a DIFF.
+    No server may serve in a later epoch, which is not established. An observer is exempt until it catches up: in
+    every release it starts serving before applying a DIFF.
     """
     me, ghosts = state.servers[server], state.ghosts
     epoch = me.current_epoch
     if not me.is_participant and (me.steps or not me.to_apply.is_empty):
         return True
-    if me.phase is not Phase.BROADCAST or epoch != ghosts.established_epoch:
+    if me.phase is not Phase.BROADCAST:
+        return True
+    if state.scope.revision >= 3:
+        epoch = max(epoch, me.promised_epoch)  # a server that has not written currentEpoch is not exempt
+        if epoch > ghosts.established_epoch:
+            return because(f"server {server} serves in epoch {epoch}, which is not established")
+    if epoch != ghosts.established_epoch:
         return True
     return broadcast_properties.check_commit_consistency(
         server, epoch, ghosts.initial_history.txns, me.tree.log.txns
@@ -121,19 +128,37 @@ def commit_consistency(state: State, server: int) -> Verdict:
 @model.invariant(name="ProcessConsistency", over=learner_and_leader)
 def process_consistency(state: State, learner: int, leader: int) -> Verdict:
     """Check that a synchronized learner's log is a prefix of its leader's. Queued writes count as logged."""
+    is_synchronized = _has_acked_newleader if state.scope.revision >= 3 else _has_leaders_epoch
+    if not is_synchronized(state, learner, leader):
+        return True
     me, other = state.servers[learner], state.servers[leader]
-    if me.leader != leader or not _has_acked_newleader(me) or other.role is not Role.LEADING:
-        return True
-    if me.current_epoch != other.epoch:
-        return True
     learner_log, leader_log = me.disk.log.txns + me.to_log.value, other.disk.log.txns + other.to_log.value
     return broadcast_properties.check_process_consistency(learner, learner_log, leader, leader_log)
 
 
-def _has_acked_newleader(me: Server) -> bool:
-    """Return whether a learner has acknowledged its current leader's NEWLEADER."""
-    if not me.connected or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
+def _has_acked_newleader(state: State, learner: int, leader: int) -> bool:
+    """Return whether the ACK of NEWLEADER on a learner's connection has reached ``leader``, or is in transit."""
+    me, handler = state.servers[learner], state.servers[leader].handlers[learner]
+    if not (me.has_chosen(leader) and me.connected):
         return False
-    return me.phase is Phase.BROADCAST or (
+    if handler.is_in(Stage.NEWLEADER):
+        return state.links[leader][learner].view(_has_epoch_ack)
+    return handler.is_in(Stage.WAITING, Stage.ACTIVE)
+
+
+def _has_epoch_ack(packets: tuple[Packet | End, ...]) -> bool:
+    return any(isinstance(packet, Ack) and packet.zxid.counter == 0 for packet in packets)
+
+
+def _has_leaders_epoch(state: State, learner: int, leader: int) -> bool:
+    """Infer the ACK of NEWLEADER from equal epochs, as the checkpoints of revisions 1 and 2 do.
+
+    This can raise a false alarm, because two prospective leaders can propose the same epoch.
+    """
+    me, other = state.servers[learner], state.servers[leader]
+    if me.leader != leader or not me.connected or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
+        return False
+    is_past_sync = me.phase is Phase.BROADCAST or (
         me.sync_mode is SyncMode.NONE and me.current_epoch == me.accepted_epoch
     )
+    return is_past_sync and other.role is Role.LEADING and me.current_epoch == other.epoch

@@ -119,7 +119,7 @@ CAUGHT = [
     Caught("acknowledged-before-logged", "CommittedLogDurability", {}, 21, 14998),
     Caught("acknowledged-before-logged", "P1s", {}, 34, 108342),
     Caught("no-trunc", "P2", {}, 36, 138598),
-    Caught("recency-unchecked", "ProcessConsistency", {}, 15, 31783),
+    Caught("recency-unchecked", "ProcessConsistency", {}, 30, 361223),
     Caught("recency-unchecked", "P1s", {}, 21, 127686),
     Caught("no-trunc", "ProcessConsistency", {}, 32, 94290),
     Caught("no-trunc", "TotalOrder", {"transactions": 2, "grain": "coarse"}, 34, 204527),
