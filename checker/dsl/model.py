@@ -109,6 +109,8 @@ class Model(Generic[C]):
         """The model of which this one is a preset; otherwise the model itself."""
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
+        self.spare_bounds_note = ""
+        """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
         self.expects_unfired_transitions = False
         """If true, a result does not warn that most transitions never fired."""
         self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}

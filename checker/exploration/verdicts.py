@@ -84,7 +84,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         on_pass = (*on_pass, Remark(RemarkKind.ASSUMPTION, f"the check assumes that {SYMMETRIC}", SYMMETRIC))
     properties = _build_property_results(problem, stats, vacuity_reasons)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
-    exempt = {name: EXEMPT_AT_BOUND for name in properties if name in holding & stats.bounded}
+    exempt = {name: _describe_exemption(problem) for name in properties if name in holding & stats.bounded}
     remarks = (
         *(remark for remark in on_pass if not isinstance(remark, Suggestion)),
         *_describe_unchecked(problem, verdict),
@@ -163,6 +163,10 @@ def _list_undecided_reasons(
         yield StopReason(StopCause.SYMMETRY, properties=names)
 
 
+def _describe_exemption(problem: Problem) -> str:
+    return problem.model.spare_bounds_note or EXEMPT_AT_BOUND
+
+
 def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[Remark, ...]:
     """Return remarks that list, for a pass, the properties that were not checked, grouped by reason."""
     if verdict != "holds":
@@ -234,7 +238,7 @@ def _build_property_results(
         verdict = decided if hit else "incomplete" if is_partial or undecided else opposite
         holds = verdict == "holds"
         vacuity = f"vacuous ({vacuity_reasons[prop.name]})" if prop.name in vacuity_reasons else ""
-        bounded = EXEMPT_AT_BOUND if holds and prop.name in stats.bounded else ""
+        bounded = _describe_exemption(problem) if holds and prop.name in stats.bounded else ""
         return PropertyResult(
             cast("PropertyVerdict", verdict),
             prop.kind.value,

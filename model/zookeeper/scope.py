@@ -269,6 +269,7 @@ model = Model(
     MODEL_GLOSSARY,
     version=2,
 )
+model.spare_bounds_note = "assumes that one more election is allowed"
 
 
 @model.called("release")

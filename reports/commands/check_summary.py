@@ -23,12 +23,12 @@ from zabcheck.reports.commands.guarantees import (
     list_exercised,
 )
 from zabcheck.reports.text.humanize import format_bytes, format_count, format_duration, join_with_and
-from zabcheck.reports.text.losses import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import QUALIFICATIONS, print_wrapped
 from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
 from zabcheck.reports.tty.summary import Field, Summary, describe_incomplete
 from zabcheck.reports.tty.trace import format_conclusion, print_trace_summary
+from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

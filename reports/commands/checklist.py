@@ -8,13 +8,15 @@ from typing import TYPE_CHECKING, NamedTuple
 from rich.cells import cell_len
 from rich.text import Text
 
+from zabcheck.checker.result import SUITE_NAME
+from zabcheck.reports.commands.guarantees import format_names
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.text.losses import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import wrap_text
+from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from rich.console import Console
 
@@ -55,25 +57,37 @@ def build_checklist(result: CheckResult) -> Iterator[ChecklistRow]:
         doubt = "never exercised" if outcome.vacuous else f"{outcome.verdict}: {outcome.note}"
         mark, qualification = ("✓", outcome.note) if has_evidence else ("!", doubt)
         yield ChecklistRow(mark, claim[:1].upper() + claim[1:], qualification, result.labels[name])
-    others = [each for name, each in result.properties.items() if name not in main and each.kind != "goal"]
-    holding = [outcome for outcome in others if outcome.verdict == "holds"]
+    others = {
+        name: each for name, each in result.properties.items() if name not in main and each.kind != "goal"
+    }
+    holding = {name: each for name, each in others.items() if each.verdict == "holds"}
     for kind in ("safety", "liveness") if main or len(holding) > MAX_NAMED_IN_HEADLINE else ():
-        if group := [each for each in holding if _classify(each) == kind]:
+        if group := {name: each for name, each in holding.items() if _classify(each) == kind}:
             is_rest = any(_classify(result.properties[name]) == kind for name in main)
-            notes = Counter("never exercised" if each.vacuous else each.note for each in group if each.note)
             yield ChecklistRow(
-                "!" if all(each.vacuous for each in group) else "✓",
+                "!" if all(each.vacuous for each in group.values()) else "✓",
                 format_count(len(group), f"{'other ' * is_rest}{kind} property"),
-                ", ".join(f"{count} {note}" for note, count in notes.items()),
+                ", ".join(_list_qualifications(result, group)),
             )
     coverage_goals = {each.coverage_goal.name for each in result.properties.values() if each.coverage_goal}
     unreached = {name for name, each in result.properties.items() if each.verdict == "unreached"}
+    is_suite = result.model == SUITE_NAME  # it takes no options, and says what it does not cover
     omissions = (
-        (len(others) - len(holding), "property", "not checked with these options"),
+        (0 if is_suite else len(others) - len(holding), "property", "not checked with these options"),
         (len(unreached - coverage_goals), "goal", "not reached"),
     )
     if text := ", ".join(f"{format_count(count, noun)} {fate}" for count, noun, fate in omissions if count):
         yield ChecklistRow("-", text)
+
+
+def _list_qualifications(result: CheckResult, group: Mapping[str, PropertyResult]) -> Iterator[str]:
+    """Count the properties of a row that have each note. The suite has no ``Vacuous:`` line, so it names those."""
+    if vacuous := [name for name, each in group.items() if each.vacuous]:
+        yield f"{format_names(vacuous, result.labels) if result.model == SUITE_NAME else len(vacuous)} never exercised"
+    for note, count in Counter(
+        each.note for each in group.values() if each.note and not each.vacuous
+    ).items():
+        yield f"{count} {note.replace('assumes', 'assume', 1) if count > 1 else note}"
 
 
 def _classify(outcome: PropertyResult) -> str:

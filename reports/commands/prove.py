@@ -15,7 +15,7 @@ from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.console import VERDICT_STYLES, print_heading, print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
-from zabcheck.traces.results.outcome import GUARANTEE_LABELS
+from zabcheck.traces.results.outcome import GUARANTEE_LABELS, STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -53,17 +53,17 @@ class _Guarantee(NamedTuple):
 
 _GUARANTEES = (
     _Guarantee(
-        "committed proposals survive",
+        STATEMENT_BY_GUARANTEE["P1s"],
         ("P1s", "Durability"),
         "a committed proposal is in the initial history of every later epoch, and in some log of every quorum",
         "that a committed proposal eventually reaches every server, which is liveness",
     ),
     _Guarantee(
-        "proposals that only a crashed leader had are discarded",
+        STATEMENT_BY_GUARANTEE["P2"],
         ("P2",),
         "once a later epoch is established without a proposal, it is never committed, and no server that "
         "has entered that epoch has it in its log",
-        "that such an epoch follows: a leader that restarts and is elected again may commit its proposal",
+        "that a new epoch omits an uncommitted proposal: its leader may be elected again and commit it",
     ),
 )
 _LINK_COMMAND = "zabcheck refine"

@@ -10,6 +10,7 @@ from zabcheck.traces.event import Operation
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.finding import Fate
 from zabcheck.traces.results.incident import format_log_time
+from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
 MAX_LISTED_WRITES = 3
-STATEMENT_BY_GUARANTEE = {"P1s": "committed proposals survive", "P2": "dropped proposals stay dropped"}
 
 
 def list_lost_writes(outcome: Outcome) -> list[Operation]:

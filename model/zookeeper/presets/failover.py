@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import Suggestion, option, override_default
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bug_attribution import qualify_pass
 from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
 from zabcheck.model.zookeeper.presets.builder import make_preset
@@ -87,10 +88,7 @@ model = make_preset(
     FailoverScope,
     CAUGHT_VARIANTS,
 )
-model.guarantees = {
-    "P1s": "committed proposals survive",
-    "P2": "proposals that only a crashed leader had are discarded",
-}
+model.guarantees = dict(STATEMENT_BY_GUARANTEE)
 for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyProposalTruncated")):
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
 for _property in model.base.properties.values():

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _UNDECIDED = PropertyResult(
     "not checked",
     PropertyKind.STEP.value,
-    "The proved protocol allows every step of one scope.",
+    "The model follows the protocol proved by `zabcheck prove`.",
     fault="take a step that abstract Zab forbids",
 )
 

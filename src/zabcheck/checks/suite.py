@@ -11,7 +11,7 @@ from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
-from zabcheck.checker.result import SUITE_NAME, Remark, RemarkKind, ScopeResult
+from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME, Remark, RemarkKind, ScopeResult
 from zabcheck.model.zookeeper.bounds import NOUNS, describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
@@ -109,6 +109,9 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
     for result in results:
         for name, outcome in result.properties.items():
             properties[name] = max(outcome, properties.get(name, outcome), key=_rate_evidence)
+    if refinements := sum(REFINEMENT_PROPERTY in result.properties for result in results):
+        note = f"{refinements} of {len(results)} searches"
+        properties[REFINEMENT_PROPERTY] = replace(properties[REFINEMENT_PROPERTY], note=note)
     missing = [name for name in suite.REQUIRED_GOALS if properties[name].verdict != "reached"]
     if missing:  # reports blame every unreached goal
         properties = {
@@ -162,7 +165,7 @@ def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
 def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
     largest = describe_counts({name: max(result.scope[name] for result in results) for name in NOUNS})
-    yield Remark(RemarkKind.BOUNDS, f"{len(results)} scopes with at most {largest}, but not all at once")
+    yield Remark(RemarkKind.BOUNDS, f"{len(results)} searches; none has all of these limits: {largest}")
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
     for name in query.variants:

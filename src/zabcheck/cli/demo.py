@@ -55,7 +55,7 @@ NEXT_CHECK = ("Your code", "zabcheck check my_lock.py")
 # The examples in the short listing, each with one line.
 FEATURED = {
     "leader-dies-after-c2": "commits survive although their COMMITs were lost",
-    "orphan-discarded": "a proposal that only a crashed leader had is dropped",
+    "orphan-discarded": "a proposal that a new epoch omits is discarded",
     "orphan-survives": "it is committed instead if that leader is re-elected",
     "startup-election": "with equal logs, the higher server id wins",
     "runtime-election": "in the same epoch, the higher zxid wins",
