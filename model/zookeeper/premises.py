@@ -114,6 +114,10 @@ def _test_late_votes(scope: Scope) -> Iterator[str]:
         outcome = _run(known, election.on_notification, sender, replace(ANY_REQUEST, role=senders_role))
         for effect in _list_effects(known, outcome, *[("notify", sender)] * (senders_role is Role.LOOKING)):
             yield f"a {role.name} server that receives a vote {effect}"
+        # An erased final vote is not updated.
+        outcome = _run(known, lambda me, _: me.update_election_vote(3))
+        for effect in _list_effects(known | {"elected": outcome.known["elected"]}, outcome):
+            yield f"update_election_vote {effect}"
 
 
 def _list_looking_servers(scope: Scope) -> Iterator[tuple[Known, int]]:

@@ -12,6 +12,7 @@ from functools import cached_property, total_ordering
 from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker import Id
+from zabcheck.checker.dsl.erased import ErasedReadError
 from zabcheck.checker.dsl.values import permute
 from zabcheck.model.zookeeper.presets.failover import FailoverScope
 from zabcheck.model.zookeeper.starts import Start, list_starts
@@ -29,6 +30,13 @@ class ServerId(Id):
     """An id with an order, because the protocol iterates over sorted ids. An outcome must not depend on that order."""
 
     __slots__ = ()
+
+    def __eq__(self, other: object) -> bool:
+        if type(other) is int:
+            raise ErasedReadError("the number of a server")
+        return self is other or (isinstance(other, Id) and other.name == self.name)
+
+    __hash__ = Id.__hash__
 
     def __lt__(self, other: ServerId) -> bool:
         return self.name < other.name

@@ -299,10 +299,14 @@ def _deliver(state: State, receiver: int, notifications: dict[int, Notification]
         election.on_notification(me, sender, notification, CheckingOutbox(state, receiver))
     if me.role is not Role.LOOKING:
         _check_decision(state, me)
-    elif state.scope.reduced and not is_discarded:
+    elif _may_forget_votes(state.scope) and not is_discarded:
         _forget_votes(me, notifications)
     received = (f"'{text}' from server {sender}" for sender, text in notifications.items())
     narrate(lambda: f"server {receiver} receives {' and '.join(received)}, {describe_election_state(me)}")
+
+
+def _may_forget_votes(scope: Scope) -> bool:
+    return scope.may_assume("losing votes") if scope.switches.decides_by_quorum else scope.reduced
 
 
 def _forget_votes(me: Server, received: dict[int, Notification]) -> None:
