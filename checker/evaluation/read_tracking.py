@@ -96,12 +96,16 @@ class ValueInterner:
     ) -> tuple[int, int]:
         """Return a projection's slot, and the id of its result when field ``index`` holds the value ``value_id``."""
         slot = self.find_projection_slot(index, function, args)
+        return slot, self.project_slot(slot, value_id)
+
+    def project_slot(self, slot: int, value_id: int) -> int:
+        """Return the id of the result of a projection that `find_projection_slot` has seen."""
         result_id = self._projection_results.get((slot, value_id))
         if result_id is None:
-            value, args = self.values[index][value_id], self.projections[slot][2]
-            result = self.schema.check_result(function, self.schema.call_operation(function, value, args))
-            result_id = self._add_result(slot, value_id, result)
-        return slot, result_id
+            index, function, args = self.projections[slot]
+            result = self.schema.call_operation(function, self.values[index][value_id], args)
+            result_id = self._add_result(slot, value_id, self.schema.check_result(function, result))
+        return result_id
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:
         """Allocate the slot of a new projection of field ``index``."""

@@ -137,6 +137,7 @@ class DistributedCore:
         self.sample_rows = self.local_shard.sample_rows
         self.find_next_read = self.local_shard.find_next_read
         self.find_miss, self.has_paths = self.local_shard.find_miss, self.local_shard.has_paths
+        self.list_missing_entries = self.local_shard.list_missing_entries
         # By level and rank: the position in the edge log at which the steps from that level start.
         self._edge_log_offsets: list[list[int]] = []
         weakref.finalize(self, world.call_deferred, self._core_id, "close", ())

@@ -14,12 +14,12 @@ from zabcheck.checker.dsl.values import Exact, permute
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.dsl.values import Id
 
-# When a part exceeds its cell's `room`, the set gets this many times as many parts, up to the maximum.
+# A set that outgrows its parts gets this many times as many parts, up to the maximum.
 GROWTH_FACTOR, MAX_PARTS = 4, 256
 
 
@@ -62,12 +62,17 @@ class PartitionedSchema(StateSchema):
                 self.fields += others
                 self.owner += [index] * len(others)
 
-    @property
-    def required_parts(self) -> dict[int, int]:
-        """The part counts to restart with if a set is overfull and may still grow; otherwise empty."""
+    def plan_parts(self, values: Sequence[Sized], affordable: int) -> dict[int, int]:
+        """Return the part counts to restart with, or nothing if no set should grow. ``values`` are those of each field.
+
+        Many members alone are no reason: a set of committed transactions has about one value for each. The overfull
+        part must have had more than ``affordable`` values, and more than an eighth of those that a full part can have.
+        """
         needed = {
             representative: len(self._part_sizes[representative]) * GROWTH_FACTOR
-            for representative in self._overfull_sets
+            for index, representative in self._representative.items()
+            if representative in self._overfull_sets
+            and len(values[self.slots[index][-1]]) > max(affordable, 2 ** self.fields[index].cell.room // 8)
         }
         feasible = {representative: count for representative, count in needed.items() if count <= MAX_PARTS}
         return {**self.parts, **feasible} if feasible else {}

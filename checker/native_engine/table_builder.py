@@ -64,15 +64,18 @@ Write = tuple[int, int, int]
 # The outcomes of a path that are not leaves. For a transition, FALSE means disabled.
 FALSE, TRUE = -1, -2
 
-# The states that the core explores in the time that Python needs for one new value of a set, and the number of
-# further values to assume. Together they estimate whether splitting a set repays a restart.
-STATES_PER_VALUE, EXPECTED_SET_VALUES = 1000, 100
+# The states that the core explores in the time that Python needs for one new value of a set.
+STATES_PER_VALUE = 1000
 
 # An invariant is split in vain if it has needed more evaluations than this, and more than one per state.
 MAX_FREE_CONJUNCT_EVALUATIONS = 50_000
 
 # The first evaluations all run twice, later ones occasionally. The samples run once more when the search ends.
 ALWAYS_RECHECK_COUNT, MAX_RECHECK_SAMPLES = 256, 512
+
+
+def _is_sampled(miss_number: int) -> bool:
+    return miss_number < ALWAYS_RECHECK_COUNT or miss_number % 64 == 0
 
 
 class TableBuilder(ValueInterner):
@@ -155,14 +158,10 @@ class TableBuilder(ValueInterner):
         """Return the layout to restart with, or ``None`` if the current one is adequate.
 
         A restart is necessary if a step property reads a field that the leaves did not watch. It is worthwhile if
-        a set needs more parts, unless the set has had few values in the ``states`` states found so far, or if
-        an invariant is split in vain.
+        the values of an overfull set have cost more time than the ``states`` states found so far, or if an invariant
+        is split in vain.
         """
-        values = max((len(self.values[slots[-1]]) for slots in self.partitions.slots.values()), default=0)
-        # With symmetry a few orbits of members overfill a part, which does not predict many more values.
-        expected = 0 if self.symmetry else EXPECTED_SET_VALUES
-        splitting_pays = (values + expected) * STATES_PER_VALUE > states
-        parts = self.partitions.required_parts if splitting_pays else {}
+        parts = self.partitions.plan_parts(self.values, states // STATES_PER_VALUE)
         budget = max(states, MAX_FREE_CONJUNCT_EVALUATIONS)
         in_vain = self._split_in_vain.union(
             name for name, count in self._fine_evaluations.items() if count > budget
@@ -507,7 +506,11 @@ class TableBuilder(ValueInterner):
         Raises:
             ContractError: The function is not deterministic, or does not commute with the symmetry group.
         """
-        branch = [] if tree < len(self.selection.transitions) else self.core.find_miss(tree, ids)
+        is_transition = tree < len(self.selection.transitions)
+        if is_transition and self._fill_entries(tree, ids):
+            self._count_miss(tree)
+            return
+        branch = [] if is_transition else self.core.find_miss(tree, ids)
         if branch == [] and not self._should_split(tree, ids):
             self._memoize_evaluation(tree, ids, None)
             return
@@ -515,6 +518,31 @@ class TableBuilder(ValueInterner):
             self.evaluator.poll()
             self._memoize_evaluation(tree, ids, branch or [0])
             branch = self.core.find_miss(tree, ids)
+
+    def _fill_entries(self, tree: int, ids: StateIds) -> bool:
+        """Add the lookup-table entries that a transition's known paths need in a state; return whether that covers it.
+
+        Most misses are of this kind, such as a familiar message at the head of a new channel value. The transition
+        need not run, because it would call the same operations on the same values.
+        """
+        # A sample is run to test its determinism, and with symmetry the images of a state need their entries too.
+        if self.symmetry or _is_sampled(self.miss_count + 1):
+            return False
+        if not (entries := self.core.list_missing_entries(tree, ids)):
+            return False
+        # The transition may catch an operation's error, and otherwise reports it. A lookup fails here if the operation
+        # is known only from a journal, by its name.
+        try:
+            while entries:
+                for is_effect, number, value_id in entries:
+                    if is_effect:
+                        self._apply_effect(number, value_id, self.effect_operations[number][2])
+                    else:
+                        self.project_slot(number, value_id)
+                entries = self.core.list_missing_entries(tree, ids)
+        except Exception:  # noqa: BLE001 - see above
+            return False
+        return entries is not None
 
     def _should_split(self, tree: int, ids: StateIds) -> bool:
         """Decide whether an empty tree memoizes conjuncts."""
@@ -527,7 +555,11 @@ class TableBuilder(ValueInterner):
         """Evaluate an instance, or one conjunct of an invariant, and add the paths of all its branches."""
         try:
             outcomes = self.evaluate(tree, ids, conjunct)
-            self._count_miss(tree, ids, outcomes)
+            self._count_miss(tree)
+            if _is_sampled(self.miss_count):
+                self._recheck(tree, ids, outcomes)
+                if len(self._recheck_samples) < MAX_RECHECK_SAMPLES:
+                    self._recheck_samples.append((tree, ids, outcomes))
             if conjunct:
                 self._memoize_conjunct(tree, ids, outcomes)
             elif self.symmetry:
@@ -559,15 +591,10 @@ class TableBuilder(ValueInterner):
         if self.symmetry:
             self.symmetry.check_new_entries()
 
-    def _count_miss(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
-        """Count an evaluation, and repeat it if it is sampled."""
+    def _count_miss(self, tree: int) -> None:
         name = self.get_declaration(tree).name
         self.evaluations[name] = self.evaluations.get(name, 0) + 1
         self.miss_count += 1
-        if self.miss_count < ALWAYS_RECHECK_COUNT or self.miss_count % 64 == 0:
-            self._recheck(tree, ids, outcomes)
-            if len(self._recheck_samples) < MAX_RECHECK_SAMPLES:
-                self._recheck_samples.append((tree, ids, outcomes))
 
     def memoize_branch(self, tree: int, ids: StateIds, branch: list[int]) -> tuple[Path, int]:
         """Evaluate an instance with fixed options for its choices, and record that one path.

@@ -550,6 +550,8 @@ static PyMethodDef methods[] = {
     {"find_next_read", (PyCFunction)Core_find_next_read, METH_VARARGS, "find_next_read(tree, path) -> slot or code"},
     {"watch_fields", (PyCFunction)Core_watch_fields, METH_VARARGS, "watch_fields(tree, fields)"},
     {"find_miss", (PyCFunction)Core_find_miss, METH_VARARGS, "find_miss(tree, ids) -> options or None"},
+    {"list_missing_entries", (PyCFunction)Core_list_missing_entries, METH_VARARGS,
+     "list_missing_entries(tree, ids) -> entries or None"},
     {"add_bound", (PyCFunction)Core_add_bound, METH_O, "add_bound(path)"},
     {"has_paths", (PyCFunction)Core_has_paths, METH_VARARGS, "has_paths(tree) -> bool"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},

@@ -50,7 +50,8 @@ typedef PyObject *CoreMethod(CoreObject *self, PyObject *args);
 CoreMethod Core_fire_counts;
 /* tables_module.c */
 CoreMethod Core_add_value, Core_add_projection, Core_add_effect, Core_set_map, Core_add_op, Core_add_leaf,
-    Core_add_path, Core_add_bound, Core_find_next_read, Core_watch_fields, Core_find_miss, Core_has_paths;
+    Core_add_path, Core_add_bound, Core_find_next_read, Core_watch_fields, Core_find_miss, Core_has_paths,
+    Core_list_missing_entries;
 /* checkpoint_module.c */
 CoreMethod Core_dump, Core_write_frontier, Core_visited_memory, Core_load;
 /* regroup_module.c */

@@ -208,6 +208,51 @@ PyObject *Core_find_miss(CoreObject *self, PyObject *args) {
     return is_covered ? Py_NewRef(Py_None) : options;
 }
 
+/* Follows a transition's tree from `ref`, and appends an item to the list `*entries` for each lookup that fails;
+ * _core.pyi describes the items. Returns false if the tree itself lacks an edge. */
+static bool trace_lookups(const Core *core, TreeRef ref, const u32 *ids, PyObject **entries) {
+    while (ref & REF_READ) {
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        const Slot *slot = &core->slots[node->slot];
+        u32 id = ids[slot->field], key = slot->projection_mask ? slot->map_entries[id] : id + 1;
+        if (!key) {
+            if (*entries) list_append_steal(entries, Py_BuildValue("(III)", 0, node->slot, id));
+            return true;
+        }
+        ref = node_lookup(node, key);
+    }
+    if (ref & REF_CHOICE) {
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        for (u32 option = 0; option < node->slot; option++)
+            if (!trace_lookups(core, node_follow(node, option), ids, entries)) return false;
+    } else if (ref & REF_LEAF) {
+        const Leaf *leaf = &core->leaves[ref & REF_INDEX];
+        for (u32 i = 0; i < leaf->count; i++) {
+            const BlockOp *op = &core->ops[leaf->ops[i].op];
+            for (const Write *write = op->writes; *entries && write < op->writes + op->count; write++)
+                if (write->kind == WRITE_APPLY && map_get(&core->maps[write->argument], ids[write->field]) == NO_ID)
+                    list_append_steal(entries, Py_BuildValue("(III)", 1, write->argument, ids[write->field]));
+        }
+    }
+    return ref != REF_UNKNOWN;
+}
+
+/* Returns the entries that a transition needs next in a state, or None if its tree needs a new path. */
+PyObject *Core_list_missing_entries(CoreObject *self, PyObject *args) {
+    unsigned tree;
+    PyObject *sequence;
+    const Core *core = &self->core;
+    if (!PyArg_ParseTuple(args, "IO", &tree, &sequence) || !check_index(tree, core->transition_count, "transition"))
+        return NULL;
+    u32 *ids = parse_value_ids(core, sequence);
+    PyObject *entries = ids ? PyList_New(0) : NULL;
+    bool lacks_path = entries && !trace_lookups(core, core->trees[tree].root, ids, &entries);
+    free(ids);
+    if (!entries || !lacks_path) return entries;
+    Py_DECREF(entries);
+    Py_RETURN_NONE;
+}
+
 /* Returns whether a tree has a path. */
 PyObject *Core_has_paths(CoreObject *self, PyObject *args) {
     unsigned tree;

@@ -137,7 +137,24 @@ def test_repeated_check_with_the_cache_gives_the_same_result() -> None:
     assert facts(first) == facts(second)
 
 
-def test_simulation_is_the_same_in_both_engines() -> None:
+def test_a_set_with_one_value_for_each_member_does_not_restart_the_search(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+    monkeypatch.delitem(talk.properties, "not_all_is_said")
+
+    def has_restart(scope: TalkScope) -> bool:
+        reports = []
+        native(talk, scope, on_progress=reports.append)
+        return any("restarts" in remark for progress in reports for remark in progress.remarks)
+
+    # Both sets have twelve members, which one speaker says in a fixed order.
+    assert not has_restart(talk.scope(ids=1, words=12))
+    assert has_restart(talk.scope(ids=2, words=6))
+
+
+def test_simulation_is_the_same_in_both_engines(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(SetOf, "room", 2)  # so that the walks split the sets
     walks = Simulation(seed=7, walks=50, length=40)
     results = [
         simulate(talk, talk.scope(ids=3), walks, Options(cache=False), engine=engine)
