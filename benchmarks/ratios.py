@@ -1,5 +1,7 @@
 """Compares the CPU time of pairs of checks, in alternating runs. The cache is cold, except in `baseline-warm`.
 
+`baseline-suite-wall` compares the wall time of the standard suite on all CPUs, so the machine must be idle.
+
 python benchmarks/ratios.py                          # all pairs; about an hour
 python benchmarks/ratios.py --runs 1 liveness all    # the named pairs
 python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline baseline-warm
@@ -11,6 +13,7 @@ from __future__ import annotations
 import argparse
 import shlex
 import sys
+from operator import attrgetter
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -37,6 +40,7 @@ PAIRS = {
     "baseline-warm": (ZAB, ZAB),
     "baseline-failover": ("failover --workers 1", "failover --workers 1"),
     "baseline-suite": ("--workers 1", "failover --workers 1"),
+    "baseline-suite-wall": ("", ""),
 }
 # The pair that runs `validate healthy`. Both commands need cached bytecode, as after a pip installation.
 START_UP = "baseline-start-up"
@@ -98,7 +102,8 @@ def main() -> None:
         checks = [arguments if is_warm else f"{arguments} --no-cache" for arguments in PAIRS[name]]
         # An extra first run fills the cache.
         runs = [list(map(measure, commands, checks)) for _ in range(is_warm + parsed.runs)][is_warm:]
-        ratios = ", ".join(f"{first.cpu_seconds / second.cpu_seconds:.3f}" for first, second in runs)
+        seconds = attrgetter("wall_seconds" if name.endswith("-wall") else "cpu_seconds")
+        ratios = ", ".join(f"{seconds(first) / seconds(second):.3f}" for first, second in runs)
         measured, reference = (summarize(list(side)) for side in zip(*runs, strict=True))
         print(f"{name}: {ratios}\n  measured:  {measured}\n  reference: {reference}", flush=True)
 

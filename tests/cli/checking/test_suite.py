@@ -13,6 +13,7 @@ import zabcheck as api
 from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, UsageError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
+from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.run import run_query
 from zabcheck.checks.suite import list_arguments, prepare_suite
 from zabcheck.checks.suite_runner import run_suite
@@ -49,8 +50,11 @@ def list_verdicts(document):
 
 
 @pytest.mark.slow
-def test_the_standard_suite_holds_and_fits_one_screen(zabcheck):
-    outcome = zabcheck("check", "--json", "r.json")
+def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch):
+    restarts = []
+    monkeypatch.setattr(Problem, "announce_restart", lambda _problem, reason: restarts.append(reason))
+    outcome = zabcheck("check", "--no-cache", "--json", "r.json")  # cached tables would hide a restart
+    assert restarts == []
     lines, result = outcome.out.splitlines(), read_json("r.json")
     assert (outcome.status, list_verdicts(result)) == (0, ["holds"] * len(suite.SCOPES))
     assert len(lines) < 24

@@ -8,7 +8,7 @@ from typing import Any, TextIO
 
 import pytest
 
-from zabcheck.checker.result import Progress
+from zabcheck.checker.result import Progress, SuiteProgress
 from zabcheck.reports.tty.progress import LOG_INTERVAL_SECONDS as REAL_INTERVAL
 from zabcheck.reports.tty.progress import LiveReporter, LogReporter, ProgressReporter, create_reporter
 
@@ -137,3 +137,13 @@ def test_dumb_terminal_gets_lines(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_write_errors_do_not_propagate() -> None:
     report_search(Broken())
     LogReporter(Broken())(simulate_search()[-1])
+
+
+@pytest.mark.parametrize("stream_class", [io.StringIO, Terminal])
+def test_suite_shows_the_scopes_done_and_running(stream_class: type[io.StringIO]) -> None:
+    stream = stream_class()
+    running = {"a partition": Progress(distinct_states=1200), "two writes": Progress(phase="building")}
+    with create_reporter(stream, "standard suite") as reporter:
+        reporter(SuiteProgress(seconds=6, done=3, total=13, running=running))
+    for text in ("3 of 13 scopes done", "a partition: 1,200 states", "two writes: 0 states, building"):
+        assert text in stream.getvalue()
