@@ -18,7 +18,7 @@ from zabcheck.checker.dsl.declarations import (
 from zabcheck.checker.dsl.iterators import is_exhaustible, reject_iterator
 from zabcheck.checker.dsl.registration import require_domain
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
-from zabcheck.checker.dsl.values import encode_canonical, explain_invalid_value
+from zabcheck.checker.dsl.values import Exact, encode_canonical, explain_invalid_value
 from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.evaluator import call_model_function, find_false_constraint
 from zabcheck.checker.suggestions import require_known
@@ -41,8 +41,13 @@ class LivenessInstance:
     when: int | None  # the trigger; None if the goal is required from every state
     # With constraints, `goal` is also true wherever one is false, as the goal may lie beyond. This is the plain goal.
     strict_goal: int
-    # True where both the trigger and `Property.spare_bounds` are; None if the property has no `spare_bounds`.
-    spare_when: int | None = None
+    spare: int | None = None  # `Property.spare_bounds`
+    needs_spare: bool = False  # set to require the goal only from states with spare bounds
+
+    @property
+    def triggers(self) -> tuple[int | None, int | None]:
+        """The predicates that must be true in a state from which the goal is required."""
+        return self.when, self.spare if self.needs_spare else None
 
 
 @dataclass(frozen=True)
@@ -175,23 +180,26 @@ def build_selection(
     liveness_instances = []
     constraints = tuple(t for t in model.transitions.values() if t.is_constraint)
 
-    def add_predicate(prop: Property, instance: Instance, function: Callable[..., Any]) -> int:
-        changed = dataclasses.replace(prop, function=function)
-        predicates.append((changed, Instance(prop.name, function, instance.arguments)))
-        return len(predicates) - 1
+    # Properties often share their triggers, which can cost more to evaluate than their goals.
+    numbers: dict[tuple[int, int], int] = {}
+
+    def add_predicate(prop: Property, function: Callable[..., Any], arguments: tuple[Any, ...]) -> int:
+        key = id(function), id(arguments) if arguments else 0
+        if key not in numbers:
+            numbers[key] = len(predicates)
+            changed = dataclasses.replace(prop, function=function)
+            predicates.append((changed, Instance(prop.name, function, arguments)))
+        return numbers[key]
 
     weaken_goal = functools.cache(functools.partial(_weaken_goal, constraints))
     for prop, instance in instantiate_properties(*LIVENESS_KINDS):
-        strict_goal = len(predicates)
+        goal = strict_goal = len(predicates)
         predicates.append((prop, instance))
-        goal = add_predicate(prop, instance, weaken_goal(prop.function)) if constraints else strict_goal
-        when = add_predicate(prop, instance, prop.when) if prop.when else None
-        spare_when = (
-            add_predicate(prop, instance, _narrow_trigger(prop, prop.spare_bounds))
-            if prop.spare_bounds
-            else None
-        )
-        liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal, spare_when))
+        if constraints:
+            goal = add_predicate(prop, weaken_goal(prop.function), instance.arguments)
+        when = add_predicate(prop, prop.when, instance.arguments) if prop.when else None
+        spare = add_predicate(prop, prop.spare_bounds, Exact(())) if prop.spare_bounds else None
+        liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal, spare))
     transitions: list[Instance] = []
     for transition in list(model.transitions.values()):
         transitions += (instances := instantiate(transition))
@@ -221,16 +229,6 @@ def _weaken_goal(constraints: tuple[Transition, ...], goal: Callable[..., Any]) 
         return find_false_constraint(constraints, state) is not None or goal(state, *arguments)
 
     return weakened
-
-
-def _narrow_trigger(prop: Property, spare_bounds: Callable[[Any], Any]) -> Callable[..., Any]:
-    """Return a predicate that is true if ``spare_bounds`` and the trigger of ``prop`` are."""
-
-    @functools.wraps(prop.function)
-    def narrowed(state: Any, *arguments: Any) -> Any:
-        return spare_bounds(state) and (prop.when is None or prop.when(state, *arguments))
-
-    return narrowed
 
 
 def _read_setting(declaration: Declaration, name: str, scope: object) -> bool:

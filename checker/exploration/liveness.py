@@ -98,8 +98,8 @@ class _LivenessCheck:
         if graph.is_triggered:
             self._stats.triggered.add(liveness.prop.name)
         is_decided = state is None or not (self._constraints or graph.has_bounds())
-        if not is_decided and liveness.spare_when is not None:
-            narrowed = replace(required, when=liveness.spare_when)
+        if not is_decided and liveness.spare is not None:
+            narrowed = replace(required, needs_spare=True)
             narrowed_state = graph.find_violation(narrowed)
             if graph.is_triggered:
                 required, state = narrowed, narrowed_state

@@ -86,10 +86,8 @@ class InterpretedGraph:
     def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> int | None:
         goals = self._find_satisfying_states(liveness.goal)
         exempt = self._states_at_bound if exempt_bounds else set()
-        triggered = (
-            set(range(len(self._states)))
-            if liveness.when is None
-            else self._find_satisfying_states(liveness.when)
+        triggered = set(range(len(self._states))).intersection(
+            *(self._find_satisfying_states(trigger) for trigger in liveness.triggers if trigger is not None)
         )
         self.is_triggered = bool(triggered)
         graph: nx.DiGraph[Any] = nx.DiGraph()

@@ -113,10 +113,6 @@ class NativeGraph:
             raise self._too_large_stop
         return reason
 
-    def _get_labels(self, liveness: LivenessInstance) -> tuple[int, int | None]:
-        """Return the labels of the goal and the trigger."""
-        return self._label_of[liveness.goal], None if liveness.when is None else self._label_of[liveness.when]
-
     def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """Return a state of the lowest level that violates a liveness property, or ``None`` if the property holds.
 
@@ -127,10 +123,11 @@ class NativeGraph:
             with self._limit_memory():
                 if is_recovery and (liveness.goal, exempt_bounds) not in self._closures:
                     self._compute_closures(liveness, exempt_bounds=exempt_bounds)
-                self._graph.set_query(is_recovery, *self._get_labels(liveness), exempt_bounds)
+                when, spare = (None if n is None else self._label_of[n] for n in liveness.triggers)
+                self._graph.set_query(is_recovery, self._label_of[liveness.goal], when, spare, exempt_bounds)
             self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
             self._last_query = liveness, exempt_bounds
-        self.is_triggered = is_triggered(self._session, liveness)
+        self.is_triggered = self._graph.is_triggered()
         return self._graph.find_violation()
 
     def _compute_closures(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> None:

@@ -142,13 +142,15 @@ static bool parse_label(const Graph *graph, PyObject *number, Label *label) {
 }
 
 static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
-    PyObject *goal_index, *trigger_index;
-    Label goal, trigger;
+    PyObject *goal_index, *trigger_index, *spare_index;
+    Label goal, trigger, spare;
     int is_recovery, exempt_bounds;
-    if (!PyArg_ParseTuple(args, "pO!Op", &is_recovery, &PyLong_Type, &goal_index, &trigger_index, &exempt_bounds) ||
-        !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger))
+    if (!PyArg_ParseTuple(args, "pO!OOp", &is_recovery, &PyLong_Type, &goal_index, &trigger_index, &spare_index,
+                          &exempt_bounds) ||
+        !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger) ||
+        !parse_label(&self->graph, spare_index, &spare))
         return NULL;
-    if (!graph_set_query(&self->graph, is_recovery, goal, trigger, exempt_bounds)) return PyErr_NoMemory();
+    if (!graph_set_query(&self->graph, is_recovery, goal, trigger, spare, exempt_bounds)) return PyErr_NoMemory();
     Py_RETURN_NONE;
 }
 
@@ -157,6 +159,10 @@ static PyObject *Graph_find_violation(GraphObject *self, PyObject *Py_UNUSED(unu
     u32 state = graph_find_violation(&self->graph);
     if (state == NO_ID) Py_RETURN_NONE;
     return PyLong_FromUnsignedLong(state);
+}
+
+static PyObject *Graph_is_triggered(GraphObject *self, PyObject *Py_UNUSED(unused)) {
+    return check_order(self->graph.goal, "set_query()") ? PyBool_FromLong(graph_is_triggered(&self->graph)) : NULL;
 }
 
 /* Converts an argument to a state number. Returns -1 with an exception set if it is out of range. */
@@ -211,7 +217,8 @@ static PyMethodDef methods[] = {
     {"position", (PyCFunction)Graph_position, METH_NOARGS, "position() -> number of states"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_bounds)"},
-    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, exempt_bounds)"},
+    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, spare, exempt)"},
+    {"is_triggered", (PyCFunction)Graph_is_triggered, METH_NOARGS, "is_triggered() -> bool"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> stop reason"},
     {"find_violation", (PyCFunction)Graph_find_violation, METH_NOARGS, "find_violation() -> state or None"},
     {"edges", (PyCFunction)Graph_edges, METH_O, "edges(state) -> [(instance, state)]"},

@@ -167,7 +167,7 @@ typedef struct Graph {
     enum { PASS_CLOSURE, PASS_FAIRNESS, PASS_PREFIXES, PASS_COMPLETE } pass;
     Label targets[MAX_TARGETS]; /* of a closure */
     u32 target_count;
-    Label goal, trigger; /* of a query; the trigger may be NULL */
+    Label goal, trigger, spare; /* of a query, which applies where the last two are true; either may be NULL */
     bool is_recovery;
     u32 sweep_count; /* sweeps started in this pass; 0 once they have ended */
     bool has_pruned;
@@ -269,8 +269,9 @@ int find_components(Graph *graph, double deadline);
 
 /* queries.c */
 bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_bounds);
-bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, bool exempt_bounds);
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds);
 int graph_decide(Graph *graph, double seconds);
 u32 graph_find_violation(Graph *graph);
+bool graph_is_triggered(const Graph *graph);
 
 #endif

@@ -59,10 +59,10 @@ bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_b
 
 /* Starts a query. For a recovery, the goal must be a closure, and the query is decided at once. With `exempt_bounds`,
  * the fair components of an eventuality exclude the states at a bound. Returns false if memory is exhausted. */
-bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, bool exempt_bounds) {
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds) {
     if (!allocate_marks(graph)) return false;
     graph->is_recovery = is_recovery, graph->has_pruned = exempt_bounds;
-    graph->goal = goal, graph->trigger = trigger;
+    graph->goal = goal, graph->trigger = trigger, graph->spare = spare;
     /* A goal state is complete and reaches nothing, which removes it from the graph. */
     for (size_t w = 0; !is_recovery && w < label_words(graph); w++) {
         u64 marks[16] = {0};
@@ -102,14 +102,24 @@ int graph_decide(Graph *graph, double seconds) {
     return STOP_NONE;
 }
 
+/* Returns which of the 64 states of a word the query applies to. */
+static u64 collect_triggered(const Graph *graph, size_t word) {
+    u64 remaining = graph->state_count - word * 64, bits = remaining < 64 ? ((u64)1 << remaining) - 1 : UINT64_MAX;
+    return bits & (graph->trigger ? graph->trigger[word] : bits) & (graph->spare ? graph->spare[word] : bits);
+}
+
+bool graph_is_triggered(const Graph *graph) {
+    for (size_t w = 0; w < label_words(graph); w++)
+        if (collect_triggered(graph, w)) return true;
+    return false;
+}
+
 /* Returns the first state from `state` on that violates the decided query, or NO_ID. */
 static u32 find_next_violation(const Graph *graph, u64 state) {
     for (size_t w = state / 64; w < label_words(graph); state = ++w * 64) {
         u64 bits = graph->is_recovery ? ~graph->goal[w] : collect_target_bits(graph, w, 0);
-        bits = (graph->trigger ? bits & graph->trigger[w] : bits) >> state % 64;
-        if (!bits) continue;
-        state += (u64)__builtin_ctzll(bits);
-        return state < graph->state_count ? (u32)state : NO_ID;
+        bits = (bits & collect_triggered(graph, w)) >> state % 64;
+        if (bits) return (u32)state + (u32)__builtin_ctzll(bits);
     }
     return NO_ID;
 }

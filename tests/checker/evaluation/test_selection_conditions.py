@@ -119,8 +119,9 @@ def test_liveness_goal_may_lie_beyond_a_constraint_and_is_required_only_after_it
     model.eventually(name="p", when=lambda s: s.x[B], spare_bounds=lambda s: not s.x[C])(lambda _: False)
     evaluator = make_evaluator(model)
     (liveness,), predicates = evaluator.selection.liveness_instances, evaluator.selection.predicates
-    goal, trigger = (
+    goal, when, spare = (
         [evaluator.evaluate(state, *predicates[number]) for state in evaluator.initial]
-        for number in (liveness.goal, liveness.spare_when)
+        for number in (liveness.goal, liveness.when, liveness.spare)
     )
+    trigger = [one and other for one, other in zip(when, spare, strict=True)]
     assert (goal, trigger) == ([False, True, False, False], [False, False, True, False])
