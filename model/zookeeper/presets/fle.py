@@ -10,11 +10,11 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.builder import make_preset
 from zabcheck.model.zookeeper.properties.liveness import (
     can_elections_fail,
-    has_spare_bounds,
     is_election_complete,
     must_recover,
 )
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
+from zabcheck.model.zookeeper.properties.spare_bounds import has_spare_bounds
 from zabcheck.model.zookeeper.scope import Scope, learner_and_leader, voter
 
 if TYPE_CHECKING:

@@ -22,6 +22,7 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
+    from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.scope import Scope
 
@@ -95,19 +96,24 @@ def recovery(state: State) -> bool:
     exercised_by="LeaderInBroadcast",
 )
 def progress(state: State) -> bool:
-    """Return whether a leader is serving with a quorum, no proposal is outstanding, and writes are accepted."""
+    """Return whether a leader is serving with a quorum, all writes were proposed, and none is outstanding."""
     return (
         _has_serving_leader(state)
         and all(me.outstanding.first is None for me in state.servers.values())
-        and (not assumes_no_repair(state.scope) or _accepts_writes(state))
+        and _has_proposed_all_writes(state)
     )
 
 
-def _accepts_writes(state: State) -> bool:
-    """Return whether a leader has committed a proposal of its own, or no write is left with which to show that."""
-    return state.spent.transactions == state.scope.transactions or any(
-        me.last_committed.counter for me in state.servers.values()
-    )
+def _has_proposed_all_writes(state: State) -> bool:
+    """Return whether no write is left and none was refused, except where a rollover may refuse one."""
+    scope = state.scope
+    if not assumes_no_repair(scope) or scope.transactions + scope.reconfigurations > scope.counter:
+        return True
+    return state.ghosts.proposed.view(_count_writes) == scope.transactions
+
+
+def _count_writes(txns: frozenset[Txn]) -> int:
+    return sum(isinstance(txn.value, int) and txn.value > 0 for txn in txns)
 
 
 @model.recoverable(
@@ -172,8 +178,11 @@ def _has_spare_bounds_for_reconfigs(state: State) -> bool:
     exercised_by="LeaderInBroadcast",
 )
 def recovers_eventually(state: State) -> bool:
-    """Return whether a leader is serving with a quorum, which every fair run must reach."""
-    return _has_serving_leader(state)
+    """Return whether a leader is serving with a quorum, which every fair run must reach.
+
+    A reconfig that is accepted just after a crash can leave the ensemble without a running quorum, which ends the run.
+    """
+    return _has_serving_leader(state) or awaits_repair(state)
 
 
 @model.eventually(
@@ -185,10 +194,7 @@ def recovers_eventually(state: State) -> bool:
     exercised_by="CommittedEverywhere",
 )
 def committed_eventually(state: State) -> bool:
-    """Return whether every connected server has applied every committed transaction.
-
-    A reconfig that is accepted just after a crash can leave the ensemble without a running quorum.
-    """
+    """Return whether every connected server has applied every committed transaction, or no quorum is running."""
     if assumes_no_repair(state.scope):
         sids = () if awaits_repair(state) else list_connected(state)
     else:
