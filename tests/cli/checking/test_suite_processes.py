@@ -234,6 +234,19 @@ def test_progress_names_the_running_scopes_which_never_outnumber_the_workers(run
     assert result.seconds > sum(row.seconds for row in result.suite) == 0
 
 
+def test_a_scope_without_threads_starts_first_so_that_it_does_not_run_alone_at_the_end():
+    query, reports = prepare_suite(None, Options(workers=2), ())[0], []
+
+    def run(query):
+        query.options.on_progress(Progress())  # so that the job is still running at the next report
+        return result
+
+    result = replace(build_unstarted_result(query, None, INTERRUPTED, 0.0), verdict="holds", stop_reason=None)
+    jobs = [scope_processes.Job(query, run, uses_threads=number < 2) for number in range(3)]
+    scope_processes.ScopeProcesses(jobs, 1).run(lambda _done, running: reports.extend(running))
+    assert list(dict.fromkeys(reports)) == [2, 0, 1]
+
+
 def test_a_scope_that_starts_late_has_only_the_remaining_time(run_scripts):
     def outlast_the_limit(_query):
         time.sleep(0.2)
