@@ -62,6 +62,7 @@ def _build_scope_query(
     model, bounds = scope.build_model(), dict(scope.bounds)
     if release != model.scope().release:
         bounds["release"] = release
+    variant = (*((variant,) if isinstance(variant, str) else variant or ()), *scope.variants)
     plain, widened = (build_query(model, bounds, options, names) for names in ((), variant))
     for option in list_options(model.scope):
         if (value := getattr(plain.scope, option.name)) != getattr(widened.scope, option.name):
@@ -178,4 +179,5 @@ def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Rema
         for remark in result.typed_remarks
         if remark.kind is RemarkKind.ASSUMPTION
     )
-    yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {suite.NOT_COVERED}", suite.NOT_COVERED)
+    gaps = suite.describe_gaps([result.scope for result in results])
+    yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {gaps}", gaps)
