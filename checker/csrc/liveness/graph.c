@@ -135,7 +135,8 @@ static void run_units(void *argument, u32 thread) {
 int graph_continue_loop(Graph *graph, BatchTask task, double deadline) {
     Core *core = graph->core;
     u64 remaining = graph->loop_end - atomic_load(&graph->loop_next);
-    u32 workers = remaining < (u64)2 * MIN_UNIT_STATES * core->worker_count ? 1 : core->worker_count;
+    u32 workers = core->worker_count < core_thread_limit ? core->worker_count : core_thread_limit;
+    if (remaining < (u64)2 * MIN_UNIT_STATES * workers) workers = 1;
     refresh_derived_tables(core);
     for (u32 w = 0; w < workers; w++) eval_cache_resize(&core->workers[w]);
     core->workers[0].exclusive = workers == 1;
