@@ -43,8 +43,8 @@ def is_even(node):
     return node % 2 == 0
 
 
-def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL):
-    """Build a walk from node 0. An edge is plain, a fault, or disabled by a bound; ``beyond`` violates a constraint."""
+def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL, when=None):
+    """Build a walk from node 0. An edge is plain, a fault, a repair or bounded; ``beyond`` violates a constraint."""
     model = Model("walk", "a walk on a graph", Scope)
     model.initial(lambda _: State(Cell(0)))
 
@@ -61,6 +61,10 @@ def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL):
     model.transition(name="fail", over=lambda _: range(NODES), fault=True)(
         lambda s, at: follow(s, at, ("fault",))
     )
+    if any(kind == "repair" for _, _, kind in edges):
+        model.transition(name="mend", over=lambda _: range(NODES), repair=True)(
+            lambda s, at: follow(s, at, ("repair",))
+        )
     if beyond:
 
         @model.constraint
@@ -68,13 +72,14 @@ def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL):
             return state.node.value not in beyond
 
     spare_bounds = None if spare is None else lambda state: state.node.value in spare
-    model.recoverable(name="can", spare_bounds=spare_bounds)(lambda state: state.node.value in goals)
-    model.eventually(name="will", spare_bounds=spare_bounds)(lambda state: state.node.value in goals)
+    trigger = None if when is None else lambda state: state.node.value in when
+    for name, declare in (("can", model.recoverable), ("will", model.eventually)):
+        declare(name=name, when=trigger, spare_bounds=spare_bounds)(lambda state: state.node.value in goals)
     model.final(lambda state: state.node.value in finals)
     return model
 
 
-def decide_by_definition(edges, goals, spare, beyond):
+def decide_by_definition(edges, goals, spare, beyond, when):
     """Return the verdicts of a walk from the rule's definition, by enumerating sets of nodes."""
     edges = [edge for edge in edges if edge[0] not in beyond]
     at_bound = {start for start, _, kind in edges if kind == "bounded"} | beyond
@@ -100,7 +105,7 @@ def decide_by_definition(edges, goals, spare, beyond):
             reach(node, ALL - goals) & ending and not ending & avoided for ending in endings
         ),
     }
-    reachable = reach(0, kinds=("plain", "fault"))
+    reachable = reach(0, kinds=("plain", "fault", "repair")) & (ALL if when is None else when)
     required = reachable & (spare or set()) or reachable
     return {
         name: "violated"
@@ -113,21 +118,24 @@ def decide_by_definition(edges, goals, spare, beyond):
 
 
 NODE = st.integers(0, NODES - 1)
-EDGES = st.lists(
-    st.tuples(NODE, NODE, st.sampled_from(["plain", "plain", "bounded", "fault"])), min_size=5, max_size=14
-)
+KINDS = st.sampled_from(["plain", "plain", "plain", "bounded", "fault", "repair"])
+EDGES = st.lists(st.tuples(NODE, NODE, KINDS), min_size=5, max_size=14)
+SOME_NODES = st.none() | st.frozensets(NODE)
 
 
 @settings(max_examples=120)
-@given(
-    EDGES, st.frozensets(NODE, max_size=2), st.none() | st.frozensets(NODE), st.frozensets(NODE, max_size=1)
-)
-def test_verdicts_follow_the_definition(edges, goals, spare, beyond):
-    result = agree(
-        make_walk(edges, goals, spare=spare, beyond=beyond), Scope(), configurations=((1, "exact"),)
-    )
-    assert verdicts(result) == decide_by_definition(edges, goals, spare, beyond) | {"Deadlock": "holds"}
+@given(EDGES, st.frozensets(NODE, max_size=2), SOME_NODES, st.frozensets(NODE, max_size=1), SOME_NODES)
+def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
+    model = make_walk(edges, goals, spare=spare, beyond=beyond, when=when)
+    result = agree(model, Scope(), configurations=((1, "exact"),))
+    assert verdicts(result) == decide_by_definition(edges, goals, spare, beyond, when) | {"Deadlock": "holds"}
     assert (result.undecided_run is not None) == (result.verdict == "incomplete")
+
+
+@pytest.mark.parametrize(("kind", "verdict"), [("plain", "holds"), ("repair", "violated")])
+def test_liveness_must_not_depend_on_a_repair(kind, verdict):
+    result = agree(make_walk([(0, 1, "fault"), (1, 0, kind)], {0}), Scope())
+    assert verdicts(result) == {"can": verdict, "will": verdict, "Deadlock": "holds"}
 
 
 RETRY_LOOP = [(0, 1, "plain"), (1, 0, "bounded"), (0, 2, "plain")]

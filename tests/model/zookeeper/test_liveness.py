@@ -6,7 +6,7 @@ from tests.checker.agreement import needs_core, verdicts
 from zabcheck.checker import Options, check
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.model import shipped
-from zabcheck.model.zookeeper.properties.liveness import has_spare_bounds
+from zabcheck.model.zookeeper.properties.spare_bounds import has_spare_bounds
 from zabcheck.model.zookeeper.protocol import leader
 
 pytestmark = needs_core
@@ -84,7 +84,7 @@ NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
 @pytest.mark.parametrize(
     ("bounds", "undecided"),
     [
-        ({"rounds": 1}, NO_LEADER),
+        ({"rounds": 1}, NO_LEADER | {"ElectionTerminates"}),
         ({"rounds": 2}, {"RecoversEventually"}),
         ({"rounds": 3}, {"RecoversEventually"}),
         ({"crashes": 0, "timeouts": 1}, set()),
@@ -95,6 +95,10 @@ NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
         (COARSE | {"epochs": 1}, NO_LEADER | {"ElectionTerminates", "Join"}),
         (COARSE | {"epochs": 3, "crashes": 2}, set()),
         (COARSE | {"epochs": 3, "observers": 1}, set()),
+        ({"absent": 1, "rounds": 3, "start": "cold", "crashes": 2}, {"RecoversEventually"}),
+        ({"servers": 2, "rounds": 4, "crashes": 2, "epochs": 5}, {"RecoversEventually"}),
+        ({"election": "coarse", "crashes": 2, "timeouts": 1, "epochs": 3}, set()),
+        (COARSE | {"servers": 4, "partitions": 1, "start": "serving", "epochs": 3}, set()),
     ],
     ids=lambda value: str(value) if isinstance(value, dict) else "",
 )
