@@ -362,7 +362,7 @@ PROTOCOL_BUGS = (
         sentence="A joining learner is not sent the leader's outstanding proposals.",
         switches={"forwards_outstanding": False},
         needs={"transactions": 2},
-        caught_by=("ProposalConsistent", "CommitConsistent"),
+        caught_by=("ProposalConsistent", "CommitConsistent", "NoExit"),
     ),
     Bug(
         name="ZOOKEEPER-1136",

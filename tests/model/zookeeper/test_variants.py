@@ -90,6 +90,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-1277", "LogContiguity", {"transactions": 2, "counter": 1}, 16, 5075),
     Caught("ZOOKEEPER-962", "ProposalConsistent", {"transactions": 2}, 21, 20256),
     Caught("ZOOKEEPER-962", "CommitConsistent", {"transactions": 2}, 28, 140651),
+    Caught("ZOOKEEPER-962", "NoExit", {"transactions": 2}, 37, 903878),
     Caught("ZOOKEEPER-1136", "CommittedLogDurability", {"crashes": 1}, 23, 30870),
     Caught("ZOOKEEPER-1136", "P1s", {"crashes": 2}, 35, 718463),
     Caught("ZOOKEEPER-1136", "LeaderLogCompleteness", {"crashes": 2}, 31, 457072),
