@@ -9,7 +9,6 @@ import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.checker.errors import CHECKER_DIR
 from zabcheck.checker.errors import PremiseError as PremiseError  # noqa: PLC0414 - for models
 
 if TYPE_CHECKING:
@@ -53,8 +52,8 @@ class Erased:
         return (isinstance(other, Erased) and other.label == self.label) or self._reject()
 
     def __hash__(self) -> int:
-        """Let the checker hash a state. In model code, hashing is a lookup in a set or dict."""
-        if not _find_reader().f_code.co_filename.startswith(CHECKER_DIR):
+        """Let searches hash a state. In a shipped model, hashing is a lookup in a set or dict."""
+        if _find_reader().f_globals.get("__name__", "").startswith("zabcheck.model."):
             self._reject()
         return hash(self.label)
 

@@ -56,7 +56,7 @@ READS = (
 @pytest.mark.parametrize("expression", READS)
 def test_every_read_of_an_erased_value_names_the_field(expression):
     with pytest.raises(ErasedReadError, match=r"reads Server\.field"):
-        eval(compile(expression, __file__, "eval"), {"x": Erased("Server.field"), "Erased": Erased})  # noqa: S307
+        eval(compile(expression, __file__, "eval"), vars(leader) | {"x": Erased("Server.field")})  # noqa: S307
 
 
 def test_the_checker_can_store_an_erased_value():
