@@ -23,6 +23,8 @@ class Mutant(NamedTuple):
     """One change, and the source of the file with that change."""
 
     file: str
+    function: str
+    statement_line: int
     line: int
     old: str
     new: str
@@ -101,13 +103,13 @@ def list_mutants(
     functions = [node for node in _walk(tree) if isinstance(node, ast.FunctionDef)]
     # `_walk` visits outer statements first, so each node is left with the innermost one.
     statements = {
-        node: statement
+        node: (function, statement)
         for function in functions
         for statement in _walk(function)
         if isinstance(statement, ast.stmt) and statement is not function
         for node in _walk(statement)
     }
-    for node, statement in statements.items():
+    for node, (function, statement) in statements.items():
         if statement.lineno not in lines:
             continue
         for old, replacement in _list_changes(node, branches):
@@ -115,4 +117,5 @@ def list_mutants(
             before = encoded[: offsets[old.lineno - 1] + old.col_offset].decode()
             after = source[len(before) :].removeprefix(ast.get_source_segment(source, old) or "")
             inserted = f"({new})" if isinstance(old, ast.expr) else new
-            yield Mutant(file, old.lineno, ast.unparse(old), new, before + inserted + after)
+            changed = before + inserted + after
+            yield Mutant(file, function.name, statement.lineno, old.lineno, ast.unparse(old), new, changed)

@@ -1,206 +1,188 @@
 """Scores the standard suite on random mutants of the protocol code, and measures its branch coverage.
 
-python benchmarks/mutation.py --seed 7                # 100 mutants; about 80 minutes on two cores
-python benchmarks/mutation.py --seed 7 --mutants 10
+python benchmarks/mutation.py                          # 100 mutants, with the seed of surviving_mutants.toml
+python benchmarks/mutation.py --results run.jsonl      # keeps each result; the same command continues the run
+python benchmarks/mutation.py --seed 7 --mutants 10    # the first 10 mutants of another seed
 
-Each mutant that survives the suite is simulated with five servers. The exit code is 1 if a simulation refutes a
-survivor: the suite then needs another scope. Requires `coverage`, which the development environment has.
+The exit code is 1 if a survivor has no reason in surviving_mutants.toml. Requires `coverage`, which the development
+environment has.
 """
 
 from __future__ import annotations
 
 import argparse
+import hashlib
 import json
 import os
 import random
-import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import tomllib
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import _mutant_search
+from _mutant_search import OUTCOMES, SURVIVED
 from _mutants import Mutant, list_mutants
-
-import zabcheck
+from _suite_coverage import (
+    FILES,
+    MODEL,
+    PACKAGE,
+    Measurement,
+    collect_branches,
+    list_branches,
+    make_environment,
+    measure_suite,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-PACKAGE = Path(zabcheck.__file__).parent
-MODEL = "model/zookeeper"
-FILES = [
-    *sorted(f"protocol/{path.name}" for path in (PACKAGE / MODEL).glob("protocol/[!_]*.py")),
-    "state/log.py",
-]
-KNOWN_MUTANTS = Path(__file__).parents[1] / "tests/model/zookeeper/source_mutants.toml"
-LATE_CRASHES = shlex.quote(str(Path(__file__).with_name("models") / "late_crashes.py"))
+SURVIVORS = Path(__file__).with_name("surviving_mutants.toml")
+_KEY = ("file", "function", "old", "new")
 
-# Wall-clock seconds for one command: four times what the unchanged suite needs.
-MAX_SECONDS = 300
-SUITE = f"check --no-cache --workers 1 --max-seconds {MAX_SECONDS} --max-memory 6G"
-_COARSE = "--election coarse --discovery coarse --transactions 3"
-# Uniform walks rarely get far, so each simulation shortens another part of the protocol.
-SIMULATIONS = [
-    f"simulate {model} --servers 5 --crashes 3 --epochs 6 --liveness off --max-seconds {MAX_SECONDS} {options}"
-    for model, options in (
-        ("failover", f"{_COARSE} --length 100 --walks 1000"),
-        (LATE_CRASHES, f"{_COARSE} --grain fine --length 40 --walks 10000"),
-        ("failover", "--election abstract --transactions 0 --start cold --length 40 --walks 20000"),
-        ("failover", "--transactions 3 --rounds 6 --length 400 --walks 25"),
-    )
-]
-
-VIOLATION, EXCEPTION, AT_BOUND, NOT_EXERCISED, TIMEOUT, SURVIVED = OUTCOMES = (
-    "violation",
-    "exception or other error",
-    "liveness undecided at a bound",
-    "guarantee not exercised",
-    "time or memory limit",
-    "survived",
-)
-REFUTED = "survived, but refuted by simulation"
+# A search is cut off at this multiple of the unchanged scope's states, plus a margin for small scopes.
+STATES_FACTOR, STATES_MARGIN = 3, 100_000
+# The limit on wall-clock time only ends a handler that loops. It is wide, so that a busy machine does not reach it.
+SECONDS_FACTOR, SECONDS_MARGIN = 5, 20
 
 
-@contextmanager
-def copy_package(sources: Mapping[str, str]) -> Iterator[Path]:
-    """Yield a folder with a copy of the package, in which the model's files named in ``sources`` are replaced."""
+def draw_mutants(package: Path, scopes: Sequence[Measurement], seed: int) -> list[Mutant]:
+    """Return all changes to code that a search executes, in the seed's order."""
+    mutants = [
+        mutant
+        for file in FILES
+        for mutant in list_mutants(
+            file,
+            (package / MODEL / file).read_text(encoding="utf-8"),
+            {line for scope in scopes for line in scope["searched"][file]["executed_lines"]},
+            collect_branches(scopes, file, "executed"),
+        )
+    ]
+    random.Random(seed).shuffle(mutants)
+    return mutants
+
+
+def plan_search(
+    mutant: Mutant, scopes: Sequence[Measurement]
+) -> tuple[list[tuple[int, int, float]], list[str]]:
+    """Return the arguments of `_mutant_search.search`. A scope that never reaches the change keeps its result."""
+    limits, goals = [], []
+    for number, scope in enumerate(scopes):
+        if mutant.statement_line in scope["executed"][mutant.file]["executed_lines"]:
+            states = STATES_FACTOR * scope["states"] + STATES_MARGIN
+            limits.append((number, states, SECONDS_FACTOR * scope["seconds"] + SECONDS_MARGIN))
+        else:
+            goals += scope["goals"]
+    return limits, goals
+
+
+def judge(package: Path, mutant: Mutant, scopes: Sequence[Measurement]) -> dict[str, Any]:
+    """Search a copy of the package that has the mutant's change, and return the result."""
+    started = time.monotonic()
     with tempfile.TemporaryDirectory() as folder:
-        package = shutil.copytree(PACKAGE, Path(folder, "zabcheck"))
-        for file, source in sources.items():
-            (package / MODEL / file).write_text(source, encoding="utf-8")
-        yield Path(folder)
+        copy = shutil.copytree(package, Path(folder, package.name))
+        (copy / MODEL / mutant.file).write_text(mutant.source, encoding="utf-8")
+        output = subprocess.check_output(
+            [sys.executable, _mutant_search.__file__],
+            input=json.dumps(plan_search(mutant, scopes)),
+            env=make_environment(copy),
+            text=True,
+        )
+    outcome, detail = json.loads(output)
+    change = {key: getattr(mutant, key) for key in (*_KEY, "line")}
+    return change | {"outcome": outcome, "detail": detail, "seconds": round(time.monotonic() - started, 1)}
 
 
-def run_python(folder: Path, arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run Python on the package in ``folder``, with a cache of its own."""
-    return subprocess.run(
-        [sys.executable, *shlex.split(arguments)],
-        cwd=folder,
-        env=os.environ | {"PYTHONPATH": str(folder), "XDG_CACHE_HOME": str(folder / "cache")},
-        capture_output=True,
-        text=True,
-        check=False,
+def append_record(path: Path, record: Mapping[str, Any]) -> None:
+    """Add one line of JSON to a file of results."""
+    with path.open("a", encoding="utf-8") as file:
+        file.write(json.dumps(record) + "\n")
+
+
+def load_results(path: Path, package: Path, seed: int) -> tuple[list[Measurement], dict[int, Any]]:
+    """Return the measured scopes, and the results so far by mutant number. A new file starts with the measurement."""
+    sources = b"".join(file.read_bytes() for file in sorted((package / MODEL).rglob("*.py")))
+    run = {"seed": seed, "model": hashlib.sha256(sources).hexdigest()}
+    if not (path.exists() and path.stat().st_size):
+        path.touch()  # fails before the measurement if the path is wrong
+        append_record(path, {"run": run, "scopes": measure_suite(package)})
+    first, *results = map(json.loads, path.read_text(encoding="utf-8").splitlines())
+    if first.get("run") != run:
+        sys.exit(f"{path} has results for another seed or another version of the model; name a new file")
+    return first["scopes"], {result["number"]: result for result in results}
+
+
+def format_unlisted(
+    results: Iterable[Mapping[str, Any]], listed: Iterable[Mapping[str, str]]
+) -> Iterator[str]:
+    """Yield a TOML entry for each survivor that has no listed reason. A function can have equal changes."""
+    reasons = Counter(
+        tuple(entry[key] for key in _KEY) for entry in listed if entry["class"] and entry["reason"]
     )
+    for result in results:
+        if result["outcome"] == SURVIVED:
+            change = tuple(result[key] for key in _KEY)
+            reasons[change] -= 1
+            if reasons[change] < 0:
+                fields = "".join(f"{key} = {json.dumps(result[key], ensure_ascii=False)}\n" for key in _KEY)
+                yield f'[[survivor]]\n{fields}class = ""\nreason = ""\n'
 
 
-def run_check(folder: Path, command: str, runner: str = "") -> tuple[str, str]:
-    """Run the suite or a simulation. Return one of ``OUTCOMES``, and the line that explains it."""
-    result_path = folder / "result.json"
-    process = run_python(folder, f"{runner} -m zabcheck {command} --quiet --json {result_path.name}")
-    if process.returncode == 2 and " raised " in process.stderr:
-        return EXCEPTION, next(line for line in process.stderr.splitlines() if " raised " in line)
-    if process.returncode not in (0, 1, 3):
-        return EXCEPTION, process.stderr.strip()
-    result = json.loads(result_path.read_text(encoding="utf-8"))
-    line = " ".join(process.stdout.split())
-    if process.returncode == 1:
-        return (VIOLATION if result.get("counterexample") else NOT_EXERCISED), line
-    if result.get("undecided_run"):
-        return AT_BOUND, line
-    has_finished = process.returncode == 0 or result["reason"].startswith("random simulation")
-    return (SURVIVED if has_finished else TIMEOUT), line
-
-
-def simulate(folder: Path) -> tuple[str, str]:
-    """Return the outcome of the first simulation that the code does not survive, or else that of the last."""
-    for command in SIMULATIONS:
-        outcome, line = run_check(folder, command)
-        if outcome != SURVIVED:
-            break
-    return outcome, line
-
-
-def measure_coverage(commands: Iterable[str]) -> dict[str, Any]:
-    """Run commands on the unchanged code, which must survive. Return the report of ``coverage`` for each file."""
-    with copy_package({}) as folder:
-        included = ",".join(f"*/{MODEL}/{file}" for file in FILES)
-        for command in commands:
-            outcome, line = run_check(
-                folder, command, f"-m coverage run --append --branch --include {included}"
+def score(package: Path, path: Path, seed: int, count: int, workers: int) -> list[dict[str, Any]]:
+    """Return the results of the seed's first ``count`` mutants, judging those that ``path`` does not have yet."""
+    try:
+        scopes, results = load_results(path, package, seed)
+    except (OSError, ValueError) as error:
+        sys.exit(f"cannot use {path} for results: {error}")
+    branches = dict(list_branches(scopes, package))
+    print(f"protocol/: {sum(branches.values())} of {len(branches)} branches")
+    candidates = draw_mutants(package, scopes, seed)
+    numbers = range(min(count, len(candidates)))
+    print(f"{len(numbers)} of {len(candidates)} mutants, seed {seed}", flush=True)
+    pool = ThreadPoolExecutor(workers)
+    try:
+        jobs = {pool.submit(judge, package, candidates[n], scopes): n for n in numbers if n not in results}
+        for job in as_completed(jobs):
+            result = results[jobs[job]] = {"number": jobs[job], **job.result()}
+            append_record(path, result)
+            print(
+                "{outcome}: {file}:{line}: {old} -> {new}\n    {seconds} s  {detail}".format(**result),
+                flush=True,
             )
-            if outcome != SURVIVED:
-                sys.exit(f"the unchanged code does not survive `zabcheck {command}`: {line}")
-        run_python(folder, "-m coverage json").check_returncode()
-        report = json.loads((folder / "coverage.json").read_text(encoding="utf-8"))
-    return {file: report["files"][f"zabcheck/{MODEL}/{file}"] for file in FILES}
-
-
-def check_budget(name: str, edits: list[list[str]]) -> str:
-    """Exit unless the simulations refute a known mutant."""
-    ((file, old, new),) = edits
-    source = (PACKAGE / MODEL / "protocol" / file).read_text(encoding="utf-8")
-    with copy_package({f"protocol/{file}": source.replace(old, new)}) as folder:
-        outcome, line = simulate(folder)
-    if outcome != VIOLATION:
-        sys.exit(f"the simulations do not refute {name}; give them more walks: {line}")
-    return f"simulation refutes {name}"
-
-
-def judge(mutant: Mutant) -> tuple[str, str]:
-    """Run the suite on a mutant, and simulate it if it survives."""
-    with copy_package({mutant.file: mutant.source}) as folder:
-        outcome, line = run_check(folder, SUITE)
-        if outcome != SURVIVED:
-            return outcome, line
-        outcome, line = simulate(folder)
-    if outcome == SURVIVED:
-        return SURVIVED, ""
-    return (TIMEOUT if outcome == TIMEOUT else REFUTED), line
-
-
-def print_coverage(report: Mapping[str, Any]) -> None:
-    """Print the branches that the suite takes in each file, and in all of ``protocol/``."""
-    totals: Counter[str] = Counter()
-    for file, entry in report.items():
-        counts = {key: entry["summary"][key] for key in ("covered_branches", "num_branches")}
-        print(f"{file}: {counts['covered_branches']} of {counts['num_branches']} branches")
-        if file.startswith("protocol/"):
-            totals.update(counts)
-    print(f"protocol/: {totals['covered_branches']} of {totals['num_branches']} branches", flush=True)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    return [results[number] for number in numbers]
 
 
 def main() -> None:
-    """Print the suite's coverage, each mutant's outcome, and the totals."""
+    """Print the suite's coverage, each mutant's outcome, the totals and the unlisted survivors."""
+    listed = tomllib.loads(SURVIVORS.read_text(encoding="utf-8"))
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--seed", type=int, default=listed["seed"])
     parser.add_argument("--mutants", type=int, default=100)
+    parser.add_argument("--workers", type=int, default=os.cpu_count())
+    parser.add_argument("--results", type=Path)
     parsed = parser.parse_args()
-    known = tomllib.loads(KNOWN_MUTANTS.read_text(encoding="utf-8"))
-    budget = {name: entry["edits"] for name, entry in known.items() if entry.get("sets_simulation_budget")}
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        reports = list(pool.map(measure_coverage, ([SUITE], SIMULATIONS)))
-        print_coverage(reports[0])
-        for line in pool.map(check_budget, budget, budget.values()):
-            print(line, flush=True)
-        # Neither the suite nor a simulation could detect a change to code that they do not run.
-        candidates = [
-            mutant
-            for file in FILES
-            for mutant in list_mutants(
-                file,
-                (PACKAGE / MODEL / file).read_text(encoding="utf-8"),
-                {line for report in reports for line in report[file]["executed_lines"]},
-                {tuple(branch) for report in reports for branch in report[file]["executed_branches"]},
-            )
-        ]
-        mutants = random.Random(parsed.seed).sample(candidates, min(parsed.mutants, len(candidates)))
-        totals: Counter[str] = Counter()
-        for mutant, (outcome, line) in zip(mutants, pool.map(judge, mutants), strict=True):
-            totals[outcome] += 1
-            print(
-                f"{outcome}: {mutant.file}:{mutant.line}: {mutant.old} -> {mutant.new}\n    {line}",
-                flush=True,
-            )
-    print(f"{len(mutants)} of {len(candidates)} mutants, seed {parsed.seed}")
-    for outcome in (*OUTCOMES, REFUTED):
+    with tempfile.TemporaryDirectory() as folder:
+        package = shutil.copytree(PACKAGE, Path(folder, PACKAGE.name))  # later edits do not affect the run
+        path = parsed.results or Path(folder, "results.jsonl")
+        results = score(package, path, parsed.seed, parsed.mutants, parsed.workers)
+    totals = Counter(result["outcome"] for result in results)
+    for outcome in OUTCOMES:
         print(f"{totals[outcome]:4}  {outcome}")
-    sys.exit(bool(totals[REFUTED]))
+    if unlisted := list(format_unlisted(results, listed.get("survivor", ()))):
+        print(
+            f"\nAdd these survivors to {SURVIVORS.name}, each with a class and a reason:",
+            *unlisted,
+            sep="\n\n",
+        )
+        sys.exit(1)
 
 
 if __name__ == "__main__":
