@@ -87,7 +87,7 @@ class Fairness:
 
 
 def collect_fairness(model: Model[Any], selection: Selection) -> Fairness:
-    """Return the fairness that ``model`` declares. Faults and repairs are never fair."""
+    """Return the fairness that ``model`` declares. Faults and interventions are never fair."""
     transitions = [model.transitions[instance.name] for instance in selection.transitions]
     fair = {
         number: transition.fair

@@ -210,7 +210,7 @@ class Model(Generic[C]):
         fault: bool = False,
         fair: FairnessSetting = True,
         environment: bool = False,
-        repair: bool | Callable[[C], bool] = False,
+        intervention: bool | Callable[[C], bool] = False,
     ) -> Callable[[F], F]:
         """Register a transition: a function of the state and of one member of ``over(scope)``.
 
@@ -219,13 +219,19 @@ class Model(Generic[C]):
         being taken (strong fairness). The first argument is the actor, on whose track a recording has the step. Set
         ``environment`` for a step that affects several actors or the links between them.
 
-        A ``repair``, such as a restart, undoes a fault and may never happen. As with a fault, liveness is required
+        An ``intervention``, such as an operator's restart, may never happen. As with a fault, liveness is required
         before and after it, and must not depend on it. The setting can also be a function of the scope.
         """
 
         def register(function: F) -> F:
             transition = Transition(
-                name or get_default_name(function), function, over, fault, fair, environment, repair=repair
+                name or get_default_name(function),
+                function,
+                over,
+                fault,
+                fair,
+                environment,
+                intervention=intervention,
             )
             if fair not in (True, False, "strongly"):
                 raise ContractError(

@@ -433,7 +433,7 @@ class Evaluator:
             yield self._choices.taken, State(accessor.values)
 
     def find_bound(self, state: State) -> tuple[Instance, BoundReached] | None:
-        """Return a step, not a fault or repair, that `require_bound` disables in ``state``, and its exception."""
+        """Return a step that liveness may use and `require_bound` disables in ``state``, with the exception."""
         for instance in self.selection.transitions:
             if instance.name not in self.selection.unreliable:
                 self._last_bound = None

@@ -66,7 +66,7 @@ class Selection:
     # Set if the search continues after a violation, so that successors do not inherit failed assertions.
     clears_failed_assertions: bool = False
     declared: frozenset[str] = frozenset()  # the labels of all declarations, selected or not
-    # The names of the faults and repairs: the transitions that the liveness graph omits.
+    # The names of the faults and interventions: the transitions that the liveness graph omits.
     unreliable: frozenset[str] = frozenset()
 
     def require_current(self, model: Model[Any]) -> None:
@@ -216,7 +216,7 @@ def build_selection(
         constraints=constraints,
         declared=declared,
         unreliable=frozenset(
-            t.name for t in model.transitions.values() if t.fault or _read_setting(t, "repair", scope)
+            t.name for t in model.transitions.values() if t.fault or _read_setting(t, "intervention", scope)
         ),
     )
 

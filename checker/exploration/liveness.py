@@ -1,7 +1,7 @@
 """Liveness checking on the complete state graph, after an exhaustive search.
 
-The graph's edges are the steps other than faults, repairs and stuttering. Each engine stores and decomposes the graph
-in its own way. This module selects the counterexample, so both engines report the same one.
+The graph's edges are the steps other than faults, interventions and stuttering. Each engine stores and decomposes the
+graph in its own way. This module selects the counterexample, so both engines report the same one.
 
 A bound, which is `require_bound` or a constraint, never makes a property pass. A property
 

@@ -25,7 +25,7 @@ SINK = -1
 
 
 class InterpretedGraph:
-    """The `LivenessGraph` of a finished interpreted search: all states, and all steps except faults and repairs."""
+    """The `LivenessGraph` of a finished interpreted search: all states, and the steps that liveness may use."""
 
     def __init__(self, search: InterpretedSearch) -> None:
         self._search = search
@@ -51,7 +51,7 @@ class InterpretedGraph:
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
     def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
-        """Return the outgoing edges of a state, without faults, repairs and stuttering steps."""
+        """Return the outgoing edges of a state, without faults, interventions and stuttering steps."""
         self._search.poll()
         edges, transitions = [], self._problem.model.transitions
         for number, instance in self._instances:

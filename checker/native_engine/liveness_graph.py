@@ -34,7 +34,7 @@ def is_triggered(session: NativeSession, liveness: LivenessInstance) -> bool:
 
 
 class NativeGraph:
-    """The `LivenessGraph` of a completed native search: all states, and all steps except faults and repairs."""
+    """The `LivenessGraph` of a completed native search: all states, and the steps that liveness may use."""
 
     def __init__(self, search: NativeSearch) -> None:
         self._search = search

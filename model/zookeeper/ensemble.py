@@ -15,7 +15,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.model.zookeeper.protocol.election import ensure_round_started, without_futile
 from zabcheck.model.zookeeper.protocol.learner import continue_sync
 from zabcheck.model.zookeeper.protocol.threads import apply_next, write_next
-from zabcheck.model.zookeeper.scope import Scope, assumes_no_repair, pair, voter
+from zabcheck.model.zookeeper.scope import Scope, assumes_no_help, pair, voter
 from zabcheck.model.zookeeper.state.erased import ROUND
 from zabcheck.model.zookeeper.state.events import (
     ConfigurationActivated,
@@ -166,7 +166,7 @@ class State:
                 self.let(me, task)
         if self.scope.revision > 1 and me.phase is Phase.BROADCAST:
             self._observe_commits(me)
-        elif assumes_no_repair(self.scope) and me.phase is Phase.ELECTION:
+        elif assumes_no_help(self.scope) and me.phase is Phase.ELECTION:
             no_exit.check(me.role is not Role.DOWN, lambda: f"server {sid} exits")
 
     def _observe_commits(self, me: Server) -> None:

@@ -280,8 +280,8 @@ def describe_release(scope: Scope) -> str:
     return "ZooKeeper" if scope.changed else "ZooKeeper (known bugs fixed)"
 
 
-def assumes_no_repair(scope: Scope) -> bool:
-    """Return whether liveness must not depend on a restart or a healed partition. Before revision 3, it could."""
+def assumes_no_help(scope: Scope) -> bool:
+    """Return whether liveness must not depend on a restart, a healed partition or a membership change."""
     return scope.revision > 2
 
 

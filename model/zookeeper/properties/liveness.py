@@ -1,8 +1,8 @@
 """Allowed terminal states, and liveness properties that must hold once faults stop.
 
 A ``recoverable`` goal must stay reachable without further faults; an ``eventually`` goal must be reached in every
-fair run. Neither may depend on a restart or a healed partition, so `connectivity` says which servers must recover.
-`spare_bounds` says from which states the bounds leave room for that.
+fair run. Neither may depend on a restart, a healed partition or a membership change, so `connectivity` says which
+servers must recover. `spare_bounds` says from which states the bounds leave room for that.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from zabcheck.model.zookeeper.properties.connectivity import (
 )
 from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES, is_serving_as
 from zabcheck.model.zookeeper.properties.spare_bounds import has_room_to_recover, has_spare_bounds
-from zabcheck.model.zookeeper.scope import assumes_no_repair, model, server, voter
+from zabcheck.model.zookeeper.scope import assumes_no_help, model, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -50,10 +50,13 @@ def is_election_complete(state: State) -> bool:
 
 @model.final
 def final(state: State) -> bool:
-    """The ensemble has recovered."""
+    """The ensemble has recovered, and has taken all writes."""
     scope = state.scope
-    if (is_election_complete if scope.phases == "election" else is_recovered)(state):
-        return True
+    if scope.phases == "election":
+        if is_election_complete(state):
+            return True
+    elif is_recovered(state):
+        return not assumes_no_help(scope) or state.spent.transactions == scope.transactions
     # Checkpoints of revision 1 store results of this clause, which also excuses deadlocks that no bound causes.
     return scope.revision == 1 and any(
         me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values()
@@ -107,7 +110,7 @@ def progress(state: State) -> bool:
 def _has_proposed_all_writes(state: State) -> bool:
     """Return whether no write is left and none was refused, except where a rollover may refuse one."""
     scope = state.scope
-    if not assumes_no_repair(scope) or scope.transactions + scope.reconfigurations > scope.counter:
+    if not assumes_no_help(scope) or scope.transactions + scope.reconfigurations > scope.counter:
         return True
     return state.ghosts.proposed.view(_count_writes) == scope.transactions
 
@@ -153,7 +156,7 @@ def join(state: State, server: int) -> bool:
     """Return whether a running server has a leader, or a stopped one can restart. It must then join too."""
     if (role := state.servers[server].role) is not Role.DOWN:
         return role is not Role.LOOKING
-    return is_retired(state, server) or (assumes_no_repair(state.scope) and can_restart(state, server))
+    return is_retired(state, server) or (assumes_no_help(state.scope) and can_restart(state, server))
 
 
 def can_elections_fail(scope: Scope) -> bool:
@@ -164,9 +167,8 @@ def can_elections_fail(scope: Scope) -> bool:
 def _has_spare_bounds_for_reconfigs(state: State) -> bool:
     """Like `has_spare_bounds`, with an epoch for each reconfig that a client can still request in a fair run."""
     scope = state.scope
-    return has_spare_bounds(
-        state, scope.reconfigurations - state.changed.count if scope.reconfig_enabled else 0
-    )
+    may_request = scope.reconfig_enabled and not assumes_no_help(scope)
+    return has_spare_bounds(state, scope.reconfigurations - state.changed.count if may_request else 0)
 
 
 @model.eventually(
@@ -178,11 +180,8 @@ def _has_spare_bounds_for_reconfigs(state: State) -> bool:
     exercised_by="LeaderInBroadcast",
 )
 def recovers_eventually(state: State) -> bool:
-    """Return whether a leader is serving with a quorum, which every fair run must reach.
-
-    A reconfig that is accepted just after a crash can leave the ensemble without a running quorum, which ends the run.
-    """
-    return _has_serving_leader(state) or awaits_repair(state)
+    """Return whether a leader is serving with a quorum, which every fair run must reach."""
+    return _has_serving_leader(state)
 
 
 @model.eventually(
@@ -194,9 +193,9 @@ def recovers_eventually(state: State) -> bool:
     exercised_by="CommittedEverywhere",
 )
 def committed_eventually(state: State) -> bool:
-    """Return whether every connected server has applied every committed transaction, or no quorum is running."""
-    if assumes_no_repair(state.scope):
-        sids = () if awaits_repair(state) else list_connected(state)
+    """Return whether every connected server has applied every committed transaction."""
+    if assumes_no_help(state.scope):
+        sids = list_connected(state)
     else:
         sids = tuple(sid for sid in state.scope.sids if not is_retired(state, sid))
     committed = sorted(state.ghosts.committed.value)

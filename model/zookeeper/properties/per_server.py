@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because
 from zabcheck.model.formatting import format_log
 from zabcheck.model.transaction import ZERO_ZXID, next_zxid
+from zabcheck.model.zookeeper.ensemble import make_initial_log
 from zabcheck.model.zookeeper.protocol.election import is_better_vote
 from zabcheck.model.zookeeper.protocol.threads import can_start
 from zabcheck.model.zookeeper.scope import model, pair, server
@@ -43,11 +44,13 @@ def mem_disk(state: State, server: int) -> Verdict:
 
 @model.invariant(name="LogContiguity", over=server)
 def log_contiguity(state: State, server: int) -> Verdict:
-    """Check that a server's log has no gap within an epoch."""
+    """Check that a server's log has no gap within an epoch, and no counter that overflows into the next."""
     previous = ZERO_ZXID
     for txn in state.servers[server].disk.log:
         if txn.zxid != next_zxid(previous, txn.zxid.epoch):
             return because(f"the log of server {server} skips from {previous} to {txn.zxid}")
+        if txn.zxid.counter > state.scope.counter and txn not in make_initial_log(state.scope):
+            return because(f"the log of server {server} has {txn.zxid}, whose counter overflows")
         previous = txn.zxid
     return True
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.proxy_classes import view_field
 from zabcheck.model.zookeeper.properties.connectivity import list_running
-from zabcheck.model.zookeeper.scope import assumes_no_repair
+from zabcheck.model.zookeeper.scope import assumes_no_help
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def has_spare_bounds(state: State, more_epochs: int = 0) -> bool:
     """Return whether every running server can still start another election round and accept another epoch."""
-    servers = _get_running(state) if assumes_no_repair(state.scope) else state.servers
+    servers = _get_running(state) if assumes_no_help(state.scope) else state.servers
     return all(map(_has_spare_round, servers.values())) and _has_spare_epoch(
         state.scope, servers, more_epochs
     )
@@ -33,7 +33,7 @@ def has_spare_bounds(state: State, more_epochs: int = 0) -> bool:
 
 def has_room_to_recover(state: State) -> bool:
     """Return whether the bounds allow a new election, or the end of the current one, or a leader needs neither."""
-    if not assumes_no_repair(state.scope) or not _allows_election(state.scope):
+    if not assumes_no_help(state.scope) or not _allows_election(state.scope):
         return has_spare_bounds(state)
     servers = _get_running(state)
     has_epoch = _has_spare_epoch(state.scope, servers)
@@ -72,7 +72,7 @@ def _has_spare_epoch(scope: Scope, servers: Servers, more: int = 0) -> bool:
         - more
         - max((me.promised_epoch + len(me.configurations) for me in servers.values()), default=0)
     )
-    if spare or not assumes_no_repair(scope):
+    if spare or not assumes_no_help(scope):
         return spare >= 0
     return not any(
         leader.is_leading

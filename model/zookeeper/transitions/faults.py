@@ -9,7 +9,7 @@ from zabcheck.model.zookeeper.protocol import election, threads
 from zabcheck.model.zookeeper.protocol import leader as leader_protocol
 from zabcheck.model.zookeeper.protocol import learner as learner_protocol
 from zabcheck.model.zookeeper.scope import (
-    assumes_no_repair,
+    assumes_no_help,
     leader_and_learner,
     learner_and_leader,
     model,
@@ -91,7 +91,7 @@ def drop_notifications(state: State, server: int, peer: int) -> None:
         state.mail[server][peer].clear()
 
 
-@model.transition(over=server, repair=assumes_no_repair)
+@model.transition(over=server, intervention=assumes_no_help)
 def restart(state: State, server: int) -> None:
     """A crashed server restarts, if its data directory passes the startup check."""
     require(server not in state.scope.missing)
@@ -113,7 +113,7 @@ def partition(state: State, one: int, other: int) -> None:
     state.links[other][one].cut()
 
 
-@model.transition(over=pair, environment=True, repair=assumes_no_repair)
+@model.transition(over=pair, environment=True, intervention=assumes_no_help)
 def heal(state: State, one: int, other: int) -> None:
     """The partition between two servers heals."""
     require(state.are_apart(one, other))

@@ -279,10 +279,12 @@ def leader_process_request(state: State, leader: int) -> None:
     require(state.servers[leader].phase is Phase.BROADCAST)
     require(state.spent.transactions < state.scope.transactions)
     state.spent.transactions += 1
-    value = state.requested(state.spent.transactions)
+    value, previous = state.requested(state.spent.transactions), state.servers[leader].last_proposed
     effects.act(
         state, leader, lambda me, out: leader_protocol.propose(me, value, out), narration.describe_request
     )
+    # A write that the leader neither proposes nor answers by resigning is still waiting.
+    require(state.servers[leader].last_proposed != previous)
 
 
 @model.transition(over=learner_and_leader)

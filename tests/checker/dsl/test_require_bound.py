@@ -44,7 +44,7 @@ def is_even(node):
 
 
 def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL, when=None):
-    """Build a walk from node 0. An edge is plain, a fault, a repair or bounded; ``beyond`` violates a constraint."""
+    """Build a walk from node 0 along edges of the `KINDS`. The nodes in ``beyond`` violate a constraint."""
     model = Model("walk", "a walk on a graph", Scope)
     model.initial(lambda _: State(Cell(0)))
 
@@ -61,9 +61,9 @@ def make_walk(edges, goals, *, spare=None, beyond=frozenset(), finals=ALL, when=
     model.transition(name="fail", over=lambda _: range(NODES), fault=True)(
         lambda s, at: follow(s, at, ("fault",))
     )
-    if any(kind == "repair" for _, _, kind in edges):
-        model.transition(name="mend", over=lambda _: range(NODES), repair=True)(
-            lambda s, at: follow(s, at, ("repair",))
+    if any(kind == "help" for _, _, kind in edges):
+        model.transition(name="mend", over=lambda _: range(NODES), intervention=True)(
+            lambda s, at: follow(s, at, ("help",))
         )
     if beyond:
 
@@ -105,7 +105,7 @@ def decide_by_definition(edges, goals, spare, beyond, when):
             reach(node, ALL - goals) & ending and not ending & avoided for ending in endings
         ),
     }
-    reachable = reach(0, kinds=("plain", "fault", "repair")) & (ALL if when is None else when)
+    reachable = reach(0, kinds=("plain", "fault", "help")) & (ALL if when is None else when)
     required = reachable & (spare or set()) or reachable
     return {
         name: "violated"
@@ -118,7 +118,7 @@ def decide_by_definition(edges, goals, spare, beyond, when):
 
 
 NODE = st.integers(0, NODES - 1)
-KINDS = st.sampled_from(["plain", "plain", "plain", "bounded", "fault", "repair"])
+KINDS = st.sampled_from(["plain", "plain", "plain", "bounded", "fault", "help"])
 EDGES = st.lists(st.tuples(NODE, NODE, KINDS), min_size=5, max_size=14)
 SOME_NODES = st.none() | st.frozensets(NODE)
 
@@ -132,8 +132,8 @@ def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
     assert (result.undecided_run is not None) == (result.verdict == "incomplete")
 
 
-@pytest.mark.parametrize(("kind", "verdict"), [("plain", "holds"), ("repair", "violated")])
-def test_liveness_must_not_depend_on_a_repair(kind, verdict):
+@pytest.mark.parametrize(("kind", "verdict"), [("plain", "holds"), ("help", "violated")])
+def test_liveness_must_not_depend_on_an_intervention(kind, verdict):
     result = agree(make_walk([(0, 1, "fault"), (1, 0, kind)], {0}), Scope())
     assert verdicts(result) == {"can": verdict, "will": verdict, "Deadlock": "holds"}
 

@@ -180,12 +180,13 @@ def test_a_bug_that_the_scopes_miss_is_named(zabcheck):
 @pytest.mark.parametrize("variant", ["ZOOKEEPER-4643", "ZOOKEEPER-2172", "no-trunc", "commit-in-any-order"])
 def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
     for plain, varied in zip(*(prepare_suite(None, Options(), v) for v in ((), variant)), strict=True):
-        model, *words = list_arguments(varied)[:-2]
+        model, *words = list_arguments(varied)[: -2 * len(varied.variants)]
         given = {
             flag[2:].replace("-", "_"): int(value) if value.isdigit() else value
             for flag, value in zip(words[::2], words[1::2], strict=True)
         }
-        alone = api.api.prepare_query(shipped(model), given, variant=variant)
+        alone = api.api.prepare_query(shipped(model), given, variant=varied.variants)
+        assert variant in varied.variants
         assert varied.scope == alone.scope == plain.scope
 
 
