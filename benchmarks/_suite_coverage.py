@@ -21,10 +21,10 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict
 
-import coverage
-
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
+
+    import coverage
 
     from zabcheck.checker.result import CheckResult
 
@@ -33,6 +33,7 @@ MODEL = "model/zookeeper"
 PROTOCOL = sorted(f"protocol/{path.name}" for path in (PACKAGE / MODEL).glob("protocol/[!_]*.py"))
 FILES = [*PROTOCOL, "state/log.py"]
 _SEARCH, _OTHER = "search", "other"  # contexts of `coverage`
+_MAX_SECONDS = 300  # for one scope
 
 
 class Measurement(TypedDict):
@@ -92,7 +93,7 @@ def _name_conditions(source: str) -> dict[int, tuple[str, range]]:
     return conditions
 
 
-def run_scope(number: int, states: int | None = None, seconds: float | None = None) -> CheckResult:
+def run_scope(number: int, states: int | None = None, seconds: float = _MAX_SECONDS) -> CheckResult:
     """Check one scope of the suite, within these limits."""
     from zabcheck.api import run_and_explain
     from zabcheck.checker.exploration.problem import Limits, Options
@@ -169,6 +170,8 @@ def _print_measurement(tracer: coverage.Coverage, number: int) -> None:
 
 def main() -> None:
     """Measure each scope in a process of its own, so that none finds values that another has computed."""
+    import coverage  # only the development environment has it
+
     included = [str((PACKAGE / MODEL / file).resolve()) for file in FILES]
     tracer = coverage.Coverage(data_file=None, config_file=False, branch=True, include=included)
     tracer.set_option("run:core", "ctrace")  # the default of Python 3.14 has no contexts
