@@ -298,7 +298,7 @@ PROTOCOL_BUGS = (
         sentence="Transactions that a follower applies during synchronization are not added to its committedLog.",
         switches={"sync_feeds_committed_log": False},
         needs={"crashes": 2, "grain": "coarse", "discovery": "coarse"},
-        caught_by=("CommittedLogDurability",),
+        caught_by=("CommittedLogDurability", "CommittedLogCurrent"),
     ),
     Bug(
         name="ZOOKEEPER-4882",

@@ -65,54 +65,93 @@ Bounds = dict[str, int | str]
 _COARSE: Bounds = {"election": "coarse"}
 _COARSEST: Bounds = {**_COARSE, "discovery": "coarse"}
 _ABSTRACT: Bounds = {"election": "abstract", "liveness": "off"}
-_TWO_OF_THREE: Bounds = {"absent": 1, "rounds": 3}
-_RECONFIG: Bounds = {"reconfigurations": 1, "transactions": 0}
-_ADDITION: Bounds = {**_RECONFIG, "change": "add", "servers": 2, "crashes": 0}
+_DETAILED: Bounds = {**_COARSEST, "grain": "fine", "storage": "fine", "transactions": 2}
+_NO_CRASH: Bounds = {"crashes": 0}
+_NO_WRITE: Bounds = {"transactions": 0}
+_COLD: Bounds = {"start": "cold"}
+_SAFETY: Bounds = {"liveness": "off"}
+_ABSENT: Bounds = {"absent": 1, "rounds": 3}
+_OBSERVER: Bounds = {"servers": 2, "observers": 1}
+_LAG = ("CommittedLogCurrent",)
 
-# The cheapest come first. The first starts cold, so that servers that never begin to serve are reported with a run;
-# most others need a serving ensemble for their initial states.
-SCOPES = (
-    SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, base=zookeeper.model),
-    SuiteScope("four servers", {**_COARSEST, "liveness": "off", "servers": 4, "epochs": 3}),
-    SuiteScope("three crashes, no write", {**_ABSTRACT, "crashes": 3, "epochs": 5, "transactions": 0}),
-    SuiteScope("a partition", {**_ABSTRACT, "partitions": 1}),
-    SuiteScope("two writes, liveness", {**_COARSE, "transactions": 2}, ("CommittedEventually",)),
-    SuiteScope("an absent server, a reset", {**_TWO_OF_THREE, "start": "cold", "resets": 1}),
-    SuiteScope("an absent server, unequal logs", {**_TWO_OF_THREE, "start": "divergent", "transactions": 0}),
-    SuiteScope("a partition and a timeout", {**_COARSEST, "crashes": 0, "partitions": 1, "timeouts": 1}),
+
+def _reconfig(change: str, servers: int = 3) -> Bounds:
+    return {"reconfigurations": 1, "change": change, "servers": servers}
+
+
+# Each of these takes about a second. With two voters, or without a crash, a scope can combine more options.
+_SMALL_SCOPES = (
+    SuiteScope("an absent server, a reset", _ABSENT | _COLD | {"resets": 1}),
+    SuiteScope("an absent server, unequal logs", _ABSENT | _NO_WRITE | {"start": "divergent"}),
+    SuiteScope("three of five servers", _COARSEST | _COLD | {"servers": 5, "absent": 2, "transactions": 2}),
+    SuiteScope("a partition and a timeout", _COARSEST | _NO_CRASH | {"partitions": 1, "timeouts": 1}),
+    SuiteScope("joining during two writes", _DETAILED | _COLD | _NO_CRASH),
+    SuiteScope("rejoining during two writes", _DETAILED | _NO_CRASH | {"timeouts": 1}),
     SuiteScope(
-        "a failed write, empty logs",
-        {**_COARSE, "write_failures": 1, "history": 0, "start": "cold", "transactions": 0},
+        "two servers, two crashes", _DETAILED | {"servers": 2, "crashes": 2, "epochs": 5, "window": 1}, _LAG
     ),
-    SuiteScope("a late ACK", {**_COARSEST, "late_acks": 1, "crashes": 0, "start": "cold"}),
+    SuiteScope(
+        "a failed write, empty logs", _COARSE | _COLD | _NO_WRITE | {"write_failures": 1, "history": 0}
+    ),
+    SuiteScope("a late ACK", _COARSEST | _COLD | _NO_CRASH | {"late_acks": 1, "transactions": 2}),
     # In `fixed`, the leader resigns before a follower has to refuse its epoch. Every release relies on that refusal.
     SuiteScope(
         "a follower with a later epoch",
-        {**_COARSE, "liveness": "off", "crashes": 2, "transactions": 0},
+        _COARSE | _SAFETY | _COLD | _NO_WRITE | {"crashes": 2, "epochs": 3},
         variants=("epoch-strands-server",),
     ),
-    SuiteScope("an observer", {**_COARSEST, "observers": 1}),
-    SuiteScope("a lag beyond committedLog", {**_COARSEST, "window": 1, "transactions": 2, "storage": "fine"}),
-    SuiteScope("a rollover", {**_COARSEST, "counter": 1, "transactions": 2}),
-    SuiteScope("a removal and a crash", {**_COARSEST, **_RECONFIG, "change": "remove"}),
-    SuiteScope("an addition and a write", {**_COARSEST, **_ADDITION, "transactions": 1}),
-    SuiteScope("a rolling restart", {**_COARSEST, **_ADDITION, "change_by": "restart", "epochs": 6}),
-    SuiteScope("vote by vote, a change of role", {**_RECONFIG, "change": "role", "servers": 2}),
-    SuiteScope("vote by vote, an observer", {"servers": 2, "observers": 1, "transactions": 0}),
+    SuiteScope("an observer", _COARSEST | {"observers": 1}),
+    SuiteScope("an observer that lags", _DETAILED | _OBSERVER | {"window": 1}, _LAG),
+    SuiteScope("an observer that rejoins", _DETAILED | _OBSERVER | _COLD | _NO_CRASH | {"timeouts": 1}),
+    SuiteScope("a lag beyond committedLog", _DETAILED | {"grain": "coarse", "window": 1}, _LAG),
+    SuiteScope("a rollover", _COARSEST | {"counter": 1, "transactions": 2}),
+    SuiteScope("a rollover, three writes", _DETAILED | {"servers": 2, "counter": 2, "transactions": 3}),
+    SuiteScope("a removal and a crash", _COARSEST | _reconfig("remove") | _NO_WRITE),
+    SuiteScope("a removal and a write", _COARSEST | _reconfig("remove") | _NO_CRASH),
+    SuiteScope("an addition and a crash", _COARSEST | _reconfig("add", 2) | _COLD | {"history": 0}),
     SuiteScope(
-        "vote by vote, network faults", {"crashes": 0, "partitions": 1, "timeouts": 1, "transactions": 0}
+        "an addition, threads", _DETAILED | _reconfig("add", 2) | _COLD | _NO_CRASH | {"transactions": 1}
     ),
+    SuiteScope(
+        "two additions", _COARSEST | _reconfig("add", 1) | _NO_CRASH | {"reconfigurations": 2, "spares": 2}
+    ),
+    SuiteScope("a replacement", _COARSEST | _reconfig("replace", 2) | _NO_CRASH),
+    SuiteScope("a change of weight", _COARSEST | _reconfig("weight") | _NO_CRASH),
+    SuiteScope("a demotion", _COARSEST | _reconfig("role") | _COLD | _NO_CRASH | _NO_WRITE),
+    SuiteScope("a promotion", _COARSEST | _reconfig("role") | _OBSERVER | _COLD),
+    SuiteScope(
+        "a rolling restart",
+        _COARSEST | _reconfig("add", 2) | _NO_CRASH | _NO_WRITE | {"change_by": "restart", "epochs": 6},
+    ),
+    SuiteScope("vote by vote, a demotion", _reconfig("role", 2) | _NO_WRITE),
+    SuiteScope("vote by vote, an addition", _reconfig("add", 1) | _COLD | _NO_CRASH | _NO_WRITE),
+    SuiteScope("vote by vote, an observer", _OBSERVER | _NO_WRITE),
+    SuiteScope("vote by vote, an observer that rejoins", _OBSERVER | _NO_CRASH | _NO_WRITE | {"timeouts": 1}),
+    SuiteScope("vote by vote, network faults", _NO_CRASH | _NO_WRITE | {"partitions": 1, "timeouts": 1}),
+)
+# The first five find most bugs, and the last ones take longest. The first starts cold, so that servers that never
+# begin to serve are reported with a run; most others need a serving ensemble for their initial states.
+SCOPES = (
+    SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, base=zookeeper.model),
+    SuiteScope("four servers", _COARSEST | _SAFETY | {"servers": 4, "epochs": 3}),
+    SuiteScope("three crashes, no write", _ABSTRACT | _NO_WRITE | {"crashes": 3, "epochs": 5}),
+    SuiteScope("a partition", _ABSTRACT | {"partitions": 1}),
+    SuiteScope("two writes, liveness", _COARSE | {"transactions": 2}, ("CommittedEventually",)),
+    *_SMALL_SCOPES,
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
-    SuiteScope("two writes, interleaved threads", {**_ABSTRACT, "grain": "fine", "transactions": 2}),
-    SuiteScope("a timeout, snapshots", {**_ABSTRACT, "timeouts": 1, "storage": "fine"}),
-    SuiteScope("two writes, two crashes", {**_ABSTRACT, "crashes": 2, "transactions": 2}),
-    SuiteScope("three writes", {**_ABSTRACT, "transactions": 3}, ("SecondKeptThirdDropped",)),
-    SuiteScope("vote by vote, two writes", {"liveness": "off", "transactions": 2}),
+    SuiteScope("two crashes, snapshots", _DETAILED | _SAFETY | {"crashes": 2, "transactions": 1}, _LAG),
+    SuiteScope(
+        "a lag of three writes", _DETAILED | _SAFETY | {"grain": "coarse", "window": 1, "transactions": 3}
+    ),
+    SuiteScope("two writes, interleaved threads", _ABSTRACT | {"grain": "fine", "transactions": 2}),
+    SuiteScope("a timeout, snapshots", _ABSTRACT | {"timeouts": 1, "storage": "fine"}),
+    SuiteScope("two writes, two crashes", _ABSTRACT | {"crashes": 2, "transactions": 2}),
+    SuiteScope("three writes", _ABSTRACT | {"transactions": 3}, ("SecondKeptThirdDropped",)),
+    SuiteScope("vote by vote, two writes", _SAFETY | {"transactions": 2}),
     SuiteScope("vote by vote, liveness", {}),
     # Last, because a violated property shows what harm a bug does, and a forbidden step does not.
     SuiteScope("refinement of the proved protocol", {"election": "abstract"}, refines=True),
 )
-
 # These choose the model or leave a part of it out, so a check needs no other value of them.
 _NOT_BEHAVIORS = ("release", "revision", "phases")
 

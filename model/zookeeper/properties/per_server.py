@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.formatting import format_log
+from zabcheck.model.formatting import format_log, format_zxids
 from zabcheck.model.transaction import ZERO_ZXID, next_zxid
 from zabcheck.model.zookeeper.ensemble import make_initial_log
 from zabcheck.model.zookeeper.protocol.election import is_better_vote
@@ -53,6 +53,16 @@ def log_contiguity(state: State, server: int) -> Verdict:
             return because(f"the log of server {server} has {txn.zxid}, whose counter overflows")
         previous = txn.zxid
     return True
+
+
+@model.invariant(name="CommittedLogCurrent", over=server, opt_in=True)
+def committed_log_current(state: State, server: int) -> Verdict:
+    """Check that the committedLog is the end of the tree. If not, harm needs a failover to this server."""
+    me = state.servers[server]
+    window, applied = me.committed_log.value, me.tree.log.txns
+    return window == applied[len(applied) - len(window) :] or because(
+        f"the committedLog of server {server} has {format_zxids(window)}, but its tree has {format_zxids(applied)}"
+    )
 
 
 @model.step_property(name="EpochsMonotone", over=server)

@@ -33,15 +33,17 @@ def has_spare_bounds(state: State, more_epochs: int = 0) -> bool:
 
 def has_room_to_recover(state: State) -> bool:
     """Return whether the bounds allow a new election, or the end of the current one, or a leader needs neither."""
-    if not assumes_no_help(state.scope) or not _allows_election(state.scope):
-        return has_spare_bounds(state)
     servers = _get_running(state)
+    if not (
+        assumes_no_help(state.scope) and _allows_election(state.scope) and _agree_on_members(state, servers)
+    ):
+        return has_spare_bounds(state)
     has_epoch = _has_spare_epoch(state.scope, servers)
     if has_epoch and all(_has_spare_round(me) or _can_end_election(me, servers) for me in servers.values()):
         return True
     return any(
         (me.is_leading or _get_candidate(me) == sid)
-        and (has_epoch or (_is_past_discovery(me) and len(me.configurations) == 1))
+        and (has_epoch or _is_past_discovery(me))
         and _can_lead(state, me, servers)
         for sid, me in servers.items()
     )
@@ -55,6 +57,11 @@ def _allows_election(scope: Scope) -> bool:
     """Return whether the initial states have a spare round and epoch. If not, no failover can be checked."""
     first_epoch = bool(scope.history) + (scope.start == "serving")
     return scope.epochs > first_epoch and (scope.election != "fine" or scope.rounds > 1)
+
+
+def _agree_on_members(state: State, servers: Servers) -> bool:
+    """Return whether no membership change is under way. Learning of one can end a role or an election round."""
+    return not state.changes or all(me.configurations == (state.changed.latest,) for me in servers.values())
 
 
 def _has_spare_round(me: Server) -> bool:

@@ -288,7 +288,16 @@ def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> Non
 
 def _may_replace_trunc(me: Server) -> bool:
     """Return whether the leader may have sent SNAP in place of TRUNC, so the disk can be ahead of the new tree."""
-    return me.sync_mode is SyncMode.SNAP and get_reported_snapshot(me) is not None
+    return me.sync_mode is SyncMode.SNAP and (get_reported_snapshot(me) is not None or _is_below_snapshot(me))
+
+
+def _is_below_snapshot(me: Server) -> bool:
+    """Return whether the tree of a SNAP precedes a snapshot at the start of an epoch, as after the leader's restart.
+
+    The log may have discarded proposals between the two, which `fast_forward` would apply.
+    """
+    has_remedy = me.scope.switches.truncs_snapshots and me.scope.revision >= 3
+    return has_remedy and me.disk.get_snapshot_zxid() > me.tree.zxid
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:

@@ -84,6 +84,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-2355", "MemDisk", {}, 30, 74574),
     Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106),
     Caught("ZOOKEEPER-4925", "CommittedLogDurability", {"crashes": 2}, 27, 179351),
+    Caught("ZOOKEEPER-4925", "CommittedLogCurrent", {}, 15, 27086),
     Caught("ZOOKEEPER-4882", "LogContiguity", {}, 41, 352339),
     Caught("ZOOKEEPER-1653", "EpochFiles", {"window": 1}, 31, 85081),
     Caught("ZOOKEEPER-2354", "EpochFiles", {"window": 1}, 31, 85081),
