@@ -8,9 +8,9 @@ for all values of the other fields.
 from __future__ import annotations
 
 from copy import copy
-from dataclasses import fields, replace
+from dataclasses import dataclass, fields, replace
 from itertools import permutations, product
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker import Cell
 from zabcheck.checker.dsl.erased import ErasedReadError
@@ -56,7 +56,8 @@ class _RecordingOutbox(list[tuple[Any, ...]]):
         return lambda *arguments: self.append((name, *arguments))
 
 
-class _Outcome(NamedTuple):
+@dataclass
+class _Outcome:
     """The server and its outbox after a handler, and why the handler did not finish, if so."""
 
     known: Known

@@ -23,6 +23,7 @@ from tests.compatibility import (
 HERE = Path(__file__).parent
 HEADER = """\
 # The public surface of zabcheck; see docs/reference/compatibility.md. Never remove or change an entry.
+# The default of `revision` is the one exception: it follows the model, whose corrections it selects.
 # To record additions: pytest tests/compatibility/test_surface.py --rewrite
 # Parameters are written position:name=default. A flag that ends in = takes a value.
 """

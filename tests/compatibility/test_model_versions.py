@@ -20,6 +20,7 @@ from zabcheck.model import MODEL_NAMES, RECIPES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
+LATER_TRANSITIONS = ("break_with_late_acks", "leader_process_late_ack")  # than the first records
 WALKS = {
     **{name: {} for name in MODEL_NAMES},
     "zab faults": {"timeouts": 3, "restarts": 1, "epochs": 3, "transactions": 2},
@@ -78,10 +79,15 @@ def test_random_walks_match_the_recorded_version(request, case):
     "name", [*MODEL_NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in MODEL_NAMES[2:])]
 )
 def test_the_default_search_matches_the_recorded_version(request, name):
-    result = native(shipped(name), None, liveness=False, limits=Limits(depth=40))
-    decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
-    digest = hash_text((result.states_by_depth, sorted(fired(result).items()), decided))
-    compare_with_record(request, shipped(name), f"{name}: search", digest)
+    model = shipped(name)
+    for revision in range(2, getattr(model.scope(), "revision", 2) + 1):  # the first record is of revision 2
+        bounds = {"revision": revision} if hasattr(model.scope, "revision") else None
+        result = native(model, bounds, liveness=False, limits=Limits(depth=40))
+        decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
+        counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
+        suffix = f", revision {revision}" if revision > 2 else ""
+        digest = hash_text((result.states_by_depth, counts, decided))
+        compare_with_record(request, model, f"{name}: search{suffix}", digest)
 
 
 def test_a_changed_rule_changes_the_digest(monkeypatch):

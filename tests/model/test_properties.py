@@ -28,7 +28,12 @@ RECORDING_PROPERTIES: list[Any] = [
 
 def test_catalog_lists_each_used_property_exactly_once() -> None:
     source = ast.parse(inspect.getsource(properties))
-    names = [key.value for key in next(node for node in ast.walk(source) if isinstance(node, ast.Dict)).keys]
+    (table,) = (
+        node.value
+        for node in source.body
+        if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "PROPERTIES"
+    )
+    names = [key.value for key in table.keys]
     assert sorted(names) == sorted({prop.name for prop in (*MODEL_PROPERTIES, *RECORDING_PROPERTIES)})
     assert sorted(names) == sorted(PROPERTIES)
 
