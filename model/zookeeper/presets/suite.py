@@ -84,6 +84,7 @@ _SMALL_SCOPES = (
     SuiteScope("an absent server, a reset", _ABSENT | _COLD | {"resets": 1}),
     SuiteScope("an absent server, unequal logs", _ABSENT | _NO_WRITE | {"start": "divergent"}),
     SuiteScope("three of five servers", _COARSEST | _COLD | {"servers": 5, "absent": 2, "transactions": 2}),
+    SuiteScope("one server", _DETAILED | {"servers": 1, "crashes": 2, "epochs": 5}),
     SuiteScope("a partition and a timeout", _COARSEST | _NO_CRASH | {"partitions": 1, "timeouts": 1}),
     SuiteScope("joining during two writes", _DETAILED | _COLD | _NO_CRASH),
     SuiteScope("rejoining during two writes", _DETAILED | _NO_CRASH | {"timeouts": 1}),
@@ -108,6 +109,14 @@ _SMALL_SCOPES = (
     SuiteScope("a rollover, three writes", _DETAILED | {"servers": 2, "counter": 2, "transactions": 3}),
     SuiteScope("a removal and a crash", _COARSEST | _reconfig("remove") | _NO_WRITE),
     SuiteScope("a removal and a write", _COARSEST | _reconfig("remove") | _NO_CRASH),
+    SuiteScope(
+        "a removal and a partition",
+        _COARSEST | _reconfig("remove") | _NO_CRASH | _NO_WRITE | {"partitions": 1},
+    ),
+    SuiteScope(
+        "an addition and two writes", _COARSEST | _reconfig("add", 2) | _NO_CRASH | {"transactions": 2}
+    ),
+    SuiteScope("an addition and a rollover", _COARSEST | _reconfig("add", 2) | _NO_CRASH | {"counter": 1}),
     SuiteScope("an addition and a crash", _COARSEST | _reconfig("add", 2) | _COLD | {"history": 0}),
     SuiteScope(
         "an addition, threads", _DETAILED | _reconfig("add", 2) | _COLD | _NO_CRASH | {"transactions": 1}
@@ -117,12 +126,15 @@ _SMALL_SCOPES = (
     ),
     SuiteScope("a replacement", _COARSEST | _reconfig("replace", 2) | _NO_CRASH),
     SuiteScope("a change of weight", _COARSEST | _reconfig("weight") | _NO_CRASH),
+    SuiteScope("a change of weight and a crash", _COARSEST | _reconfig("weight", 2) | _NO_WRITE),
+    SuiteScope("a demotion and a write", _COARSEST | _reconfig("role") | _NO_CRASH),
     SuiteScope("a demotion", _COARSEST | _reconfig("role") | _COLD | _NO_CRASH | _NO_WRITE),
     SuiteScope("a promotion", _COARSEST | _reconfig("role") | _OBSERVER | _COLD),
     SuiteScope(
         "a rolling restart",
         _COARSEST | _reconfig("add", 2) | _NO_CRASH | _NO_WRITE | {"change_by": "restart", "epochs": 6},
     ),
+    SuiteScope("vote by vote, three of five", _COLD | _NO_CRASH | _NO_WRITE | {"servers": 5, "absent": 2}),
     SuiteScope("vote by vote, a demotion", _reconfig("role", 2) | _NO_WRITE),
     SuiteScope("vote by vote, an addition", _reconfig("add", 1) | _COLD | _NO_CRASH | _NO_WRITE),
     SuiteScope("vote by vote, an observer", _OBSERVER | _NO_WRITE),
@@ -164,11 +176,14 @@ def describe_gaps(scopes: Sequence[Mapping[str, Any]]) -> str:
         unused = [choice for choice in option.metadata["choices"] if choice not in used]
         if option.name not in _NOT_BEHAVIORS and (unused or used == {option.default}):
             unset.append(f"{format_flag(option.name)} {' or '.join(unused)}".strip())
-    live = [
-        scope for scope in scopes if scope.get("liveness", "on") == "on" and scope["election"] != "abstract"
-    ]
-    servers, crashes = (
-        format_count(max(scope[name] for scope in live), NOUNS[name]) for name in ("servers", "crashes")
-    )
+    live = find_limits([s for s in scopes if s.get("liveness", "on") == "on" and s["election"] != "abstract"])
+    servers, crashes = (format_count(live[name], NOUNS[name]) for name in ("servers", "crashes"))
     # `--quorum` reads a file, which a scope of the suite cannot name.
-    return f"{', '.join([*unset, '--quorum'])}; liveness beyond {servers} or {crashes}"
+    options = ", ".join([*unset, "--quorum"])
+    return f"{options}; most combinations of options; liveness beyond {servers} or {crashes}"
+
+
+def find_limits(scopes: Sequence[Mapping[str, Any]]) -> dict[str, int]:
+    """Return the largest value of each option in `NOUNS`. An absent server does not count."""
+    running = [{**scope, "servers": scope["servers"] - scope["absent"]} for scope in scopes]
+    return {name: max((scope[name] for scope in running), default=0) for name in NOUNS}

@@ -180,8 +180,11 @@ def _has_spare_bounds_for_reconfigs(state: State) -> bool:
     exercised_by="LeaderInBroadcast",
 )
 def recovers_eventually(state: State) -> bool:
-    """Return whether a leader is serving with a quorum, which every fair run must reach."""
-    return _has_serving_leader(state)
+    """Return whether a leader is serving with a quorum, which every fair run must reach.
+
+    The run is exempt once it needs a repair, which it can come to as more servers learn of a pending reconfig.
+    """
+    return _has_serving_leader(state) or awaits_repair(state)
 
 
 @model.eventually(
@@ -193,9 +196,9 @@ def recovers_eventually(state: State) -> bool:
     exercised_by="CommittedEverywhere",
 )
 def committed_eventually(state: State) -> bool:
-    """Return whether every connected server has applied every committed transaction."""
+    """Return whether every connected server has applied every committed transaction, or a repair is needed."""
     if assumes_no_help(state.scope):
-        sids = list_connected(state)
+        sids = () if awaits_repair(state) else list_connected(state)
     else:
         sids = tuple(sid for sid in state.scope.sids if not is_retired(state, sid))
     committed = sorted(state.ghosts.committed.value)

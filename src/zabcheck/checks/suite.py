@@ -12,7 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME, Remark, RemarkKind, ScopeResult
-from zabcheck.model.zookeeper.bounds import NOUNS, describe_counts
+from zabcheck.model.zookeeper.bounds import describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
 
@@ -165,7 +165,8 @@ def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
 
 def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
-    largest = describe_counts({name: max(result.scope[name] for result in results) for name in NOUNS})
+    scopes = [result.scope for result in results]
+    largest = describe_counts(suite.find_limits(scopes))
     yield Remark(RemarkKind.BOUNDS, f"{len(results)} searches; none has all of these limits: {largest}")
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
@@ -179,5 +180,5 @@ def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Rema
         for remark in result.typed_remarks
         if remark.kind is RemarkKind.ASSUMPTION
     )
-    gaps = suite.describe_gaps([result.scope for result in results])
+    gaps = suite.describe_gaps(scopes)
     yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {gaps}", gaps)

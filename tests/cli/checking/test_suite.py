@@ -85,6 +85,19 @@ def test_a_pass_combines_the_evidence_of_all_scopes(zabcheck, golden_output):
     assert zabcheck("replay", "r.json").status == 2
 
 
+def describe_gaps(scopes):
+    queries = zip(suite.SCOPES, prepare_suite(None, Options(), ()), strict=True)
+    return suite.describe_gaps([vars(query.scope) for scope, query in queries if scope in scopes])
+
+
+def test_the_gaps_follow_from_the_scopes():
+    assert describe_gaps(suite.SCOPES).startswith("--quorum; ")
+    assert describe_gaps(suite.SCOPES).endswith("liveness beyond 3 servers or 2 crashes")
+    fewer = [s for s in suite.SCOPES if "observers" not in s.bounds and s.bounds.get("change") != "weight"]
+    assert describe_gaps(fewer).startswith("--observers, --change weight, --quorum; ")
+    assert describe_gaps([s for s in suite.SCOPES if s.bounds.get("crashes") != 2]).endswith("or 1 crash")
+
+
 @pytest.mark.usefixtures("small_suite")
 def test_the_first_violation_ends_the_suite_and_replays(zabcheck, golden_output):
     outcome = zabcheck(

@@ -50,6 +50,7 @@ SCOPES: dict[str, list[Any]] = {
         zookeeper.Scope(reconfigurations=1, change="remove", change_by="restart", grain="coarse"),
         zookeeper.Scope(release="3.8.0", grain="coarse", discovery="coarse", **SERVING),
         zookeeper.Scope(storage="fine", **SERVING),
+        zookeeper.Scope(start="serving", grain="coarse", crashes=0, late_acks=3, transactions=6),
         zookeeper.Scope(election="abstract", grain="coarse", **SERVING),
         zookeeper.Scope(grain="coarse", changed=(("logs_before_ack", False),), **SERVING),
     ],

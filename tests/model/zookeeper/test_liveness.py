@@ -98,6 +98,7 @@ NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
         ({"absent": 1, "rounds": 3, "start": "cold", "crashes": 2}, {"RecoversEventually"}),
         ({"servers": 2, "rounds": 4, "crashes": 2, "epochs": 5}, {"RecoversEventually"}),
         ({"reconfigurations": 1, "change": "remove", "crashes": 0}, set()),
+        (COARSE | {"reconfigurations": 1, "change": "remove", "crashes": 0, "partitions": 1}, set()),
         ({"election": "coarse", "crashes": 2, "timeouts": 1, "epochs": 3}, set()),
         (COARSE | {"servers": 4, "partitions": 1, "start": "serving", "epochs": 3}, set()),
     ],
