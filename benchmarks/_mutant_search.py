@@ -10,7 +10,7 @@ from _suite_coverage import list_reached_goals, run_scope
 
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.errors import CheckerError
-from zabcheck.model.zookeeper.presets.suite import REQUIRED_GOALS, SCOPES
+from zabcheck.model.zookeeper.presets.suite import CHANGE_GOAL, REQUIRED_GOALS, SCOPES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -44,6 +44,8 @@ def search(limits: Iterable[tuple[int, int, float]], other_goals: Iterable[str])
         if result.verdict != "holds":
             is_cut_off = result.stop_reason and result.stop_reason.cause in _LIMITS
             return CUT_OFF if is_cut_off else UNDECIDED, f"{name}: {result.reason}"
+        if (change := result.properties.get(CHANGE_GOAL)) and change.verdict == "unreached":
+            return NOT_EXERCISED, f"{name}: {CHANGE_GOAL}"
         goals.update(list_reached_goals(result))
     missing = [goal for goal in REQUIRED_GOALS if goal not in goals]
     return NOT_EXERCISED if missing else SURVIVED, ", ".join(missing)

@@ -33,8 +33,9 @@ REQUIRED_GOALS = (
     "CommittedEverywhere",
     "SecondKeptThirdDropped",
     "ObserverServes",
-    "Reconfigured",
 )
+# No liveness property requires that a change is accepted, so each scope that allows one must reach this goal.
+CHANGE_GOAL = "Reconfigured"
 
 
 @dataclass(frozen=True)
@@ -87,13 +88,17 @@ _SMALL_SCOPES = (
     SuiteScope("three of five servers", _COARSEST | _COLD | {"servers": 5, "absent": 2, "transactions": 2}),
     SuiteScope("one server", _DETAILED | {"servers": 1, "crashes": 2, "epochs": 5}),
     SuiteScope("a partition and a timeout", _COARSEST | _NO_CRASH | {"partitions": 1, "timeouts": 1}),
-    SuiteScope("joining during two writes", _DETAILED | _COLD | _NO_CRASH),
+    SuiteScope("joining during two writes", _DETAILED | _COLD | _NO_CRASH | {"window": 2}),
     SuiteScope("rejoining during two writes", _DETAILED | _NO_CRASH | {"timeouts": 1}),
     SuiteScope(
         "two servers, two crashes", _DETAILED | {"servers": 2, "crashes": 2, "epochs": 5, "window": 1}, _LAG
     ),
     SuiteScope(
         "a failed write, empty logs", _COARSE | _COLD | _NO_WRITE | {"write_failures": 1, "history": 0}
+    ),
+    SuiteScope(
+        "a failed write, unequal logs",
+        _COARSE | _NO_CRASH | _NO_WRITE | {"write_failures": 1, "start": "divergent"},
     ),
     SuiteScope("a late ACK", _COARSEST | _COLD | _NO_CRASH | {"late_acks": 1, "transactions": 2}),
     # In `fixed`, the leader resigns before a follower has to refuse its epoch. Every release relies on that refusal.
@@ -107,8 +112,10 @@ _SMALL_SCOPES = (
     SuiteScope("an observer that rejoins", _DETAILED | _OBSERVER | _COLD | _NO_CRASH | {"timeouts": 1}),
     SuiteScope("a lag beyond committedLog", _DETAILED | {"grain": "coarse", "window": 1}, _LAG),
     SuiteScope("a rollover", _COARSEST | {"counter": 1, "transactions": 2}),
+    SuiteScope("a rollover, threads", _DETAILED | _NO_CRASH | {"counter": 1}),
     SuiteScope("a rollover, three writes", _DETAILED | {"servers": 2, "counter": 2, "transactions": 3}),
     SuiteScope("a removal and a crash", _COARSEST | _reconfig("remove") | _NO_WRITE),
+    SuiteScope("a removal of an absent server", _COARSEST | _reconfig("remove") | _NO_CRASH | {"absent": 1}),
     SuiteScope("a removal and a write", _COARSEST | _reconfig("remove") | _NO_CRASH),
     SuiteScope(
         "a removal and a partition",
@@ -125,8 +132,9 @@ _SMALL_SCOPES = (
     SuiteScope(
         "two additions", _COARSEST | _reconfig("add", 1) | _NO_CRASH | {"reconfigurations": 2, "spares": 2}
     ),
+    SuiteScope("a joiner that crashes", _COARSEST | _reconfig("add", 1) | _COLD | _NO_WRITE),
     SuiteScope("a replacement", _COARSEST | _reconfig("replace", 2) | _NO_CRASH),
-    SuiteScope("a change of weight", _COARSEST | _reconfig("weight") | _NO_CRASH),
+    SuiteScope("a change of weight", _COARSEST | _reconfig("weight") | _COLD | _NO_CRASH | _NO_WRITE),
     SuiteScope("a change of weight and a crash", _COARSEST | _reconfig("weight", 2) | _NO_WRITE),
     SuiteScope("a demotion and a write", _COARSEST | _reconfig("role") | _NO_CRASH),
     SuiteScope("a demotion", _COARSEST | _reconfig("role") | _COLD | _NO_CRASH | _NO_WRITE),
@@ -137,6 +145,7 @@ _SMALL_SCOPES = (
     ),
     SuiteScope("vote by vote, three of five", _COLD | _NO_CRASH | _NO_WRITE | {"servers": 5, "absent": 2}),
     SuiteScope("vote by vote, a demotion", _reconfig("role", 2) | _NO_WRITE),
+    SuiteScope("vote by vote, a change of weight", _reconfig("weight", 2) | _NO_WRITE),
     SuiteScope("vote by vote, an addition", _reconfig("add", 1) | _COLD | _NO_CRASH | _NO_WRITE),
     SuiteScope("vote by vote, an observer", _OBSERVER | _NO_WRITE),
     SuiteScope("vote by vote, an observer that rejoins", _OBSERVER | _NO_CRASH | _NO_WRITE | {"timeouts": 1}),

@@ -114,6 +114,10 @@ def _combine(query: Query, results: Sequence[CheckResult]) -> CheckResult:
         note = f"{refinements} of {len(results)} searches"
         properties[REFINEMENT_PROPERTY] = replace(properties[REFINEMENT_PROPERTY], note=note)
     missing = [name for name in suite.REQUIRED_GOALS if properties[name].verdict != "reached"]
+    for result in results:
+        if (change := result.properties.get(suite.CHANGE_GOAL)) and change.verdict == "unreached":
+            properties[suite.CHANGE_GOAL] = change
+            missing.append(suite.CHANGE_GOAL)
     if missing:  # reports blame every unreached goal
         properties = {
             name: each for name, each in properties.items() if each.verdict != "unreached" or name in missing

@@ -21,7 +21,7 @@ from zabcheck.model import shipped
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.presets import reductions, suite
 from zabcheck.model.zookeeper.presets.suite import SuiteScope
-from zabcheck.model.zookeeper.protocol import leader
+from zabcheck.model.zookeeper.protocol import leader, reconfiguration
 from zabcheck.model.zookeeper.state.messages import Commit
 from zabcheck.model.zookeeper.transitions import replication
 
@@ -136,6 +136,22 @@ def test_a_guarantee_that_no_scope_exercises_fails_the_suite(zabcheck, monkeypat
     golden_output(outcome)
     failed = ET.parse("r.xml").findall(".//testcase[failure]")  # noqa: S314 - our own file
     assert [case.get("name") for case in failed] == ["LeaderOnlyProposalTruncated"]
+
+
+def test_a_change_that_one_scope_never_accepts_fails_the_suite(zabcheck, monkeypatch):
+    addition = {**COARSE, "reconfigurations": 1, "change": "add", "crashes": 0, "transactions": 0}
+    monkeypatch.setattr(suite, "SCOPES", tuple(SuiteScope(str(n), addition | {"servers": n}) for n in (1, 2)))
+    monkeypatch.setattr(suite, "REQUIRED_GOALS", ())
+    monkeypatch.setattr(suite, "GUARANTEES", {})
+    assert zabcheck("check", "--no-cache").status == 0
+    check_reconfig = reconfiguration.check_reconfig
+    monkeypatch.setattr(
+        reconfiguration,
+        "check_reconfig",
+        lambda me, new: check_reconfig(me, new) if me.voters[1:] else "refused",
+    )
+    outcome = zabcheck("check", "--no-cache")
+    assert (outcome.status, "Reconfigured" in outcome.out) == (1, True)
 
 
 @pytest.mark.usefixtures("small_suite")
