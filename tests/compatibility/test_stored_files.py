@@ -212,7 +212,13 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
     stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
     status, output = run(f"validate {path} --json -")
     assert status == 4
-    assert select_stored(read_facts(output), stored) == stored
+    current = read_facts(output)
+    for added in (
+        "break_with_late_acks",
+        "leader_process_late_ack",
+    ):  # the model has gained these transitions
+        current["coverage"]["transitions"]["never"].remove(added)
+    assert select_stored(current, stored) == stored
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
 
 

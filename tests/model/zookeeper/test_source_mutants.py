@@ -12,27 +12,62 @@ import pytest
 
 import zabcheck
 from tests.checker.agreement import needs_core
+from zabcheck.checker import Options
+from zabcheck.checks.suite import list_arguments, prepare_suite
+from zabcheck.model.zookeeper.presets import suite
 
 pytestmark = [needs_core, pytest.mark.slow]
 
-MUTANTS = tomllib.loads(Path(__file__).with_name("source_mutants.toml").read_text(encoding="utf-8"))
+MUTANTS, SCOPE_MUTANTS = (
+    tomllib.loads(Path(__file__).with_name(name).read_text(encoding="utf-8"))
+    for name in ("source_mutants.toml", "scope_mutants.toml")
+)
 
 
-@pytest.mark.parametrize("name", MUTANTS)
-def test_the_suite_fails(name, tmp_path):
-    package = shutil.copytree(Path(zabcheck.__file__).parent, tmp_path / "zabcheck")
-    for file, old, new in MUTANTS[name]["edits"]:
-        path = package / "model/zookeeper/protocol" / file
+def check_mutant(folder, edits, *arguments):
+    package = shutil.copytree(Path(zabcheck.__file__).parent, folder / "zabcheck")
+    for file, old, new in edits:
+        path = package / "model/zookeeper" / file
         source = path.read_text(encoding="utf-8")
         assert source.count(old) == 1
         path.write_text(source.replace(old, new), encoding="utf-8")
-    process = subprocess.run(
-        [sys.executable, "-m", "zabcheck", "check", "--no-cache", "--workers", "1", "--json", "-"],
-        env=os.environ | {"PYTHONPATH": str(tmp_path)},
+    return subprocess.run(
+        [
+            sys.executable,
+            "-m",
+            "zabcheck",
+            "check",
+            *arguments,
+            "--no-cache",
+            "--workers",
+            "1",
+            "--json",
+            "-",
+        ],
+        env=os.environ | {"PYTHONPATH": str(folder)},
         capture_output=True,
         text=True,
         check=False,
     )
+
+
+@pytest.mark.parametrize("name", SCOPE_MUTANTS)
+def test_the_named_scope_fails(name, tmp_path):
+    mutant = SCOPE_MUTANTS[name]
+    number = [scope.name for scope in suite.SCOPES].index(mutant["scope"])
+    query = prepare_suite(None, Options(), ())[number]
+    assert not query.model.properties[mutant["property"]].opt_in
+    selection = ["--property", mutant["property"]] * (mutant["property"] in suite.SCOPES[number].added)
+    process = check_mutant(tmp_path, mutant["edits"], *list_arguments(query), *selection)
+    assert (process.returncode, json.loads(process.stdout)["properties"][mutant["property"]]) == (
+        1,
+        "violated",
+    )
+
+
+@pytest.mark.parametrize("name", MUTANTS)
+def test_the_suite_fails(name, tmp_path):
+    process = check_mutant(tmp_path, [(f"protocol/{file}", *edit) for file, *edit in MUTANTS[name]["edits"]])
     assert process.returncode == MUTANTS[name]["status"]
     match process.returncode:
         case 1:
