@@ -63,7 +63,10 @@ def _build_scope_query(
     if release != model.scope().release:
         bounds["release"] = release
     variant = (*((variant,) if isinstance(variant, str) else variant or ()), *scope.variants)
-    plain, widened = (build_query(model, bounds, options, names) for names in ((), variant))
+    plain = build_query(model, bounds, options)
+    if not variant:
+        return plain
+    widened = build_query(model, bounds, options, variant)
     for option in list_options(model.scope):
         if (value := getattr(plain.scope, option.name)) != getattr(widened.scope, option.name):
             bounds[option.name] = value
