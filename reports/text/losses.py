@@ -103,7 +103,8 @@ def list_guarantee_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     results = {result.property.name: result for result in outcome.properties}
     for name, statement in STATEMENT_BY_GUARANTEE.items():
         if name in results:
-            yield "Guarantee", f"{statement} ({outcome.labels[name]}): {_describe_comparisons(results[name])}"
+            label = f" ({outcome.labels[name]})" if results[name].comparisons else ""
+            yield "Guarantee", f"{statement}{label}: {_describe_comparisons(results[name])}"
 
 
 def _describe_comparisons(result: PropertyOutcome) -> str:

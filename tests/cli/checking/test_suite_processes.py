@@ -99,6 +99,10 @@ def has_ended(name):
     return has_started(name) and not is_alive(int(Path(f"{name}.pid").read_text(encoding="ascii")))
 
 
+def is_reaped(name):
+    return has_ended(name) and not Path("/proc", Path(f"{name}.pid").read_text(encoding="ascii")).exists()
+
+
 def hold(_query):
     return "holds"
 
@@ -172,7 +176,8 @@ def test_the_processes_divide_the_memory_and_a_scope_that_needs_more_is_repeated
 
     def need_all(query):
         if query.options.limits.memory < limit:
-            wait_until(lambda: has_ended("c"), "c has ended")
+            # The main process reaps a process only after it has taken the result.
+            wait_until(lambda: all(map(is_reaped, "ac")), "the other results are taken")
             raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, query.options.limits.memory))
 
     result = run_scripts(need_a_third, need_all, need_a_third, limits=Limits(memory=limit))

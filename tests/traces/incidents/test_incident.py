@@ -264,7 +264,7 @@ def test_summary_of_five_servers_fits_ten_lines(
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.chdir(folder.parent)
     main(["validate", folder.name])
-    summary, _, size = capsys.readouterr().out.partition("(UncommittedDiscarded): not checked")
+    summary, _, size = capsys.readouterr().out.partition("omits are discarded: not checked")
     assert size
     assert len(summary.splitlines()) <= 10
 
