@@ -226,7 +226,7 @@ PROTOCOL_BUGS = (
         "the leader fails.",
         switches={"clears_partial_trunc": False},
         needs={"crashes": 2, "grain": "coarse", "discovery": "coarse"},
-        caught_by=("MemDisk", "ProcessConsistency"),
+        caught_by=("MemDisk", "ProcessConsistency", "AckDurability"),
     ),
     Bug(
         name="trunc-of-committed",

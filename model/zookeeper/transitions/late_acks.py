@@ -42,7 +42,7 @@ def break_with_late_acks(state: State, leader: int, learner: int) -> None:
     require(zxids)
     narrate(
         lambda: (
-            f"the connection of server {learner} breaks "
+            f"server {learner} is disconnected "
             f"before server {leader} handles its ACK of {format_zxid_list(zxids)}"
         )
     )

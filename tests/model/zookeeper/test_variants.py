@@ -80,6 +80,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-4712", "MemDisk", {}, 39, 191541),
     Caught("ZOOKEEPER-5094", "MemDisk", {"crashes": 2}, 27, 169161),
     Caught("ZOOKEEPER-5094", "ProcessConsistency", {"crashes": 2}, 32, 202027),
+    Caught("ZOOKEEPER-5094", "AckDurability", {"crashes": 2}, 32, 202027),
     Caught("ZOOKEEPER-3642", "MemDisk", {"window": 1}, 29, 65526),
     Caught("ZOOKEEPER-2355", "MemDisk", {}, 30, 74574),
     Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106),
