@@ -71,7 +71,8 @@ def test_the_suite_fails(name, tmp_path):
     assert process.returncode == MUTANTS[name]["status"]
     match process.returncode:
         case 1:
-            assert json.loads(process.stdout)["counterexample"]["steps"]
+            steps = json.loads(process.stdout)["counterexample"]["steps"]
+            assert (steps == []) == MUTANTS[name].get("fails_initially", False)
         case 2:
             assert "raised AttributeError" in process.stderr
         case 3:
