@@ -82,9 +82,8 @@ class Bug(Defect):
     # The releases on which real servers showed the bug. Required for a bug without a JIRA issue.
     reproduced_on: tuple[str, ...] = ()
     upstream_status: str = "not reported upstream"  # of a bug without a JIRA issue
-    any_switch_injects: bool = (
-        False  # each switch is one part of the fix, and the bug remains without any of them
-    )
+    # Each switch is one part of the fix, so setting any one of them enables the bug.
+    any_switch_injects: bool = False
 
     @property
     def fixed_in(self) -> tuple[str, ...]:

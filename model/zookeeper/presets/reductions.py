@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     Step = Callable[..., None]
 
-# What `ANY_REQUEST` was before revision 3.
+# The placeholder that revisions 1 and 2 store instead of `ANY_REQUEST`.
 REQUEST = Notification(election.NULL_VOTE, 0, Role.LOOKING)
 DECIDED_ROLES = (Role.FOLLOWING, Role.LEADING)
 

@@ -1,6 +1,6 @@
 """The standard suite: the scopes that ``zabcheck check`` explores if no model is named.
 
-A search with all bounds widened would not finish, so each scope widens one or two. The vote-by-vote scopes check the
+A search with all bounds widened would not finish, so each scope widens a few. The vote-by-vote scopes check the
 election. The others use a one-step election, whose fewer states allow more faults and writes.
 """
 
@@ -151,7 +151,7 @@ _SMALL_SCOPES = (
     SuiteScope("vote by vote, an observer that rejoins", _OBSERVER | _NO_CRASH | _NO_WRITE | {"timeouts": 1}),
     SuiteScope("vote by vote, network faults", _NO_CRASH | _NO_WRITE | {"partitions": 1, "timeouts": 1}),
 )
-# The first five find most bugs, and the last ones take longest. The first starts cold, so that servers that never
+# The first five are cheap and general, and the last take longest. The first starts cold, so that servers that never
 # begin to serve are reported with a run; most others need a serving ensemble for their initial states.
 SCOPES = (
     SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, base=zookeeper.model),

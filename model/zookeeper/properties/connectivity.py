@@ -1,4 +1,4 @@
-"""Which servers must recover if no server restarts and no partition heals."""
+"""Determines the servers that must recover if no server restarts and no partition heals."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the reductions leave in place of the values that they erase. Reading one makes the search invalid."""
+"""Placeholders for the values that reductions erase. Reading one makes the search invalid."""
 
 from __future__ import annotations
 
