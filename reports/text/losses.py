@@ -10,7 +10,7 @@ from zabcheck.traces.event import Operation
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.finding import Fate
 from zabcheck.traces.results.incident import format_log_time
-from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
+from zabcheck.traces.results.outcome import SECOND_GUARANTEE, STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -105,6 +105,12 @@ def list_guarantee_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
         if name in results:
             label = f" ({outcome.labels[name]})" if results[name].comparisons else ""
             yield "Guarantee", f"{statement}{label}: {_describe_comparisons(results[name])}"
+    if discarded := outcome.discarded:
+        zxid, epoch, sync = discarded
+        removal = f"{sync.mode.upper()} removed it from server {sync.server}{f' ({sync.at})' * bool(sync.at)}"
+        yield "Discarded", f"epoch {epoch} omits proposal {zxid}, and {removal}"
+    elif outcome.holds(SECOND_GUARANTEE):
+        yield "Discarded", "the logs show no TRUNC or SNAP of such a proposal"
 
 
 def _describe_comparisons(result: PropertyOutcome) -> str:

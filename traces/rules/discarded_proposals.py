@@ -9,10 +9,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import get_epoch, unpack_zxid
+from zabcheck.formats.zxids import get_counter, get_epoch, unpack_zxid
 from zabcheck.traces.event import ElectionBegan, EpochSet, Hex, Loaded, Logged, SyncReceived
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.logs import DiscardedProposalKept
+from zabcheck.traces.results.outcome import RemovedProposal
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
 from zabcheck.traces.track import is_disk_track
@@ -65,6 +66,8 @@ class DiscardedProposalRule(Rule):
         self._known = context.histories.create_incarnation_state(lambda _: KnownHistory())
         # By server, current epoch and the transaction's epoch. An epoch omits a suffix, so the last one suffices.
         self._kept: dict[tuple[int | None, int, int], KeptTransaction] = {}
+        # By zxid and server, the last TRUNC or SNAP that found the server's history of an epoch ending there.
+        self._syncs: dict[tuple[int, int], SyncReceived] = {}
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -88,7 +91,19 @@ class DiscardedProposalRule(Rule):
 
     def _on_sync_received(self, event: SyncReceived) -> None:
         if event.mode != "diff":
-            self._known.get(event.server).last_by_epoch.clear()
+            last_by_epoch = self._known.get(event.server).last_by_epoch
+            self._syncs |= {(last.zxid, event.server or 0): event for last in last_by_epoch.values()}
+            last_by_epoch.clear()
+
+    def find_removed(self) -> RemovedProposal | None:
+        """Return the lowest proposal that an epoch omits and that a TRUNC or SNAP removed from a server."""
+        for (zxid, _), sync in sorted(self._syncs.items()):
+            omitting = self._epoch_rule.initial_histories.find_omitting(zxid) if get_counter(zxid) else None
+            if omitting and (
+                sync.zxid < zxid or (sync.mode == "snap" and get_epoch(sync.zxid) >= omitting.epoch)
+            ):
+                return RemovedProposal(Hex(zxid), omitting.epoch, sync)
+        return None
 
     def _on_epoch_set(self, event: EpochSet) -> None:
         known = self._known.get(event.server)
