@@ -147,7 +147,8 @@ class OpenRecording:
         ends = {
             sid: end for sid in sorted({*self.files.logs, *self.stored_log_ends}) if (end := read_end(sid))
         }
-        header = structs.replace(self.build_header(), logs=self.log_counts, log_ends=ends)
+        release = None if self.members.is_release_assumed else self.members.release
+        header = structs.replace(self.build_header(), release=release, logs=self.log_counts, log_ends=ends)
         yield header
         yield from (event for event in self.read_events() if event.track != header.track)
         yield from chain.from_iterable(self.read_extra_logs())

@@ -19,15 +19,19 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.known_bugs import KnownBugs
     from zabcheck.traces.rules.logs.epochs import EpochRule
+
+EARLY_EPOCH_BUG = "ZOOKEEPER-4643"  # currentEpoch is written before the history
 
 
 class LossCauses:
     """Collects the TRUNC packets with which a leader removed its own proposals from a rejoining learner."""
 
-    def __init__(self, context: ValidationContext, epoch_rule: EpochRule) -> None:
+    def __init__(self, context: ValidationContext, epoch_rule: EpochRule, bugs: KnownBugs) -> None:
         self._context = context
         self._epoch_rule = epoch_rule
+        self._bugs = bugs
         # By learner: its latest reconnection to a leader whose proposals it already has.
         self._rejoins: dict[int | None, SyncInputs] = {}
         self._truncations: list[tuple[SyncInputs, SyncReceived]] = []
@@ -45,15 +49,18 @@ class LossCauses:
             self._truncations.append((inputs, event))
 
     def attribute(self, findings: Sequence[Finding]) -> Iterator[Finding]:
-        """Yield the findings, adding the cause to each one on P1s that has none."""
+        """Yield the findings with only the bugs that are possible, and add the cause to each on P1s that has none."""
+        findings = list(map(self._bugs.revise_finding, findings))
         under_replicated = {
-            item.zxid for item in findings if item.kind is FindingKind.UNDER_REPLICATED_COMMIT
+            item.zxid: item.known_bug for item in findings if item.kind is FindingKind.UNDER_REPLICATED_COMMIT
         }
-        has_lost_ack = any(item.property == ACK_DURABILITY and not item.doubt_reason for item in findings)
-        # The zxids that a server lacked when it won an election with a newer epoch.
+        lost_acks = [item for item in findings if item.property == ACK_DURABILITY and not item.doubt_reason]
+        lost_ack_bug = next((item.known_bug for item in lost_acks if item.known_bug), None)
+        # The zxids that a server which may have `EARLY_EPOCH_BUG` lacked when it won an election with a newer epoch.
         skipped = ZxidSet()
         for vote in self._epoch_rule.list_winning_votes():
-            skipped.add_range(vote.zxid + 1, make_zxid(vote.epoch))
+            if self._bugs.choose(EARLY_EPOCH_BUG, vote.server):
+                skipped.add_range(vote.zxid + 1, make_zxid(vote.epoch))
         for finding in findings:
             zxid = finding.zxid
             if finding.property != COMMIT_DURABILITY or zxid is None or finding.known_bug:
@@ -61,9 +68,9 @@ class LossCauses:
             elif finding.kind is FindingKind.COMMIT_ON_TOO_FEW_DISKS:
                 yield self._attach_truncation(finding, zxid)
             elif zxid in under_replicated:
-                yield replace(finding, known_bug=STALE_ACK_BUG)
-            elif has_lost_ack or zxid in skipped:
-                yield replace(finding, known_bug="ZOOKEEPER-4646" if has_lost_ack else "ZOOKEEPER-4643")
+                yield replace(finding, known_bug=under_replicated[zxid])
+            elif lost_acks or zxid in skipped:
+                yield replace(finding, known_bug=lost_ack_bug if lost_acks else EARLY_EPOCH_BUG)
             else:
                 yield self._attach_truncation(finding, zxid)
 
@@ -74,7 +81,7 @@ class LossCauses:
                     finding,
                     detail=CommitTruncatedByLeader(inputs.server, trunc.server, finding.detail),
                     events=(*finding.events, inputs, trunc),
-                    known_bug=STALE_ACK_BUG,
+                    known_bug=self._bugs.choose(STALE_ACK_BUG, inputs.server),
                     cause=trunc,
                 )
         return finding
