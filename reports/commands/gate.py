@@ -14,7 +14,7 @@ from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.result import PropertyLabels
-from zabcheck.reports.commands.guarantees import describe_vacuous
+from zabcheck.reports.commands.guarantees import describe_vacuous, format_names
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped
@@ -73,6 +73,7 @@ class GateResult:
     not_covered: Sequence[str] = ()  # what a pass leaves out
     assumptions: Sequence[str] = ()
     warning: str = ""  # that the model relies on copying
+    unchecked: Sequence[str] = ()  # names of the guarantees for which a recording has too little evidence
 
     @property
     def reason_with_hint(self) -> str:
@@ -80,8 +81,14 @@ class GateResult:
 
     @property
     def description(self) -> str:
-        """The reason and hint, followed by the vacuous properties if there are any."""
-        return self.reason_with_hint + describe_vacuous(self.vacuous, self.labels)
+        return self.reason_with_hint + self.caveat
+
+    @property
+    def caveat(self) -> str:
+        """The suffix that names a model's vacuous properties or a recording's unchecked guarantees, if any."""
+        if self.unchecked:
+            return f" (unchecked: {format_names(self.unchecked, self.labels)})"
+        return describe_vacuous(self.vacuous, self.labels)
 
 
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
@@ -150,13 +157,18 @@ def summarize_gate(
     counts: Mapping[str, int], entries: Sequence[GateEntry], evidence_page: str, verbose_command: str
 ) -> Summary:
     """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
-    vacuous = sum(entry.result.status == "passed" and bool(entry.result.vacuous) for entry in entries)
+    passed = [entry.result for entry in entries if entry.result.status == "passed"]
+    weak_passes = {
+        "vacuous": sum(bool(result.vacuous) for result in passed),
+        "with unchecked guarantees": sum(bool(result.unchecked) for result in passed),
+    }
+    caveat = ", ".join(f"{count:,} {words}" for words, count in weak_passes.items() if count)
     explained = sum(entry.result.status != "passed" and bool(entry.result.explanation) for entry in entries)
     interrupted = sum(entry.result == NOT_RUN for entry in entries)
     is_shortened = explained > 1 or interrupted > SUMMARY_INTERRUPTED_CHECKS
     return Summary(
         f"gate {decide_gate_verdict(counts)}",
-        _describe_counts(counts) + (f" ({vacuous} vacuous)" if vacuous else ""),
+        _describe_counts(counts) + (f" ({caveat})" if caveat else ""),
         print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Report", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if is_shortened else (),
@@ -228,9 +240,7 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     lead = {"mistaken": "error", "undecided": "inconclusive"}.get(
         result.status, f"expected {entry.expected}, got"
     )
-    _print_marked_line(
-        console, entry, f"{lead}: {result.reason}{describe_vacuous(result.vacuous, result.labels)}"
-    )
+    _print_marked_line(console, entry, f"{lead}: {result.reason}{result.caveat}")
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)

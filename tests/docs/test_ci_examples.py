@@ -70,9 +70,12 @@ def project(tmp_path, monkeypatch):
     """The current directory, with every example and the inputs that the examples name."""
     folder = tmp_path / "project"
     write_files(folder, EXAMPLES)
-    for name, target in (("discarded-write.zip", "recordings"), ("lost-write.zip", "incidents")):
+    for name, target in (
+        ("tests/data/recordings/trunc-then-snap.tar.gz", "recordings"),
+        ("src/zabcheck/recordings/lost-write.zip", "incidents"),
+    ):
         (folder / target).mkdir()
-        shutil.copy(ROOT / "src/zabcheck/recordings" / name, folder / target)
+        shutil.copy(ROOT / name, folder / target)
     monkeypatch.chdir(folder)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     return folder

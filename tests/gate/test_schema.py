@@ -75,6 +75,7 @@ SUBJECTS = [
     ("check", 'expect = "holds"', None),
     ("check", f'model = "{MODEL}"\nexpect = "holds"', None),
     ("validate", f'recordings = "{RECORDING}"\nexpect = "conforms"', None),
+    ("validate", f'recordings = "{RECORDING}"\nexpect = "holds"', None),
 ]
 
 # Phrases of the errors that the schema must catch too, each with a line that causes the error.
@@ -129,7 +130,7 @@ def test_schema_and_gate_agree_on_keys_and_types(
         '[[check]]\nmodel = ["zab", "zookeeper"]\ncrashes = 1\nexpect = "holds"\n',
         '[[check]]\nmodel = "zab"\nvariant = "none"\nexpect = "holds"\n',
         '[[check]]\nmodel = "zookeeper"\nproperty = "P9"\nexpect = "holds"\n',
-        f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "holds"\n',
+        f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "reproduced"\n',
     ],
 )
 def test_schema_and_gate_both_reject_invalid_file(tmp_path: Path, text: str) -> None:

@@ -59,11 +59,13 @@ TEMPLATES = """
 # crashes = 1  # only for a kazoo function
 # expect = "holds"
 
-# Validate recordings of your ensembles. Each matching path is one recording:
+# Validate recordings of your ensembles. Each matching path is one recording.
+# "holds" requires a healthy ensemble and both guarantees, and so a failover with
+# the log and data directory of every voter. Otherwise, expect "healthy":
 #
 # [[validate]]
 # recordings = "recordings/*"
-# expect = "healthy"
+# expect = "holds"
 """
 
 EXAMPLE = HEADER + BUILT_IN_CHECKS + TEMPLATES

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.result import PropertyLabels
-from zabcheck.model.properties import MODEL_GLOSSARY
+from zabcheck.model.properties import MODEL_GLOSSARY, STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Status
@@ -20,7 +20,12 @@ EXPECTATION_PATTERNS = {
         "violated by PROPERTY": r"violated by (\S+)",
         "reaches GOAL": r"reaches (\S+)",
     },
-    "validate": {"healthy": "healthy", "conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
+    "validate": {
+        "holds": "holds",
+        "healthy": "healthy",
+        "conforms": "conforms",
+        "violates PROPERTY": r"violates (\S+)",
+    },
     "bugs": {"not reproduced": "not reproduced", "reproduced": "reproduced"},
 }
 
@@ -31,11 +36,8 @@ _DESCRIPTIONS = {
     "not reproduced": "the bug is not reproduced",
     "reproduced": "the bug is reproduced",
 }
-# The overall statuses of a recording that fail an expectation, whatever the verdict.
-_FAILING_STATUSES = {
-    "healthy": ("data loss", "diverged", "violation", "outage"),
-    "conforms": ("data loss", "diverged", "violation"),
-}
+# The overall statuses of a recording that only the expectation of a violation accepts.
+_UNSAFE_STATUSES = ("data loss", "diverged", "violation")
 # Property statuses whose JSON value does not read well in a sentence.
 _STATUS_WORDING = {"not decidable": "not checked (no evidence in the recording)"}
 
@@ -46,7 +48,8 @@ class Expectation:
 
     form: str  # a key of `EXPECTATION_PATTERNS[command]`
     name: str = ""  # the property or goal, if the form has one
-    fails_on_vacuous: bool = False  # applies to the form "holds"
+    fails_on_vacuous: bool = False  # applies to the form "holds" of a model check
+    command: str = "check"
 
     def __str__(self) -> str:
         return f"{self.form.rpartition(' ')[0]} {self.name}" if self.name else self.form
@@ -56,14 +59,14 @@ class Expectation:
         """The expectation as a clause, in the wording that `evaluate` uses for actual results."""
         if self.name:
             return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
-        return _DESCRIPTIONS[self.form] + ", none vacuously" * (
-            self.fails_on_vacuous and self.form == "holds"
-        )
+        if self._requires_guarantees:
+            return f"{_DESCRIPTIONS['healthy']}, and both guarantees hold"
+        return _DESCRIPTIONS[self.form] + ", none vacuously" * self._rejects_vacuous
 
     @property
     def brief(self) -> str:
         """The expectation as the gate file states it."""
-        return f'"{self}"' + " with fail-on-vacuous" * (self.fails_on_vacuous and self.form == "holds")
+        return f'"{self}"' + " with fail-on-vacuous" * self._rejects_vacuous
 
     @property
     def expects_failure(self) -> bool:
@@ -80,14 +83,14 @@ class Expectation:
 
     def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Compare with the command's JSON report, and return the status with a short description of the result."""
-        if self.form in EXPECTATION_PATTERNS["bugs"]:
+        if self.command == "bugs":
             return self._evaluate_bug(result)
-        if self.form in _FAILING_STATUSES:
+        if self.command == "validate" and not self._expects_violation:
             return self._evaluate_overall_status(result)
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
         properties = {name: status for name, status in result["properties"].items() if name not in aliases}
         named_status = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
-        if verdict == self.form and self.fails_on_vacuous and result["vacuous"]:
+        if verdict == self.form and self._rejects_vacuous and result["vacuous"]:
             return "failed", str(verdict)
         if verdict == self.form or (named_status in ("violated", "unreached") and self._expects_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {named_status}"
@@ -109,15 +112,20 @@ class Expectation:
         return "failed", str(verdict)
 
     def _evaluate_overall_status(self, result: dict[str, Any]) -> tuple[Status, str]:
-        """Evaluate ``healthy`` or ``conforms``. The latter asks only for safety, so it accepts an outage."""
+        """Evaluate ``holds``, ``healthy`` or ``conforms``. The last asks only for safety, so it accepts an outage."""
         status = result["status"]
         description = f"{status}: {result['headline']}"
-        if status in _FAILING_STATUSES[self.form]:
+        requires_health = self.form != "conforms"
+        if status in _UNSAFE_STATUSES or (requires_health and status == "outage"):
             return "failed", description
         if result["verdict"] == "inconclusive" and status != "healthy":
             return "undecided", result["reason"]
-        if self.form == "healthy" and status == "inconclusive":
+        if requires_health and status == "inconclusive":
             return "undecided", result["headline"]
+        if self._requires_guarantees and any(
+            result["properties"].get(name) != "holds" for name in STATEMENT_BY_GUARANTEE
+        ):
+            return "undecided", "healthy, but the recording does not show that both guarantees hold"
         return "passed", description
 
     def _evaluate_bug(self, result: dict[str, Any]) -> tuple[Status, str]:
@@ -129,8 +137,23 @@ class Expectation:
         return ("passed", outcome) if outcome == self.form else ("failed", f"{outcome}: {bug['reason']}")
 
     @property
+    def _requires_guarantees(self) -> bool:
+        return (self.command, self.form) == ("validate", "holds")
+
+    @property
+    def _rejects_vacuous(self) -> bool:
+        return self.fails_on_vacuous and (self.command, self.form) == ("check", "holds")
+
+    @property
     def _expects_violation(self) -> bool:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
+
+
+def list_unchecked_guarantees(result: dict[str, Any]) -> list[str]:
+    """Return the guarantees that a validation's report leaves open. Beside a worse result, they do not matter."""
+    if result["status"] in _UNSAFE_STATUSES:
+        return []
+    return [name for name in STATEMENT_BY_GUARANTEE if result["properties"].get(name, "holds") != "holds"]
 
 
 def _format_subject(names: list[str]) -> str:
@@ -141,6 +164,6 @@ def parse_expectation(command: str, text: object) -> Expectation:
     """Parse the ``expect`` value of a ``command`` table."""
     for form, pattern in EXPECTATION_PATTERNS[command].items():
         if isinstance(text, str) and (match := re.fullmatch(pattern, text)):
-            return Expectation(form, match[1] if match.groups() else "")
+            return Expectation(form, match[1] if match.groups() else "", command=command)
     *forms, last = (f'"{form}"' for form in EXPECTATION_PATTERNS[command])
     raise UsageError(f"invalid value {text!r}", hint=f"use {', '.join(forms)} or {last}")

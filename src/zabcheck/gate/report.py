@@ -51,6 +51,7 @@ class GateReport:
                 "reason": result.reason_with_hint,
                 "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
                 "vacuous": list(result.vacuous),
+                "unchecked": list(result.unchecked),
                 "not_covered": list(result.not_covered),
                 "assumptions": list(result.assumptions),
                 "bounds": dict(result.bounds),
@@ -67,7 +68,7 @@ class GateReport:
     def suite(self) -> Suite:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
-        remarks = tuple(case.headline for case in cases if case.vacuous)
+        remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
         warnings = tuple(
             build_warning(f"{case.name}: {result.warning}", case.locations)
             for case, (_, result) in zip(cases, self._results, strict=True)
@@ -133,6 +134,7 @@ class GateReport:
             f"Expected: {check.expected.description}",
             diagram_path,
             vacuous=result.status == "passed" and bool(result.vacuous),
+            is_warning=result.status == "passed" and bool(result.unchecked),
         )
 
     def _format_command(self, check: GateCheck, result: GateResult) -> str:

@@ -52,7 +52,7 @@ def build_gate_schema() -> Schema:
         "default": "zabcheck-evidence",
     }
     tables[VACUOUS_KEY] = {
-        "description": 'fail a check that expects "holds" if it reports vacuous properties',
+        "description": 'fail a model check that expects "holds" if it reports vacuous properties',
         "type": "boolean",
         "default": False,
     }

@@ -1,0 +1,87 @@
+"""A gate shows the guarantees that a recording leaves unchecked, and can require them."""
+
+from __future__ import annotations
+
+import json
+import zipfile
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from zabcheck.cli.main import main
+from zabcheck.gate.expectation import list_unchecked_guarantees, parse_expectation
+
+ROOT = Path(__file__).parents[2]
+BOTH = "(unchecked: CommittedSurvives, UncommittedDiscarded)"
+OPEN = "not decidable"
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """The current directory, with the recording of a lost write after all but its logs went missing."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.chdir(tmp_path)
+    with zipfile.ZipFile(ROOT / "src/zabcheck/recordings/lost-write.zip") as archive:
+        archive.extractall("logs", [name for name in archive.namelist() if name.endswith((".log", ".cfg"))])
+
+
+def run_gate(recording, expect, *options):
+    text = f'fail-on-vacuous = true\n[[validate]]\nrecordings = "{recording}"\nexpect = "{expect}"\n'
+    Path("zabcheck.toml").write_text(text, encoding="utf-8")
+    status = main(["gate", "--json", "gate.json", "--junit", "gate.xml", *options])
+    (cell,) = json.loads(Path("gate.json").read_bytes())["cells"]
+    return status, cell, ET.parse("gate.xml").getroot()  # noqa: S314 - written just now
+
+
+@pytest.mark.usefixtures("project")
+def test_logs_alone_are_healthy_with_unchecked_guarantees_and_do_not_hold(capsys):
+    for is_cached in (False, True):
+        status, cell, junit = run_gate(
+            "logs", "healthy", "--markdown", "a.md", "--sarif", "a.sarif", "--github"
+        )
+        out, err = capsys.readouterr()
+        assert (status, cell["status"], cell["unchecked"], cell["vacuous"]) == (
+            0,
+            "passed",
+            ["P1s", "P2"],
+            [],
+        )
+        assert out.startswith("gate passed: 1 passed (1 with unchecked guarantees)\n")
+        assert out.rstrip().endswith(BOTH + " (cached)" * is_cached)
+        assert [junit.get(count) for count in ("tests", "skipped", "errors")] == ["1", "0", "0"]
+        assert BOTH in junit.findtext("testsuite/system-out")
+        assert BOTH in Path("a.md").read_text(encoding="utf-8")
+        (warning,) = json.loads(Path("a.sarif").read_bytes())["runs"][0]["results"]
+        assert (warning["level"], BOTH in warning["message"]["text"]) == ("warning", True)
+        assert any(line.startswith("::warning") and BOTH in line for line in err.splitlines())
+    status, cell, junit = run_gate("logs", "holds")
+    assert (status, cell["status"], cell["unchecked"]) == (3, "undecided", ["P1s", "P2"])
+    assert f"both guarantees hold {BOTH}" in capsys.readouterr().out
+    assert BOTH in junit.find("testsuite/testcase/error").get("message")
+
+
+@pytest.mark.usefixtures("project")
+def test_failover_with_logs_and_disks_holds(capsys):
+    status, cell, junit = run_gate(ROOT / "tests/data/recordings/trunc-then-snap.tar.gz", "holds")
+    assert (status, cell["unchecked"], junit.find("testsuite/system-out")) == (0, [], None)
+    assert capsys.readouterr().out.startswith("gate passed: 1 passed\n")
+
+
+@pytest.mark.parametrize(
+    ("status", "properties", "unchecked", "statuses"),
+    [
+        ("healthy", {"P1s": "holds", "P2": "holds"}, [], ("passed", "passed", "passed")),
+        ("healthy", {"P1s": OPEN, "P2": "holds"}, ["P1s"], ("undecided", "passed", "passed")),
+        ("healthy", {"P1s": "holds", "P2": OPEN}, ["P2"], ("undecided", "passed", "passed")),
+        ("healthy", {"Refinement": "holds"}, [], ("undecided", "passed", "passed")),  # a step log
+        ("inconclusive", {"P1s": "holds", "P2": "holds"}, [], ("undecided", "undecided", "passed")),
+        ("outage", {"P1s": "holds", "P2": OPEN}, ["P2"], ("failed", "failed", "passed")),
+        ("data loss", {"P1s": OPEN, "P2": OPEN}, [], ("failed", "failed", "failed")),
+    ],
+)
+def test_only_holds_requires_the_guarantees(status, properties, unchecked, statuses):
+    result = {"status": status, "headline": "", "verdict": "conforms", "reason": "", "properties": properties}
+    expectations = (parse_expectation("validate", form) for form in ("holds", "healthy", "conforms"))
+    assert tuple(each.evaluate(result)[0] for each in expectations) == statuses
+    assert list_unchecked_guarantees(result) == unchecked
