@@ -43,9 +43,9 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     root_cause = lifecycle.moments[index]
     assert (root_cause.time, root_cause.status) == ("16:04:35", "committed")
     assert [s.place for s in root_cause.standings] == [
-        "in memory",
+        "disk unknown",
         "",
-        "in memory",
+        "disk unknown",
         "",
     ]  # no ACK of the leader is seen
     assert not any(s.durable for s in root_cause.standings)  # an ACK does not show a write to disk
@@ -59,12 +59,21 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     assert [s.place for s in lifecycle.moments[truncation - 1].standings[:3]] == [
         "acknowledged",
         "",
-        "in memory",
+        "disk unknown",
     ]
     golden(f"{lifecycle.subject}: {lifecycle.meaning}")
     golden("\n".join(f"{'*' if step is root_cause else '-'} {step.happening}" for step in lifecycle.moments))
     assert lifecycle.moments[-1].status == "lost"
     assert not any(standing.place for standing in lifecycle.moments[-1].standings)
+
+
+def test_copy_on_a_stopped_server_is_unknown_until_it_restarts(lost: Outcome) -> None:
+    leader = (moment.standings[2] for moment in lost.followed.moments)
+    assert list(dict.fromkeys((each.down, each.place) for each in leader if each.place)) == [
+        (False, "disk unknown"),
+        (True, "disk unknown"),
+        (False, "on disk"),
+    ]
 
 
 def test_earliest_finding_is_the_root_cause(lost: Outcome) -> None:
