@@ -2,6 +2,7 @@
 
 `record` runs maintenance and faults on real servers, and saves their files, roles and trees. It uses Debian's release
 and those in ZOOKEEPER_JARS. `score` validates degraded views of each recording, and exits with 1 if a target is missed.
+`operate` and `score-operator` do the same for a random operator, whose actions may lose transactions.
 """
 
 from __future__ import annotations
@@ -11,8 +12,11 @@ import sys
 from itertools import cycle
 from pathlib import Path
 
+from tests.real.diagnosis.operator import run
+from tests.real.diagnosis.operator.plan import draw_plan
+from tests.real.diagnosis.operator.score import score_operator
 from tests.real.diagnosis.plan import FAULTS, NO_FAULT, Plan, choose_fault
-from tests.real.diagnosis.record import record
+from tests.real.diagnosis.record import record, run_plans
 from tests.real.diagnosis.score import score
 from tests.real.diagnosis.views import VIEWS
 from tests.real.ensemble import folders
@@ -24,10 +28,12 @@ def build_parser() -> argparse.ArgumentParser:
     recorder = commands.add_parser(
         "record", help="record ensembles; seeds already recorded in FOLDER are skipped"
     )
-    recorder.add_argument("folder", type=Path, metavar="FOLDER")
-    recorder.add_argument("--first-seed", type=int, default=0)
-    recorder.add_argument("--ensembles", type=int, default=40)
-    recorder.add_argument("--jobs", type=int, default=5, help="ensembles to run at the same time")
+    operator = commands.add_parser("operate", help="record ensembles under a random operator, like `record`")
+    for command in (recorder, operator):
+        command.add_argument("folder", type=Path, metavar="FOLDER")
+        command.add_argument("--first-seed", type=int, default=0)
+        command.add_argument("--ensembles", type=int, default=40)
+        command.add_argument("--jobs", type=int, default=5, help="ensembles to run at the same time")
     recorder.add_argument(
         "--fault",
         nargs="+",
@@ -36,8 +42,12 @@ def build_parser() -> argparse.ArgumentParser:
         help="inject these in turn, in place of the seeds' own faults: %(choices)s",
     )
     scorer = commands.add_parser("score", help="validate the views of the recorded ensembles")
-    scorer.add_argument("folder", type=Path, metavar="FOLDER")
-    scorer.add_argument("--seed", type=int, nargs="+", help="only these ensembles")
+    operator_scorer = commands.add_parser(
+        "score-operator", help="validate the ensembles that `operate` recorded"
+    )
+    for command in (scorer, operator_scorer):
+        command.add_argument("folder", type=Path, metavar="FOLDER")
+        command.add_argument("--seed", type=int, nargs="+", help="only these ensembles")
     scorer.add_argument("--view", nargs="+", choices=[view.name for view in VIEWS], help="only these views")
     scorer.add_argument("--keep", type=Path, metavar="DIR", help="write the views to DIR/SEED/VIEW")
     return parser
@@ -46,14 +56,22 @@ def build_parser() -> argparse.ArgumentParser:
 def main(arguments: list[str] | None = None) -> int:
     parser = build_parser()
     options = parser.parse_args(arguments)
-    if options.command == "record":
+    if options.command in ("record", "operate"):
         if not (jar_dirs := folders()):
             parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
         seeds = range(options.first_seed, options.first_seed + options.ensembles)
-        faults = cycle(options.fault) if options.fault else map(choose_fault, seeds)
-        for line in record(options.folder, list(map(Plan, seeds, faults)), jar_dirs, options.jobs):
+        if options.command == "operate":
+            lines = run_plans(
+                options.folder, list(map(draw_plan, seeds)), jar_dirs, options.jobs, run.__name__
+            )
+        else:
+            faults = cycle(options.fault) if options.fault else map(choose_fault, seeds)
+            lines = record(options.folder, list(map(Plan, seeds, faults)), jar_dirs, options.jobs)
+        for line in lines:
             print(line, flush=True)  # noqa: T201
         return 0
+    if options.command == "score-operator":
+        return 0 if score_operator(options.folder, options.seed) else 1
     views = [view for view in VIEWS if options.view is None or view.name in options.view]
     return 0 if score(options.folder, options.seed, views, options.keep) else 1
 

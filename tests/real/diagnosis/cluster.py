@@ -279,7 +279,8 @@ class Cluster:
         """Write the server's ``zoo.cfg`` with a list of ``members``, by default all servers."""
         members = self.servers if members is None else members
         is_dynamic = self.is_dynamic and bool(members)
-        lines = [*SETTINGS, *self.settings, f"dataDir={server.data_dir.parent}"]
+        settings = {line.partition("=")[0]: line for line in (*SETTINGS, *self.settings)}
+        lines = [*settings.values(), f"dataDir={server.data_dir.parent}"]
         # syncLimit also bounds a TLS handshake, which takes a new JVM several seconds on a busy machine.
         lines.append(f"syncLimit={30 if self.authority else 10}")
         if self.authority:

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from tests.real.diagnosis.cluster import Probe, Release, Server
+    from tests.real.diagnosis.operator.plan import OperatorPlan
     from tests.real.diagnosis.plan import Plan
     from tests.real.diagnosis.scenario import ActiveFault, Scenario
 
@@ -46,7 +47,7 @@ OBSERVATION_ATTEMPTS = 5
 
 @dataclass(frozen=True)
 class Job:
-    plan: Plan
+    plan: Plan | OperatorPlan
     target: Path
     """the recording's directory; the one after recovery has `RECOVERED_SUFFIX`"""
     scratch: Path

@@ -93,6 +93,9 @@ class Plan:
     seed: int
     fault: str
 
+    def __str__(self) -> str:
+        return f"seed {self.seed} ({self.fault})"
+
     @property
     def needs_namespaces(self) -> bool:
         return FAULTS.get(self.fault) in NAMESPACE_FAULTS

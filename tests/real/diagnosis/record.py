@@ -26,6 +26,7 @@ from zabcheck.implementation.local.layout import free_ports
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from tests.real.diagnosis.operator.plan import OperatorPlan
     from tests.real.diagnosis.plan import Plan
 
 REPOSITORY = Path(__file__).parents[3]
@@ -47,18 +48,17 @@ def prepare_release(version: str, jar_dir: Path, folder: Path, ports: Sequence[i
     return release
 
 
-def run_job(job: Job) -> str:
-    """Record one ensemble, and return a line about it."""
+def run_job(job: Job, module: str) -> str:
+    """Record one ensemble by running ``module``, and return a line about it."""
     began = time.monotonic()
-    command = [*(ISOLATE if job.has_namespaces else ()), sys.executable, "-m", observe.__name__]
+    command = [*(ISOLATE if job.has_namespaces else ()), sys.executable, "-m", module]
     done = subprocess.run(command, input=pickle.dumps(job), cwd=REPOSITORY, capture_output=True, check=False)
-    label = f"seed {job.plan.seed} ({job.plan.fault})"
     if done.returncode == 0:
-        return f"{label}: recorded in {time.monotonic() - began:.0f} s"
+        return f"{job.plan}: recorded in {time.monotonic() - began:.0f} s"
     reason = done.stderr.decode().strip()
     job.target.mkdir(parents=True, exist_ok=True)
     (job.target / FAILURE_NAME).write_text(reason)
-    return f"{label}: failed: {reason}"
+    return f"{job.plan}: failed: {reason}"
 
 
 def is_finished(target: Path) -> bool:
@@ -68,16 +68,25 @@ def is_finished(target: Path) -> bool:
 
 def record(folder: Path, plans: Sequence[Plan], jar_dirs: Mapping[str, Path], jobs: int) -> Iterator[str]:
     """Record each unfinished plan that this machine can run into ``folder``, and yield a line about each."""
-    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     obstacle = find_obstacle()
-    pending = []
+    possible = []
     for plan in plans:
         if obstacle and plan.needs_namespaces:
-            yield f"seed {plan.seed} ({plan.fault}): left out, because it needs root and namespaces: {obstacle}"
+            yield f"{plan}: left out, because it needs root and namespaces: {obstacle}"
         elif plan.uses_tls and not shutil.which("openssl"):
-            yield f"seed {plan.seed} ({plan.fault}): left out, because it needs openssl"
-        elif not is_finished(folder / str(plan.seed)):
-            pending.append(plan)
+            yield f"{plan}: left out, because it needs openssl"
+        else:
+            possible.append(plan)
+    yield from run_plans(folder, possible, jar_dirs, jobs, observe.__name__)
+
+
+def run_plans(
+    folder: Path, plans: Sequence[Plan | OperatorPlan], jar_dirs: Mapping[str, Path], jobs: int, module: str
+) -> Iterator[str]:
+    """Run ``module`` on each unfinished plan, and yield a line about each."""
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
+    has_namespaces = not find_obstacle()
+    pending = [plan for plan in plans if not is_finished(folder / str(plan.seed))]
     if not pending:
         return
     ports = free_ports(jobs * PORTS_PER_ENSEMBLE)
@@ -88,11 +97,11 @@ def record(folder: Path, plans: Sequence[Plan], jar_dirs: Mapping[str, Path], jo
         versions = sorted(jar_dirs, key=lambda version: [part.zfill(3) for part in version.split(".")])
         releases = [prepare_release(version, jar_dirs[version], Path(classes), ports) for version in versions]
 
-        def record_plan(plan: Plan) -> str:
+        def record_plan(plan: Plan | OperatorPlan) -> str:
             block, target = port_blocks.get(), folder.resolve() / str(plan.seed)
             try:
                 with tempfile.TemporaryDirectory(prefix="zk-") as scratch:
-                    return run_job(Job(plan, target, Path(scratch), block, releases, not obstacle))
+                    return run_job(Job(plan, target, Path(scratch), block, releases, has_namespaces), module)
             finally:
                 port_blocks.put(block)
 

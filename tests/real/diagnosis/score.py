@@ -87,6 +87,12 @@ class Figure(NamedTuple):
     is_met: bool = True
 
 
+def summarize_reasons(outcome) -> str:
+    reasons = [problem.kind.name for problem in outcome.problems]
+    reasons += [finding.property + ("?" if finding.doubt_reason else "") for finding in outcome.findings]
+    return " ".join(dict.fromkeys(reasons)) or outcome.reason
+
+
 def validate_view(folder: Path) -> tuple[str, str, list[ReportedCause]]:
     """Return the status that zabcheck reports, a summary of its reasons, and the causes of its disruptions."""
     try:
@@ -95,15 +101,12 @@ def validate_view(folder: Path) -> tuple[str, str, list[ReportedCause]]:
         return REJECTED, str(error), []
     except Exception as error:  # noqa: BLE001 - one crash must not hide the other results
         return CRASHED, repr(error), []
-    reasons = [problem.kind.name for problem in outcome.problems]
-    reasons += [finding.property + ("?" if finding.doubt_reason else "") for finding in outcome.findings]
     causes = [
         ReportedCause(cause.kind.value, tuple(cause.servers))
         for disruption in outcome.disruptions
         for cause in disruption.causes
     ]
-    summary = " ".join(dict.fromkeys(reasons)) or outcome.reason
-    return outcome.status.value, summary, list(dict.fromkeys(causes))
+    return outcome.status.value, summarize_reasons(outcome), list(dict.fromkeys(causes))
 
 
 def list_recordings(folder: Path, marker: str, seeds: Collection[int] | None) -> list[Path]:
@@ -244,6 +247,13 @@ def format_wrong_views(results: Sequence[ViewResult]) -> list[str]:
     return [f"seed {first.recording} is {first.truth}: {', '.join(first.history)}", *lines] if lines else []
 
 
+def format_figure(figure: Figure) -> str:
+    label, count, total, target, is_met = figure
+    share = f" ({100 * count / total:.1f} %)" if total else ""
+    verdict = f"; target {target}{'' if is_met else ', MISSED'}" if target else ""
+    return f"{label}: {count} of {total}{share}{verdict}"
+
+
 def format_summary(results: Sequence[ViewResult], failures: Sequence[Path]) -> Iterator[str]:
     truths = Counter({result.recording: result.truth for result in results}.values())
     ensembles = len({result.recording for result in results if not result.is_recovered})
@@ -251,10 +261,7 @@ def format_summary(results: Sequence[ViewResult], failures: Sequence[Path]) -> I
     yield f"{ensembles} ensembles, {truths.total()} recordings ({kinds}), {len(results)} views; {len(failures)} failed"
     for failure in failures:
         yield f"  seed {failure.name}: {(failure / FAILURE_NAME).read_text()}"
-    for label, count, total, target, is_met in compute_figures(results):
-        share = f" ({100 * count / total:.1f} %)" if total else ""
-        verdict = f"; target {target}{'' if is_met else ', MISSED'}" if target else ""
-        yield f"{label}: {count} of {total}{share}{verdict}"
+    yield from map(format_figure, compute_figures(results))
 
 
 def score(folder: Path, seeds: Collection[int] | None, views: Sequence[View], keep: Path | None) -> bool:

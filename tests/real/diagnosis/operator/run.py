@@ -1,0 +1,254 @@
+"""Performs one operator's plan on real servers, and saves the evidence together with the observations.
+
+`record` runs this module as a process, which reads a pickled `Job` from its standard input.
+"""
+
+from __future__ import annotations
+
+import json
+import pickle
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from tests.real.diagnosis.cluster import Cluster, HarnessError, poll, require
+from tests.real.diagnosis.observe import SUMMARY_NAME
+from tests.real.diagnosis.operator.client import SESSION_MILLIS, Client
+from tests.real.diagnosis.operator.disk import is_in_snapshot, read_log
+from tests.real.diagnosis.operator.plan import ALL_IDS, Kind
+from tests.real.diagnosis.operator.summary import format_run
+from tests.real.diagnosis.operator.truth import EVIDENCE_NAME, Run, Transaction
+from tests.real.diagnosis.truth import OBSERVATION_NAME
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from tests.real.diagnosis.cluster import Server
+    from tests.real.diagnosis.observe import Job
+    from tests.real.diagnosis.operator.plan import Action
+    from tests.real.diagnosis.operator.truth import Epoch
+
+# Seconds to wait for servers that may never serve. The truth does not depend on them.
+PATIENCE, FINAL_PATIENCE = 6, 15
+DIRECTORIES = ("data/version-2", "datalog/version-2")
+
+
+def copy_directories(source: Path, target: Path) -> None:
+    for name in DIRECTORIES:
+        if (source / name).exists():
+            with suppress(shutil.Error):  # a running server renames its temporary files
+                shutil.copytree(source / name, target / name)
+
+
+def list_files(server: Server, pattern: str) -> list[Path]:
+    return sorted(path for name in DIRECTORIES for path in (server.home / name).glob(pattern))
+
+
+class Runner:
+    def __init__(self, job: Job) -> None:
+        self.plan = plan = job.plan
+        self.release = job.releases[plan.seed % len(job.releases)]
+        self.rng = random.Random(plan.seed)
+        settings = [f"maxSessionTimeout={SESSION_MILLIS}", f"snapCount={plan.snap_count}"]
+        # Without this setting, a single voter would run in standalone mode, which has no epochs.
+        settings.append("standaloneEnabled=false")
+        self.cluster = Cluster(job.scratch, list(job.ports), settings=settings)
+        self.servers = {sid: self.cluster.add_server(self.release) for sid in ALL_IDS}
+        self.clients = {
+            sid: Client(server, random.Random(self.rng.random()), is_bursty=plan.is_bursty)
+            for sid, server in self.servers.items()
+        }
+        self.lists: dict[int, list[int]] = {}
+        self.transactions: dict[str, Transaction] = {}
+        self.actions: list[tuple[float, str]] = []
+
+    @property
+    def running(self) -> list[Client]:
+        return [client for client in self.clients.values() if client.server.is_running]
+
+    def list_epochs(self) -> list[Epoch]:
+        epochs = [epoch for client in self.clients.values() for epoch in client.list_epochs()]
+        return sorted(epochs, key=lambda epoch: epoch.established)
+
+    def write_list(self, server: Server, members: Sequence[int]) -> None:
+        self.lists[server.sid] = list(members)
+        self.cluster.write_config(server, [self.servers[sid] for sid in members])
+        if self.plan.has_log_dir:
+            server.add_settings(f"dataLogDir={server.home / 'datalog'}")
+
+    def read_logs(self) -> None:
+        for server in self.servers.values():
+            for path in list_files(server, "log.*"):
+                with suppress(FileNotFoundError):  # a TRUNC deletes files
+                    for name, zxid, proposed in read_log(path.read_bytes()):
+                        txn = self.transactions.setdefault(name, Transaction(zxid, proposed))
+                        txn.logged_by = sorted({*txn.logged_by, server.sid})
+
+    def settle(self, patience: float) -> None:
+        """Wait until all running servers serve, unless none of them has a running quorum."""
+
+        def is_settled() -> bool:
+            ids = {client.server.sid for client in self.running}
+            lists = [client.voters_at_start[-1] for client in self.running]
+            electorate = {
+                sid for voters in lists if 2 * len(ids & set(voters)) > len(voters) for sid in voters
+            }
+            return all(self.clients[sid].mode for sid in ids & electorate)
+
+        poll(is_settled, patience)
+
+    def wait_for_readings(self) -> None:
+        """Give the clients time to read the state of each leader that has just been elected."""
+
+        def is_read() -> bool:
+            latest = [epoch for client in self.running for epoch in client.list_epochs()[-1:]]
+            return all(e.state is not None or time.time() > e.established + PATIENCE for e in latest)
+
+        poll(is_read, PATIENCE)
+
+    def start(self, servers: Sequence[Server]) -> None:
+        for server in servers:
+            self.clients[server.sid].voters_at_start.append(self.lists[server.sid])
+            server.start()
+        require(lambda: all(s.ask_srvr() or not s.is_running for s in servers), "the servers listen")
+
+    def halt(self, servers: Sequence[Server], how: signal.Signals) -> None:
+        if self.rng.random() < 0.4:  # leaves proposals in flight
+            for client in self.running:
+                client.burst.set()
+            time.sleep(self.rng.uniform(0, 0.03))
+        for server in servers:
+            server.process.send_signal(how)
+        for server in servers:
+            server.stop(how)
+
+    def change_files(self, index: int, action: Action, server: Server) -> None:
+        backups = self.cluster.folder / "backups"
+        if action.kind is Kind.EDIT:
+            self.write_list(server, action.members)
+        elif action.kind is Kind.BACK_UP:
+            copy_directories(server.home, backups / f"{index}-{server.sid}")
+        elif action.kind is Kind.DELETE_LOGS:
+            for path in list_files(server, "log.*"):
+                path.unlink()
+        else:
+            for name in DIRECTORIES:
+                shutil.rmtree(server.home / name, ignore_errors=True)
+            if action.kind is Kind.RESTORE:
+                copy_directories(backups / f"{action.backup}-{action.source or server.sid}", server.home)
+
+    def perform(self, index: int, action: Action) -> None:
+        servers = [self.servers[sid] for sid in action.servers]
+        self.read_logs()
+        self.wait_for_readings()
+        self.actions.append((time.time(), str(action)))
+        if action.kind is Kind.START:
+            self.start(servers)
+        elif action.kind in (Kind.STOP, Kind.KILL):
+            self.halt(servers, signal.SIGTERM if action.kind is Kind.STOP else signal.SIGKILL)
+        else:
+            for server in servers:
+                self.change_files(index, action, server)
+        if action.kind in (Kind.START, Kind.STOP, Kind.KILL):
+            time.sleep(0.5)  # the clients notice that their connections have ended
+            self.settle(PATIENCE if index else 4 * FINAL_PATIENCE)
+        if self.running:
+            time.sleep(action.pause)
+
+    def has_equal_trees(self) -> bool:
+        running = self.running
+        trees = [client.tree for client in running]
+        return (
+            tuple(client.server.sid for client in running) == self.plan.final_members
+            and [client.mode for client in running].count("leader") == 1
+            and all(tree is not None and tree == trees[0] for tree in trees)
+        )
+
+    def finish(self, evidence: Path) -> Run:
+        """End the writes, and copy the files while all servers are frozen, so that the copy spans no election."""
+        self.settle(FINAL_PATIENCE)
+        for client in self.clients.values():
+            client.is_writing = False
+        poll(self.has_equal_trees, PATIENCE)
+        time.sleep(1)  # lets the servers finish their snapshots
+        self.wait_for_readings()
+        ends_equal = self.has_equal_trees()
+        modes = {
+            str(sid): (client.mode or "not serving") if client.server.is_running else "down"
+            for sid, client in self.clients.items()
+            if client.server.start_offsets
+        }
+        for client in self.running:
+            client.server.freeze()
+        time.sleep(0.2)  # the clients read the responses that are already sent
+        self.read_logs()
+        for sid in modes:
+            self.copy_evidence(self.servers[int(sid)], evidence / f"s{sid}")
+        applied: dict[str, float] = {}
+        for client in self.clients.values():
+            if client.error:
+                raise HarnessError(f"the client of server {client.server.sid} failed: {client.error!r}")
+            for name, seen in client.applied.copy().items():
+                applied[name] = min(seen, applied.get(name, seen))
+        epochs = self.list_epochs()
+        return Run(
+            self.plan.seed,
+            self.release.version,
+            self.actions,
+            epochs,
+            self.transactions,
+            applied,
+            modes,
+            ends_equal,
+        )
+
+    def copy_evidence(self, server: Server, target: Path) -> None:
+        """Copy a server's files in the layout of `zabcheck collect`, and note the transactions that they contain."""
+        target.mkdir(parents=True)
+        for path in (server.log, server.home / "zoo.cfg", server.home / "data" / "myid"):
+            shutil.copy2(path, target)
+        for path in list_files(server, "*"):
+            (target / "version-2").mkdir(exist_ok=True)
+            shutil.copy2(path, target / "version-2")
+            content = path.read_bytes()
+            if path.name.startswith("log."):
+                names = {name for name, _, _ in read_log(content)}
+            else:
+                names = {name for name in self.transactions if is_in_snapshot(name, content)}
+            for name in names:
+                self.transactions[name].copies.append(f"{target.name}/{path.name}")
+
+    def run(self, evidence: Path) -> Run:
+        try:
+            for sid in ALL_IDS[: self.plan.size]:
+                self.write_list(self.servers[sid], ALL_IDS[: self.plan.size])
+            for client in self.clients.values():
+                client.start()
+            for index, action in enumerate(self.plan.actions):
+                self.perform(index, action)
+            return self.finish(evidence)
+        finally:
+            self.cluster.kill_all()
+
+
+def main(job: Job) -> None:
+    if job.has_namespaces:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    shutil.rmtree(job.target, ignore_errors=True)
+    run = Runner(job).run(job.target / EVIDENCE_NAME)
+    (job.target / SUMMARY_NAME).write_text("\n".join(format_run(run)) + "\n")
+    # The rename lets the scorer run while the recorder is still running.
+    partial = job.target / f"{OBSERVATION_NAME}.tmp"
+    partial.write_text(json.dumps(asdict(run)))
+    partial.rename(job.target / OBSERVATION_NAME)
+
+
+if __name__ == "__main__":
+    main(pickle.load(sys.stdin.buffer))  # noqa: S301 - written by the parent process
