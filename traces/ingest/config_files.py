@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import chain, combinations, repeat
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
@@ -26,9 +27,12 @@ from zabcheck.traces.track import Track
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.formats.config.ensemble import EnsembleConfig
+    from zabcheck.formats.config.ensemble import EnsembleConfig, PeerAddress
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
+
+# A server in a container often lists itself with one of these.
+WILDCARD_HOSTS = frozenset({"0.0.0.0", "::"})  # noqa: S104 - only compared
 
 
 def read_config_files(sources: Sequence[Source], read_errors: list[str]) -> list[EnsembleConfig]:
@@ -79,6 +83,26 @@ def select_latest_ensembles(configs: Sequence[EnsembleConfig]) -> list[EnsembleC
         for index, config in enumerate(configs)
         if all(config.quorums != other.quorums for other in configs[:index])
     ]
+
+
+def are_lists_of_one_ensemble(configs: Sequence[EnsembleConfig]) -> bool:
+    """Return whether these are static lists that shared servers link, and that give each id one address."""
+    if not configs or any(config.version for config in configs):
+        return False
+    for one, other in combinations((config.endpoints for config in configs), 2):
+        if not all(_is_same_address(one[sid], other[sid]) for sid in one.keys() & other.keys()):
+            return False
+    linked = set(configs[0].endpoints)
+    for config in chain.from_iterable(repeat(configs, len(configs))):
+        if not linked.isdisjoint(config.endpoints):
+            linked.update(config.endpoints)
+    return all(linked.issuperset(config.endpoints) for config in configs)
+
+
+def _is_same_address(one: PeerAddress, other: PeerAddress) -> bool:
+    return one == other or (
+        not WILDCARD_HOSTS.isdisjoint((one.host, other.host)) and replace(one, host=other.host) == other
+    )
 
 
 def find_membership_conflict(

@@ -50,6 +50,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         ports={sid: (address.election_port, address.quorum_port) for sid, address in endpoints.items()},
         read_last_line_time=read_last_line_time,
         may_lack_files=recording.may_lack_files,
+        is_one_ensemble=recording.is_one_ensemble,
     )
 
 

@@ -35,6 +35,7 @@ from zabcheck.traces.event import (
 from zabcheck.traces.ingest.archive_marker import check_and_drop_markers
 from zabcheck.traces.ingest.bundled import SYNTHETIC_NOTE, read_bundled, refers_to_bundled
 from zabcheck.traces.ingest.config_files import (
+    are_lists_of_one_ensemble,
     build_config_events,
     find_membership_conflict,
     read_config_files,
@@ -105,6 +106,8 @@ class OpenRecording:
     stored_log_ends: Mapping[int, float] = field(default_factory=dict)
     # Whether an archive or a folder could not be listed to its end.
     may_lack_files: bool = False
+    # See `ServerInventory`.
+    is_one_ensemble: bool = False
     # The snapshots that have been read. They are large, and have few events.
     snapshot_scans: dict[Source, data_dir.SnapshotScan] = field(
         default_factory=dict, repr=False, compare=False
@@ -344,6 +347,7 @@ def open_recording(
         conflict_kind=conflict_kind,
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=may_lack_files,
+        is_one_ensemble=are_lists_of_one_ensemble(configs) and not files.duplicate_ids,
     )
     if redaction is None:
         return recording

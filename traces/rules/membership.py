@@ -121,11 +121,13 @@ class MembershipRule(Rule):
             has_joiner=self._election_restart is not None,
         )
 
-    @cached_property
+    @property
     def doubt(self) -> Doubt | None:
         """The reason why the quorums are unknown, such as a missing configuration. Read it after the last event."""
-        if self._conflict:
-            return self._conflict
+        return self._conflict or self._missing_config
+
+    @cached_property
+    def _missing_config(self) -> Doubt | None:
         history = self.members.config_history
         known = {config.version for config in history.configurations} if history else set()
         # Votes that all carry the same version are no sign of a reconfiguration.
@@ -141,12 +143,18 @@ class MembershipRule(Rule):
 
     def find_missing(self, finding: Finding) -> Doubt | None:
         """Return the missing configuration, if the finding only compares votes or supporters with the voters."""
-        return self.doubt if finding.kind in VOTER_FINDINGS and not self._conflict else None
+        return self._missing_config if finding.kind in VOTER_FINDINGS and not self._conflict else None
 
     def find_doubt(self, finding: Finding) -> Doubt | None:
         """Return a doubt if other quorums than the assumed ones could make the finding legal."""
-        if self.doubt:
-            return None if finding.property in self._membership_independent else self.doubt
+        # The evidence of such a commit uses the quorum then in force, not that of any file.
+        is_omission = finding.kind is FindingKind.COMMIT_OMITTED_BY_EPOCH
+        if (
+            doubt := self._missing_config
+            if is_omission and self.context.inventory.is_one_ensemble
+            else self.doubt
+        ):
+            return None if finding.property in self._membership_independent else doubt
         return (
             OracleQuorum() if self.members.may_use_oracle and finding.property in QUORUM_PROPERTIES else None
         )
