@@ -35,6 +35,7 @@ RUNS = {
     "validate inconclusive": "validate gap.jsonl",
     "validate violates": "validate two-leaders.jsonl",
     "validate outage": "validate outage.jsonl",
+    "validate discarded": "validate discarded-write",
     "validate lost": "validate lost-write",
     "validate diverged": "validate returned-write",
     "validate emptied": "validate emptied",
