@@ -19,10 +19,10 @@ OPEN = "not decidable"
 
 @pytest.fixture
 def project(tmp_path, monkeypatch):
-    """The current directory, with the recording of a lost write after all but its logs went missing."""
+    """The current directory, with the recording of a failover after all but its logs went missing."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.chdir(tmp_path)
-    with zipfile.ZipFile(ROOT / "src/zabcheck/recordings/lost-write.zip") as archive:
+    with zipfile.ZipFile(ROOT / "src/zabcheck/recordings/discarded-write.zip") as archive:
         archive.extractall("logs", [name for name in archive.namelist() if name.endswith((".log", ".cfg"))])
 
 
