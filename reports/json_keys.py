@@ -203,6 +203,7 @@ INCIDENT: Keys = (
     *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),
     *(JsonKey("damages", DAMAGED_FILE), "sound", "changed", "is_standalone", "anonymous", "absent"),
     JsonKey("unaccounted", ("server", "reason")),
+    JsonKey("further_losses", DATA_LOSS),
     JsonKey("split_brain", ("groups", "standalone", "known_bug")),
     *("down", "missing_voters", "tolerated_failures", "as_of", "as_of_source"),
 )

@@ -63,6 +63,7 @@ FINDINGS = [
         leader=3, epoch=Hex(0x1), supporters=frozenset({1, 3}), voters=frozenset({1, 2})
     ),
     logs.UnconnectedSupporters(epoch=Hex(0x1), unconnected=frozenset({1}), connected=frozenset({3})),
+    logs.LoggedTransactionLost(server=1, zxid=Hex(0x100000002), zxid_after_restart=Hex(0x0)),
     logs.AckedHistoryLost(server=1, epoch=0, initial_zxid=Hex(0x100000002), zxid_after_restart=Hex(0x0)),
     logs.CommitOmittedByEpoch(zxid=Hex(0x200000001), leader=3, epoch=4, initial_zxid=Hex(0x100000001)),
     logs.DiscardedProposalKept(
@@ -284,6 +285,7 @@ DOUBTS = [
     doubts.UnreportedLogRecords(),
     doubts.EarlierQuorum(),
     doubts.CommitMayPrecedeRollback(learner=1),
+    doubts.CommitUnproven(holders=frozenset({2}), others=frozenset({3}), is_disk_replaced=False),
     doubts.StaleDiskCopies(servers=frozenset({1, 2})),
     doubts.SnapshotCoversGap(server=3),
     doubts.UnrecordedDelete(path="/a"),

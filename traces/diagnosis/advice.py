@@ -53,7 +53,7 @@ def _recommend_backup(outcome: Outcome) -> Advice | None:
     reports = outcome.server_reports
     if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
         return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
-    if outcome.status is Status.DATA_LOSS:
+    if outcome.status is Status.DATA_LOSS or outcome.probably_lost:
         return Advice(AdviceKind.COPY_DATA_DIRECTORIES)
     return Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None
 

@@ -123,6 +123,12 @@ def _track_lifecycle(
         description = f"a write to {path}" if path else ""
     for time, event in entries:
         tracker.process_event(time, event)
+    is_lost = any(finding.zxid == zxid and finding.fate is Fate.LOST for finding in findings)
+    if is_lost and lock_path is None and all(step.status != LOST for step in tracker.steps):
+        # No event is the commit itself, as when only votes or disks show it.
+        tracker = LifecycleTracker(timeline.recording.members.sids, zxid, path, is_committed=True)
+        for time, event in entries:
+            tracker.process_event(time, event)
     return kind, name, description, tracker
 
 

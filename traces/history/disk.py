@@ -1,4 +1,8 @@
-"""The state of a server's disk according to its log: the last zxid and epoch, errors, and replacements."""
+"""The state of a server's disk according to its log: the last zxid and epoch, errors, and replacements.
+
+A server restarts with all that it had synced, unless a synchronization shortened its log. If a text log shows less, the
+disk was replaced by an older one or lost files. A server's own trace lists every sync, so `RestartRule` checks that.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +11,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import (
     Activated,
+    Alarm,
     ElectionBegan,
     EpochSet,
     FirstProposal,
@@ -18,6 +23,7 @@ from zabcheck.traces.event import (
     Looking,
     Missing,
     Notified,
+    RoleTaken,
     SnapshotTaken,
     Started,
     SyncReceived,
@@ -25,20 +31,24 @@ from zabcheck.traces.event import (
     Warned,
 )
 from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.results.location import is_from_text_log
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
 
+# ZooKeeper warns about a sync that takes longer.
+SYNC_SECONDS = 1.0
 DISK_SYMPTOMS = ("disk full", "disk unwritable")
 ZXID_EVENTS = (Loaded, ElectionBegan, FirstProposal, LogFileOpened, SnapshotTaken, SyncReceived)
 
 
 class Replacement(NamedTuple):
-    """The first start with a wiped or older disk, and the last zxids of the two disks."""
+    """A start with less data than before."""
 
     start: Started
-    had: int
+    old: DiskState  # before that start
     has: int
+    is_evident: bool  # otherwise a crash before the first sync of a new log file also explains it
 
 
 class DiskState(Struct, frozen=True):
@@ -47,9 +57,18 @@ class DiskState(Struct, frozen=True):
     last_zxid: int = 0
     epoch: int = 0  # the highest that the server was in
     persisted_epoch: int = 0  # as proved by own votes, activations, UPTODATE and first proposals
+    synced_zxid: int = 0  # a restart must reach this
+    opened: LogFileOpened | None = None  # the newest log file, whose first record may not be synced yet
+    outlived_opening: bool = False  # the process went on for `SYNC_SECONDS` after that
+    file_count: int = 0  # of the log files that the server has created
+    sync: SyncReceived | None = None  # in the current role
+    is_logging: bool = False  # it has begun to serve in that role
+    has_failed_write: bool = False  # in this process
+    may_have_more: bool = True  # than `last_zxid`, because it had a role after its last vote
     election_zxid: int | None = None  # at the start of the current election, if the log shows that
-    unconfirmed_start: Started | None = None  # until the process's first vote shows which disk it has
-    replacement: Replacement | None = None  # the latest one
+    # Until the process's first vote shows which disk it has: its start, and the state before that.
+    unconfirmed_start: tuple[Started, DiskState] | None = None
+    replacements: tuple[Replacement, ...] = ()
     error: Warned | None = None  # a full or unwritable disk, with no later write, start or role
 
 
@@ -58,50 +77,112 @@ def update_disk(disk: DiskState, event: Base) -> DiskState:
     if isinstance(event, ZXID_EVENTS) and not is_unset(event.zxid):
         zxid = max(disk.last_zxid, int(event.zxid))
         disk = replace(disk, last_zxid=zxid, epoch=max(disk.epoch, get_epoch(zxid)))
+    if disk.opened and not (disk.outlived_opening or disk.unconfirmed_start or isinstance(event, Started)):
+        disk = replace(disk, outlived_opening=(event.wall or 0) - (disk.opened.wall or 0) > SYNC_SECONDS)
     match event:
         case Notified():
             # A vote for another server carries that server's epoch.
             is_own = event.sender == event.server == event.leader and event.state == "looking"
             disk = _check_vote(disk, event) if is_own and not is_unset(event.epoch) else disk
         case Started():
-            disk = replace(disk, unconfirmed_start=event, error=None)
+            old = replace(disk, unconfirmed_start=None, replacements=())
+            disk = replace(disk, unconfirmed_start=(event, old), election_zxid=None, error=None)
+            disk = replace(disk, sync=None, is_logging=False, has_failed_write=False)
         case Missing():
-            disk = replace(disk, election_zxid=None, error=None)
+            disk = replace(_forget_syncs(disk), election_zxid=None, may_have_more=True, error=None)
         case Looking():
             disk = replace(disk, election_zxid=None)
+        case Loaded() if not is_unset(event.zxid):
+            disk = _load(disk, int(event.zxid))
         case ElectionBegan():
-            disk = replace(disk, election_zxid=0 if is_unset(event.zxid) else int(event.zxid))
+            disk = _begin_election(disk, event)
+        case RoleTaken():
+            disk = replace(disk, may_have_more=True, unconfirmed_start=None)
         case EpochSet() if event.epoch == 0 < disk.epoch:
-            disk = _replace_disk(disk, 0)
+            disk = _replace_disk(disk, 0, 0)
         case EpochSet():
             disk = replace(disk, epoch=max(disk.epoch, int(event.epoch)))
         case Activated():
             epoch = max(disk.epoch, int(event.epoch))
-            disk = replace(disk, epoch=epoch, persisted_epoch=epoch, election_zxid=None)
+            disk = replace(disk, epoch=epoch, persisted_epoch=epoch, election_zxid=None, is_logging=True)
+        case SyncReceived():
+            disk = replace(disk if event.mode == "diff" else _forget_syncs(disk), sync=event)
         case UptodateReceived():
-            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, disk.epoch))
+            stored = int(disk.sync.zxid) if disk.sync and disk.sync.mode == "snap" else 0
+            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, disk.epoch), is_logging=True)
+            disk = replace(disk, synced_zxid=max(disk.synced_zxid, stored))
         case FirstProposal():
             disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, get_epoch(event.zxid)))
         case LogFileOpened():
-            disk = replace(disk, error=None)
+            # A server syncs a file before it closes it.
+            closed = int(disk.opened.zxid) if disk.opened and disk.opened.zxid < event.zxid else 0
+            disk = replace(disk, synced_zxid=max(disk.synced_zxid, closed * (not disk.has_failed_write)))
+            disk = replace(
+                disk, opened=event, file_count=disk.file_count + 1, outlived_opening=False, error=None
+            )
         case Warned() if event.symptom in DISK_SYMPTOMS:
-            disk = replace(disk, error=event)
+            disk = replace(disk, opened=None, has_failed_write=True, error=event)
+        case Alarm(what="log thread died"):
+            disk = replace(disk, opened=None, has_failed_write=True)
     return disk
 
 
+def _forget_syncs(disk: DiskState) -> DiskState:
+    return replace(disk, synced_zxid=0, opened=None, sync=None, is_logging=False)
+
+
+def _begin_election(disk: DiskState, event: ElectionBegan) -> DiskState:
+    """Record the zxid of the server's vote.
+
+    A server that stops serving syncs the proposals that it has queued. Some releases only apply those of a DIFF.
+    """
+    zxid = 0 if is_unset(event.zxid) else int(event.zxid)
+    if disk.unconfirmed_start and not is_unset(event.zxid):
+        disk = _load(disk, zxid)  # releases before 3.6 do not log what they load
+    elif disk.is_logging and not disk.has_failed_write and zxid > (disk.sync.zxid if disk.sync else 0):
+        disk = replace(disk, synced_zxid=max(disk.synced_zxid, zxid))
+    return replace(
+        disk,
+        election_zxid=zxid,
+        sync=None,
+        is_logging=False,
+        may_have_more=is_unset(event.zxid) or zxid < disk.last_zxid,
+    )
+
+
+def _load(disk: DiskState, zxid: int) -> DiskState:
+    """Record the last zxid on disk, and detect a start with less than the server had written."""
+    if disk.unconfirmed_start and is_from_text_log(disk.unconfirmed_start[0]):
+        old = disk.unconfirmed_start[1]
+        if zxid < old.synced_zxid and get_counter(old.synced_zxid):
+            disk = _replace_disk(disk, zxid, get_epoch(zxid))
+        elif old.opened and zxid < old.opened.zxid:
+            disk = _replace_disk(disk, zxid, get_epoch(zxid), is_evident=False)
+    return replace(disk, synced_zxid=zxid, opened=None, may_have_more=False)
+
+
 def _check_vote(disk: DiskState, vote: Notified) -> DiskState:
-    """Detect a replacement from a first vote that has both an older epoch and an older zxid."""
+    """Detect a replacement from a first vote with an older epoch."""
     if disk.election_zxid is None and not is_unset(vote.zxid):
         disk = replace(disk, election_zxid=int(vote.zxid))
     zxid, epoch = disk.election_zxid, int(vote.epoch)
-    if zxid is not None and zxid < disk.last_zxid and get_epoch(zxid) <= epoch < disk.persisted_epoch:
-        disk = _replace_disk(disk, zxid)
+    if disk.unconfirmed_start and zxid is not None:
+        start, old = disk.unconfirmed_start
+        is_older = zxid < old.last_zxid or is_from_text_log(start)
+        if is_older and get_epoch(zxid) <= epoch < old.persisted_epoch:
+            disk = _replace_disk(disk, zxid, epoch)
     return replace(disk, persisted_epoch=max(disk.persisted_epoch, epoch), unconfirmed_start=None)
 
 
-def _replace_disk(disk: DiskState, zxid: int) -> DiskState:
+def _replace_disk(disk: DiskState, zxid: int, epoch: int, *, is_evident: bool = True) -> DiskState:
     """Return the state of a new disk that ends at ``zxid``, if the server has just started."""
     if disk.unconfirmed_start is None:
         return disk
-    replacement = Replacement(disk.unconfirmed_start, disk.last_zxid, zxid)
-    return replace(disk, last_zxid=zxid, epoch=get_epoch(zxid), persisted_epoch=0, replacement=replacement)
+    start, old = disk.unconfirmed_start
+    replacements = disk.replacements
+    if replacements and replacements[-1].start is start:
+        if replacements[-1].is_evident:
+            return disk
+        replacements = replacements[:-1]
+    disk = replace(disk, replacements=(*replacements, Replacement(start, old, zxid, is_evident)))
+    return replace(disk, last_zxid=zxid, epoch=epoch, persisted_epoch=0) if is_evident else disk

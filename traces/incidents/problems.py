@@ -55,10 +55,8 @@ def list_incident_problems(
         # A fork is harmless if the original history returned and replaced no transaction.
         if (fork := losses.fork) and (fork.restoration is None or fork.discarded_zxid):
             yield Problem(ProblemKind.TWO_HISTORIES, (fork.rejection.server or 0,), at=fork.rejection.at)
-    elif losses.first_loss is None:
+    elif incident.loss.is_probable:
         yield Problem(ProblemKind.ONLY_COPY, incident.loss.still_on)
-    if losses.unverified and not incident.loss:
-        yield Problem(ProblemKind.WEAK_QUORUM, losses.unverified)
     disk_zxids = {sid: disk.last_zxid for sid, disk in disks.items()}
     if not incident.loss and (
         refusal := losses.refusals.find_unexplained(incident.leader, histories, disk_zxids)

@@ -1,23 +1,16 @@
 """Checks that commits survive: in each later epoch's initial history, on the disks that reach one, and on a quorum.
 
-Three kinds of evidence prove a commit. An activation commits the epoch's initial history. A successful reply proves
-that the client's write, or the write that it read, was committed. A server's own trace or DEBUG log lists its commits.
-A disk may have been copied before that log ends, so commits of the third kind are not required on a quorum of disks.
+`commits` defines a commit. A disk may have been copied before its server's log ends, so only a commit that an epoch
+started with, or that a client observed, is required on a quorum of the final disks.
 """
 
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.event import (
-    Committed,
-    Hex,
-    Operation,
-    Proposed,
-    Record,
-)
+from zabcheck.traces.event import Hex, Operation, Proposed, Record
 from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.results.details.disks import (
     CommitMissingFromHistory,
@@ -27,27 +20,23 @@ from zabcheck.traces.results.details.disks import (
 from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.commits import CommitTracker
 from zabcheck.traces.rules.disks.disk_consistency import LOG_GAP_BUG
+from zabcheck.traces.rules.epoch_order import EpochOrder
+from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.traces.event import Activated, Base
+    from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.commits import Commit
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.initial_histories import InitialHistory
     from zabcheck.traces.rules.logs.epochs import EpochRule
 
 COMMIT_DURABILITY = "P1s"
 INTEGRITY = "Integrity"
-
-
-class Commit(NamedTuple):
-    """The evidence that a transaction was committed."""
-
-    events: tuple[Base, ...]
-    epoch: int = 0  # the epoch that started with the transaction, if that is the evidence
-    needs_quorum: bool = True  # whether the final disks must already have it
 
 
 def _is_read(zxid: int, evidence: tuple[Base, ...]) -> bool:
@@ -77,53 +66,23 @@ class DurabilityRule(Rule):
         super().__init__(context)
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
-        # By zxid, the reply to its write, or else to the first read.
-        self._client_commits: dict[int, Commit] = {}
-        # By epoch: its highest logged commit, and the activation if the epoch's leader logged it.
-        self._last_commit_by_epoch: dict[int, tuple[Activated | None, Committed]] = {}
+        self.replaced = ReplacedDisks(context, epoch_rule, disk_rule)
+        self.order = EpochOrder(context, epoch_rule, self.replaced)
+        self.commits = CommitTracker(context, self.order, disk_rule)
+        # After `finish`: the omitted commits that replaced disks explain. They are lost, but through no server's fault.
+        self.lost_with_disks: list[tuple[Commit, InitialHistory]] = []
         self._epochs_with_logged_proposals: set[int] = set()
 
     def get_handlers(self) -> EventHandlers:
-        return {
-            Operation: self._on_operation,
-            Proposed: lambda event: self._epochs_with_logged_proposals.add(get_epoch(event.zxid)),
-            Committed: self._on_committed,
-        }
-
-    def _on_operation(self, event: Operation) -> None:
-        """Record the zxids that a successful client reply proves to be committed."""
-        if event.ok:
-            if event.zxid:
-                self._client_commits[int(event.zxid)] = Commit((event,))
-            if event.mzxid:
-                self._client_commits.setdefault(int(event.mzxid), Commit((event,)))
-
-    def _on_committed(self, event: Committed) -> None:
-        """Record the highest commit of an epoch, preferably as its leader logged it."""
-        epoch, activation = get_epoch(event.zxid), self.context.histories.get(event.server).activation
-        if activation is not None and activation.epoch != epoch:
-            activation = None
-        known = self._last_commit_by_epoch.get(epoch)
-        if known is None or event.zxid > known[1].zxid or (activation and event.zxid == known[1].zxid):
-            self._last_commit_by_epoch[epoch] = (activation, event)
+        return {Proposed: lambda event: self._epochs_with_logged_proposals.add(get_epoch(event.zxid))}
 
     def finish(self) -> None:
         """Check every committed transaction against the later epochs and every final history."""
         finals = self._disk_rule.get_final_histories()
         self._check_epochs_activated(finals)
-        commits = {
-            commit.zxid: Commit((activation, commit) if activation else (commit,), needs_quorum=False)
-            for activation, commit in self._last_commit_by_epoch.values()
-        } | self._client_commits
-        for history in self._epoch_rule.initial_histories.ordered:
-            # The earliest evidence is compared with the most epochs.
-            if history.zxid in commits:
-                commits[history.zxid] = commits[history.zxid]._replace(needs_quorum=True)
-            else:
-                commits[history.zxid] = Commit(history.events, history.epoch)
-        for zxid, commit in sorted(commits.items()):
-            if get_counter(zxid):  # counter 0 only marks the start of an epoch
-                self._check_commit(zxid, commit, finals)
+        for commit in self.commits.list_commits():
+            # A disk does not show to which use of an epoch number its records belong.
+            self._check_commit(commit, {} if self.order.has_reused_numbers else finals)
 
     def is_discarded(self, zxid: int) -> bool:
         """Return whether a log, capture or disk shows a later epoch without this transaction."""
@@ -171,21 +130,30 @@ class DurabilityRule(Rule):
             doubt=self._epoch_rule.explain_missing_activation(epoch),
         )
 
-    def _check_commit(self, zxid: int, commit: Commit, finals: Mapping[int, DiskHistory]) -> None:
+    def _check_commit(self, commit: Commit, finals: Mapping[int, DiskHistory]) -> None:
         """Check one commit. A loss is reported once, by the first kind of evidence that shows it beyond doubt."""
-        context, histories = self.context, self._epoch_rule.initial_histories
+        context, zxid = self.context, commit.zxid
         later_disks = [history for history in finals.values() if history.has_later_epoch(get_epoch(zxid))]
-        if lacking := next((history for history in later_disks if history.contains(zxid) is False), None):
+        lacking = next((history for history in later_disks if history.contains(zxid) is False), None)
+        omitting = self.order.find_omitting(zxid, commit.numbering, commit.epoch)
+        if omitting and (
+            commit.doubt.is_disk_replaced if commit.doubt else self.replaced.may_have_lost(zxid)
+        ):
+            self.lost_with_disks.append((commit, omitting))
+            return
+        if lacking and not commit.doubt:
             violation = self._build_loss_violation(zxid, commit.events, lacking)
             context.record_failure(COMMIT_DURABILITY, violation)
             if not violation.doubt:
                 return
-        if omitting := histories.find_omitting(zxid, commit.epoch):
+        if omitting:
             context.record_failure(COMMIT_DURABILITY, self._build_omission_violation(zxid, commit, omitting))
         elif not lacking:
-            if histories.find_containing(zxid, commit.epoch) or any(
-                history.contains(zxid) for history in later_disks
-            ):
+            # The epoch that started with a transaction is no later one.
+            is_kept = self.order.find_containing(zxid, commit.numbering, commit.epoch) or any(
+                history.has_later_epoch(commit.epoch) and history.contains(zxid) for history in later_disks
+            )
+            if is_kept and commit.is_independent:
                 context.record_comparison(COMMIT_DURABILITY)
             if commit.needs_quorum:
                 self._check_on_quorum_of_disks(zxid, commit.events, finals)
@@ -198,8 +166,10 @@ class DurabilityRule(Rule):
                 history.epoch,
                 Hex(history.zxid),
                 _is_read(zxid, commit.events),
+                is_probable=commit.doubt is not None,
             ),
             events=(*commit.events, *history.events),
+            doubt=commit.doubt,
             zxid=zxid,
         )
 
@@ -221,7 +191,7 @@ class DurabilityRule(Rule):
                 events=(*evidence, *(history.last_record for history in lacking if history.last_record)),
                 server=lacking[0].server,
                 doubt=self.context.gaps.find("disk", *(history.server for history in lacking))
-                or self._explain_stale_disk_copies(holders, lacking),
+                or self._explain_stale_disk_copies(zxid, holders, lacking),
                 zxid=zxid,
             ),
         )
@@ -252,13 +222,18 @@ class DurabilityRule(Rule):
             zxid=zxid,
         )
 
-    def _explain_stale_disk_copies(self, holders: frozenset[int], lacking: list[DiskHistory]) -> Doubt | None:
-        """Return a doubt if disks copied in an earlier epoch than their logs reach could complete a quorum."""
+    def _explain_stale_disk_copies(
+        self, zxid: int, holders: frozenset[int], lacking: list[DiskHistory]
+    ) -> Doubt | None:
+        """Return a doubt if disks whose copy began before an election could complete a quorum."""
         stale = frozenset(
             history.server
             for history in lacking
-            if history.epoch_files
-            and history.epoch_files.current is not None
-            and history.epoch_files.current < self._epoch_rule.find_persisted_epoch(history.server)
+            if self.commits.has_voted_with(history.server, zxid)
+            or (
+                history.epoch_files
+                and history.epoch_files.current is not None
+                and history.epoch_files.current < self._epoch_rule.find_persisted_epoch(history.server)
+            )
         )
         return StaleDiskCopies(stale) if self.members.is_quorum(holders | stale) else None

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.known_bugs import KnownBugs
     from zabcheck.traces.rules.logs.epochs import EpochRule
+    from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 EARLY_EPOCH_BUG = "ZOOKEEPER-4643"  # currentEpoch is written before the history
 
@@ -48,7 +49,7 @@ class LossCauses:
         if (inputs := self._rejoins.pop(event.server, None)) and event.mode == "trunc":
             self._truncations.append((inputs, event))
 
-    def attribute(self, findings: Sequence[Finding]) -> Iterator[Finding]:
+    def attribute(self, findings: Sequence[Finding], replaced: ReplacedDisks) -> Iterator[Finding]:
         """Yield the findings with only the bugs that are possible, and add the cause to each on P1s that has none."""
         findings = list(map(self._bugs.revise_finding, findings))
         under_replicated = {
@@ -59,7 +60,7 @@ class LossCauses:
         # The zxids that a server which may have `EARLY_EPOCH_BUG` lacked when it won an election with a newer epoch.
         skipped = ZxidSet()
         for vote in self._epoch_rule.list_winning_votes():
-            if self._bugs.choose(EARLY_EPOCH_BUG, vote.server):
+            if vote.server not in replaced.by_server and self._bugs.choose(EARLY_EPOCH_BUG, vote.server):
                 skipped.add_range(vote.zxid + 1, make_zxid(vote.epoch))
         for finding in findings:
             zxid = finding.zxid

@@ -76,6 +76,15 @@ def test_copy_on_a_stopped_server_is_unknown_until_it_restarts(lost: Outcome) ->
     ]
 
 
+@pytest.mark.parametrize(("name", "proposer"), [("forced-quorum", 2), ("grown-one-at-a-time", 2)])
+def test_commit_that_only_votes_or_disks_show_is_lost_and_not_discarded(name: str, proposer: int) -> None:
+    moments = validate_recording(open_recording([f"tests/data/operators/{name}.tar.gz"])).followed.moments
+    assert {moment.status for moment in moments} == {"", "lost"}
+    assert [moment.happening for moment in moments if "proposes" in moment.happening] == [
+        f"server {proposer} proposes the transaction"
+    ]
+
+
 def test_earliest_finding_is_the_root_cause(lost: Outcome) -> None:
     assert [f.property for f in lost.findings][::2] == ["CommitSupport", "P1s"]
     assert lost.followed is not None

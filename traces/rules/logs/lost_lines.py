@@ -40,8 +40,8 @@ from zabcheck.traces.results.details import logs as details
 from zabcheck.traces.results.details.disks import RecordOfUnactivatedEpoch
 from zabcheck.traces.results.details.doubts import LinesMayBeLost
 from zabcheck.traces.results.details.logs import VoteValue
+from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.logs.segments import is_from_text_log
 from zabcheck.traces.rules.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:

@@ -39,7 +39,7 @@ from zabcheck.traces.event import (
 from zabcheck.traces.history.steps import NON_ADVANCING_EVENTS, PREDECESSORS
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.doubts import LinesOmitted, LogStartMissing, PossibleRotationGap
-from zabcheck.traces.results.location import parse_event_location
+from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.track import is_log_track
 
@@ -53,12 +53,6 @@ if TYPE_CHECKING:
 BULK_NON_LOG_EVENTS = frozenset({Operation, Record, Sent})
 # With this many omissions in a recording, its logs are taken to be filtered, including those that show none.
 MIN_OMISSIONS_FOR_FILTERING = 2
-
-
-def is_from_text_log(event: Base) -> bool:
-    """Return whether an event of a log track was parsed from a text log, which can omit lines unnoticed."""
-    location = parse_event_location(event.at)
-    return location.unit == "line" and location.file != event.track
 
 
 @dataclass

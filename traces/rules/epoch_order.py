@@ -1,0 +1,245 @@
+"""The established epochs in order, each with the quorum that was in force during it.
+
+Epoch numbers give that order, unless a quorum forgot its epochs with its disks, or servers formed a second quorum under
+another server list. The numbers then repeat. A *numbering* is a run of epochs with increasing numbers, and a correct
+ensemble has one. Only clocks can order the epochs of two numberings, but they never start one by themselves.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from functools import cached_property
+from math import inf
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_epoch, make_zxid
+from zabcheck.model.quorums import Majority
+from zabcheck.traces.event import Activated, LearnerLost, Notified, Started, SyncInputs
+from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
+from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.initial_histories import InitialHistories, InitialHistory
+from zabcheck.traces.track import is_log_track
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.history.disk import Replacement
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.logs.epochs import EpochRule
+    from zabcheck.traces.rules.replaced_disks import ReplacedDisks
+
+
+@dataclass(eq=False)
+class Epoch:
+    """One use of an epoch number. Without the leader's log, only that number is known."""
+
+    number: int
+    numbering: int = 0
+    activation: Activated | None = None
+    time: float = 0.0  # of the activation, on the leader's clock
+    # By synchronized learner, the time at which the leader lost it, on the same clock; infinite if it did not.
+    learners: dict[int, float] = field(default_factory=dict)
+    # The servers from which the leader accepted votes, if its log shows them all. Other learners do not count.
+    voters: set[int] | None = None
+
+    @property
+    def leader(self) -> int | None:
+        return self.activation.server if self.activation else None
+
+    @property
+    def supporters(self) -> frozenset[int]:
+        return frozenset(self.activation.supporters if self.activation else ())
+
+    @property
+    def members(self) -> frozenset[int]:
+        return self.supporters.union(self.learners)
+
+
+class EpochOrder(Rule):
+    """Collects the activations. Query it only after the last event."""
+
+    def __init__(self, context: ValidationContext, epoch_rule: EpochRule, replaced: ReplacedDisks) -> None:
+        super().__init__(context)
+        self._epoch_rule = epoch_rule
+        self.replaced = replaced
+        self._established: list[Epoch] = []
+        # By activation. If lines of the election are lost, this may be an earlier vote, so it proves no fault.
+        self._elected_with: dict[int, InitialHistory] = {}
+        self._unlogged: dict[int, Epoch] = {}  # by number
+        self._times: dict[int | None, float] = defaultdict(float)  # by server, the latest of `stamp`
+        self._start_times: dict[tuple[str, int], float] = {}  # by track and sequence number
+        self._learners = context.histories.create_role_state(lambda _: dict[int, float]())
+        self._voters = context.histories.create_incarnation_state(lambda history: {history.server})
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Started: lambda event: self._start_times.update({(event.track, event.seq): self.stamp(event)}),
+            Notified: lambda event: self._voters.get(event.server).add(event.sender),
+            SyncInputs: lambda event: self._learners.get(event.server).update({event.learner: inf}),
+            LearnerLost: self._on_learner_lost,
+            Activated: self._on_activated,
+        }
+
+    def stamp(self, event: Base) -> float:
+        """Return the time of the current event of a log. It does not decrease when the server's clock is set back."""
+        time = self._times[event.server] = max(self._times[event.server], event.wall or 0.0)
+        return time
+
+    def _on_learner_lost(self, event: LearnerLost) -> None:
+        learners = self._learners.get(event.server)
+        if event.learner in learners and self.context.histories.get(event.server).is_current_connection(
+            event
+        ):
+            learners[event.learner] = self.stamp(event)
+
+    def _on_activated(self, event: Activated) -> None:
+        sid = event.server
+        history = self.context.histories.get(sid)
+        if (zxid := history.disk.election_zxid) is not None:
+            self._elected_with[id(event)] = InitialHistory(event, zxid, event)
+        voters = self._voters.get(sid) if history.is_contiguous_since_start else None
+        self._established.append(
+            Epoch(int(event.epoch), 0, event, self.stamp(event), self._learners.get(sid), voters)
+        )
+
+    def _align(self, time: float, sid: int | None) -> float:
+        """Convert a time to a clock that all servers share, as far as their offsets are known."""
+        offsets = self.context.gaps.clock_offsets.get(sid or 0)
+        return time + offsets[min(offsets)] if offsets else time
+
+    def _get_time(self, epoch: Epoch) -> float:
+        return self._align(epoch.time, epoch.leader)
+
+    def _get_start_time(self, replacement: Replacement) -> float:
+        start = replacement.start
+        return self._align(self._start_times[start.track, start.seq], start.server)
+
+    # The order
+
+    @cached_property
+    def epochs(self) -> list[Epoch]:
+        """The epochs whose activation is logged, in order."""
+        numbering, highest, since = 0, None, 0.0
+        for epoch in sorted(self._established, key=self._get_time):
+            if self._starts_numbering(epoch, highest, since):
+                numbering, highest, since = numbering + 1, None, self._get_time(epoch)
+            epoch.numbering = numbering
+            highest = max(epoch, highest or epoch, key=attrgetter("number"))
+        return sorted(self._established, key=attrgetter("numbering", "number"))
+
+    def _starts_numbering(self, epoch: Epoch, highest: Epoch | None, since: float) -> bool:
+        """Return whether an epoch's number is no higher than an earlier one, for a reason that the logs show."""
+        if highest and highest.number >= epoch.number and not self.members.config_history:
+            common = highest.supporters & epoch.supporters
+            if all(self._was_replaced(sid, self._get_time(highest), self._get_time(epoch)) for sid in common):
+                return True
+        return any(
+            self._was_replaced(sid, since, self._get_time(epoch), epoch.number) for sid in epoch.supporters
+        )
+
+    def _was_replaced(self, sid: int, since: float, until: float, epoch: int = 0) -> bool:
+        """Return whether a server got another disk between two times, when it had reached at least ``epoch``."""
+        return any(
+            each.old.epoch >= epoch and since < self._get_start_time(each) < until
+            for each in self.replaced.by_server.get(sid, ())
+        )
+
+    @cached_property
+    def _epochs_by_number(self) -> dict[int, list[Epoch]]:
+        epochs = defaultdict(list)
+        for epoch in self.epochs:
+            epochs[epoch.number].append(epoch)
+        return epochs
+
+    def find_epoch(
+        self, zxid: int, event: Base, holder: int | None = None, time: float | None = None
+    ) -> Epoch:
+        """Return the epoch of a transaction that ``event`` shows on a server, at a time on the event's clock."""
+        number = get_epoch(zxid)
+        epochs = self._epochs_by_number.get(number, [])
+        if epochs and epochs[-1].numbering:
+            time = event.wall or 0.0 if time is None else time
+            time = self._align(time, event.server) if is_log_track(event.track) else time
+            sid = event.server if holder is None else holder
+            # A server that has not joined the epoch still has the transactions of an earlier one.
+            earlier = [each for each in epochs if self._get_time(each) <= time + TOLERANCE_SECONDS]
+            epochs = [each for each in earlier if sid in each.members] or [
+                each for each in earlier if not each.numbering
+            ]
+        return epochs[-1] if epochs else self._unlogged.setdefault(number, Epoch(number))
+
+    @cached_property
+    def _histories(self) -> list[InitialHistories]:
+        """The initial histories of each numbering."""
+        logged = {id(history.activation): history for history in self._epoch_rule.initial_histories.ordered}
+        if self.replaced.by_server:
+            logged = self._elected_with | logged
+        count = self.epochs[-1].numbering + 1 if self.epochs else 1
+        histories: list[list[InitialHistory]] = [[] for _ in range(count)]
+        for epoch in self.epochs:
+            if history := logged.get(id(epoch.activation)):
+                histories[epoch.numbering].append(history)
+        return list(map(InitialHistories, histories))
+
+    @property
+    def has_reused_numbers(self) -> bool:
+        return len(self._histories) > 1
+
+    def list_initial_histories(self) -> Iterator[tuple[int, InitialHistory]]:
+        """Yield each initial history with the numbering of its epoch."""
+        for numbering, histories in enumerate(self._histories):
+            yield from ((numbering, history) for history in histories.ordered)
+
+    def find_omitting(self, zxid: int, numbering: int, after: int = 0) -> InitialHistory | None:
+        """Return the first epoch that starts without a transaction, among those after its own and ``after``."""
+        if history := self._histories[numbering].find_omitting(zxid, after):
+            return history
+        later = (history for histories in self._histories[numbering + 1 :] for history in histories.ordered)
+        return next((history for history in later if history.zxid < zxid), None)
+
+    def find_containing(self, zxid: int, numbering: int, after: int = 0) -> InitialHistory | None:
+        return self._histories[numbering].find_containing(zxid, after)
+
+    def is_followed(self, epoch: Epoch, by: int | None = None) -> bool:
+        """Return whether a later epoch was established or, given a server, whether that server joined one."""
+        last = self._last_epochs.get(by)
+        return last is not None and (last.numbering, last.number) > (epoch.numbering, epoch.number)
+
+    @cached_property
+    def _last_epochs(self) -> dict[int | None, Epoch]:
+        return {sid: epoch for epoch in self.epochs for sid in (None, *epoch.members)}
+
+    # Quorums and disks
+
+    def is_quorum(self, epoch: Epoch, sids: frozenset[int], zxid: int) -> bool:
+        """Return whether these servers could commit a transaction of the epoch.
+
+        A static ``zoo.cfg`` shows only today's list. But a leader activates its epoch as soon as it has a quorum, so
+        the number of supporters is the size of the majority that was in force.
+        """
+        members = self.members.for_zxid(zxid)
+        if members.config_history or not isinstance(members.quorums, Majority):
+            return members.is_quorum(sids & frozenset(members.voters))
+        if epoch.supporters:
+            voters = frozenset(members.voters) if epoch.voters is None else epoch.voters
+            return len(sids & (epoch.supporters | voters)) >= len(epoch.supporters)
+        # The list may have been shortened since.
+        voters = {*members.voters, *self.context.histories.servers}.difference(members.recorded_observers)
+        return len(voters) > 1 and 2 * len(sids & voters) > len(voters)
+
+    def list_replacements_in(self, epoch: Epoch) -> list[tuple[int, Replacement]]:
+        """Return the servers that were last in this epoch before they started with less, each with that start."""
+        return self._replacements_by_epoch.get(epoch, [])
+
+    @cached_property
+    def _replacements_by_epoch(self) -> dict[Epoch, list[tuple[int, Replacement]]]:
+        found = defaultdict(list)
+        for sid, history in self.context.histories.servers.items():
+            for each in history.disk.replacements:
+                time = self._start_times[each.start.track, each.start.seq] - TOLERANCE_SECONDS
+                epoch = self.find_epoch(make_zxid(each.old.epoch), each.start, sid, time)
+                found[epoch].append((sid, each))
+        return found
