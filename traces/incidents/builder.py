@@ -134,10 +134,12 @@ def _build_ensemble_incident(
     standalone: Collection[int],
 ) -> Incident:
     """Return the incident of the servers that do not run standalone."""
+    removed = {sid for sid, history in histories.items() if inventory.is_removed(sid, history.log_end_time)}
     unavailable = {
         sid: history
         for sid, history in histories.items()
-        if is_unavailable(history, histories, members, inventory)
+        if sid not in removed
+        and is_unavailable(history, histories, members, inventory)
         and not _rejoined_after_log(history, histories)
         and not _stopped_before_election_ended(history, histories)
     }
@@ -147,7 +149,7 @@ def _build_ensemble_incident(
         for _, history in sorted(unavailable.items())
         for error in report_errors(history, history.errors)
     )
-    down = {*unavailable, *unresponsive} | {
+    down = {*unavailable, *unresponsive, *removed} | {
         sid for history in unavailable.values() for sid in find_stopped_peers(history, histories, inventory)
     }
     unknown = {

@@ -51,6 +51,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         read_last_line_time=read_last_line_time,
         may_lack_files=recording.may_lack_files,
         is_one_ensemble=recording.is_one_ensemble,
+        removed=recording.removed_servers,
     )
 
 

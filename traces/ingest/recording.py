@@ -47,7 +47,7 @@ from zabcheck.traces.ingest.inputs import expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME, infer_members
-from zabcheck.traces.ingest.removed_servers import drop_configs_of_removed_servers
+from zabcheck.traces.ingest.server_lists import find_list_in_force
 from zabcheck.traces.membership.config_events import (
     build_config_history,
     encode_membership,
@@ -108,6 +108,7 @@ class OpenRecording:
     may_lack_files: bool = False
     # See `ServerInventory`.
     is_one_ensemble: bool = False
+    removed_servers: Mapping[int, float] = field(default_factory=dict)
     # The snapshots that have been read. They are large, and have few events.
     snapshot_scans: dict[Source, data_dir.SnapshotScan] = field(
         default_factory=dict, repr=False, compare=False
@@ -293,8 +294,13 @@ def open_recording(
         else [zoo_cfg.read_ensemble(Path(configuration))]
     )
     config_events = build_config_events(configs)
-    ensembles = select_latest_ensembles(drop_configs_of_removed_servers(configs, files))
+    ensembles = select_latest_ensembles(configs)
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
+    notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
+    is_one_ensemble = are_lists_of_one_ensemble(configs) and not files.duplicate_ids
+    if in_force := find_list_in_force(configs, files) if is_one_ensemble and len(ensembles) > 1 else None:
+        ensemble, ensembles = in_force.config, ensembles if in_force.has_conflict else [in_force.config]
+        notes.append(in_force.note)
     conflict_kind, conflict = find_membership_conflict(ensembles, files)
     notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
     root = f"{names[0].rstrip('/')}/" if names else ""
@@ -347,7 +353,8 @@ def open_recording(
         conflict_kind=conflict_kind,
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=may_lack_files,
-        is_one_ensemble=are_lists_of_one_ensemble(configs) and not files.duplicate_ids,
+        is_one_ensemble=is_one_ensemble,
+        removed_servers=in_force.removed if in_force else {},
     )
     if redaction is None:
         return recording

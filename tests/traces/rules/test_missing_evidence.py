@@ -31,7 +31,6 @@ from zabcheck.traces.results.details.doubts import (
     OracleQuorum,
     UnknownReconfiguration,
 )
-from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.validate import validate_recording
 
@@ -124,17 +123,13 @@ def test_servers_outside_the_final_list_may_have_voted_earlier(cases: Path) -> N
     assert validate(folder).findings == ()
 
 
-@pytest.mark.parametrize(("stopped", "conflict"), [(True, None), (False, ConflictKind.DIFFERENT_CONFIGS)])
-def test_ignores_server_list_of_removed_server(stopped: bool, conflict: ConflictKind, cases: Path) -> None:  # noqa: FBT001 - a test parameter
+def test_servers_keep_a_removed_voter_until_they_restart(cases: Path) -> None:
     folder = cases / "grown-3-to-5"
     for sid in (1, 2, 3, 5):
         path = folder / f"zk{sid}" / "zoo.cfg"
         path.write_text(re.sub(r"server\.4=.*\n", "", path.read_text()))
-    if stopped:
-        log = folder / "zk4" / "zookeeper.log"
-        log.write_bytes(b"".join(degradations.read_entries(log)[:40]))
     recording = open_recording([str(folder)])
-    assert (recording.conflict_kind, 4 in recording.members.voters) == (conflict, not stopped)
+    assert (recording.conflict_kind, recording.members.voters) == (None, (1, 2, 3, 4, 5))
 
 
 def test_infers_observer_from_its_log(cases: Path) -> None:

@@ -190,9 +190,9 @@ class MissingEvidenceRule(Rule):
         if not segment.voters:
             return False
         if segment.voters == {sid}:
-            # A sole voter needs no quorum, but then must have been restarted with the final list.
+            # A sole voter needs no quorum. Without its start, only a later restart suggests that it had no peers.
             return segment.has_led_alone and any(
-                s.gap is None and s.first_seq > segment.first_seq for s in self._logs.segments[sid]
+                s.gap is None and s.first_seq >= segment.first_seq for s in self._logs.segments[sid]
             )
         if isinstance(detail, ActivationWithoutQuorum):
             if sid not in detail.supporters or len(detail.supporters & segment.voters) == 1:
