@@ -109,6 +109,8 @@ def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> It
         (each for each in omitted if zxid and get_epoch(zxid) == get_epoch(each) and each <= zxid), default=0
     )
     lacking = [replica.server for replica in replicas if replica.last_zxid < replayed]
+    # Only these trees were built without the end of another server's log.
+    current = [replica.server for replica in replicas if replica.last_zxid == zxid]
     if comparison.difference_count:
         yield join_with_and(
             [
@@ -116,20 +118,18 @@ def _describe_trees(comparison: ReplicaComparison, omitted: Sequence[int]) -> It
                 for replica in replicas
             ]
         )
-    elif replicas and not lacking:
-        servers, size = (
-            format_servers([r.server for r in replicas]),
-            format_count(replicas[0].znode_count, "znode"),
-        )
-        yield f"{servers} {'have the same' if len(replicas) > 1 else 'has'} {size} at zxid {zxid}"
+    elif current and not lacking:
+        size = format_count(replicas[0].znode_count, "znode")
+        yield f"{format_servers(current)} {'have the same' if len(current) > 1 else 'has'} {size} at zxid {zxid}"
     for replica in replicas:
         if replica.has_discarded_tail:
             yield f"the log of server {replica.server} ends at {replica.last_zxid}, which a later epoch omits"
     if lacking:
         yield f"{format_servers(lacking)} {'lacks' if len(lacking) == 1 else 'lack'} {replayed:#x}"
     elif lagging := [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]:
-        verb = "lags" if len(lagging) == 1 else "lag"
-        yield f"{format_servers(lagging)} {verb}, so the comparison replayed the others' logs"
+        verb, copula = ("lags", "is") if len(lagging) == 1 else ("lag", "are")
+        result = "so the comparison replayed" if comparison.is_diverged else f"but {copula} consistent with"
+        yield f"{format_servers(lagging)} {verb}, {result} the others' logs"
     for reason, text in _SKIP_REASONS.items():
         if skipped := [entry.server for entry in comparison.skipped if entry.reason is reason]:
             yield f"{format_servers(skipped)} not compared: {text}"
