@@ -302,7 +302,6 @@ def open_recording(
         ensemble, ensembles = in_force.config, ensembles if in_force.has_conflict else [in_force.config]
         notes.append(in_force.note)
     conflict_kind, conflict = find_membership_conflict(ensembles, files)
-    notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
     root = f"{names[0].rstrip('/')}/" if names else ""
     notes += [
         f"{path.removeprefix(root)} has no server lines, so it configures a standalone server"
