@@ -222,6 +222,10 @@ def _build_ensemble_incident(
     vouched = set(_find_vouched_servers(unknown, leader, histories))
     split_brain = find_rival_leaders(groups, histories, members, inventory)
     rivals = {sid for head, others in (split_brain.groups if split_brain else ()) for sid in (head, *others)}
+    # Quorums of one list intersect, so only another list lets an earlier leader keep its own.
+    for other in groups:
+        if group and other.sids.isdisjoint(group.sids) and not (split_brain or members.config_history):
+            unknown |= dict.fromkeys(other.sids & histories.keys(), UnknownStateReason.OTHER_LEADER)
     followers = ({history.server for history in following} | vouched) - {leader}
     outage_start = _find_quorum_loss_time(unavailable, down, members) if is_outage else None
     return Incident(

@@ -130,6 +130,19 @@ def test_two_groups_that_serve_are_a_split_brain(tmp_path):
     assert has_conflict(outcome)
 
 
+def test_quorum_of_an_earlier_list_may_still_serve(tmp_path):
+    """All files list five servers, but servers 2 and 3 have not been restarted."""
+    logs = {sid: ServerLog(sid) for sid in range(1, 6)}
+    for sid in (2, 3):
+        logs[sid].start()
+        logs[sid].vote(3, 3, 2)
+    logs[3].lead(1, 2)
+    logs[2].follow()
+    outcome = validate(write(restart(logs, 5, 1, 4), tmp_path, dict.fromkeys(logs, tuple(logs))))
+    assert outcome.status is Status.INCONCLUSIVE
+    assert [each.server for each in outcome.incident.unaccounted] == [2, 3]
+
+
 def test_removed_server_that_keeps_searching_is_a_conflict(tmp_path):
     logs = restart(serving(), 3, 2)
     logs[1].second = 90
