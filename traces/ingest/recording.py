@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import heapq
 import re
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain, pairwise
 from pathlib import Path
@@ -21,6 +22,7 @@ from msgspec import structs
 from zabcheck.checker import UsageError
 from zabcheck.checker.exploration.watchdog import poll_deadline, run_within_limits
 from zabcheck.formats.config import zoo_cfg
+from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import ITF_FILE_SIZE
 from zabcheck.model.formatting import join_with_and
@@ -311,6 +313,7 @@ def open_recording(
         path.removeprefix(root) for path in files.unrecognized if path not in files.standalone_configs
     ]:
         notes.append(f"ignored as unrecognized: {', '.join(others)}")
+    notes += (f"skipped {error}" for error in files.skipped.values())
     rotations = [logs for groups in files.logs.values() for logs in groups.values()]
     if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*rotations)):
         notes.append(
@@ -428,8 +431,9 @@ def _detect_release(files: DiscoveredFiles) -> str | None:
     for source in chain.from_iterable(
         s for rotation_groups in files.logs.values() for s in rotation_groups.values()
     ):
-        if match := RELEASE_PATTERN.search(read_prefix(source, RELEASE_SEARCH_BYTES)):
-            versions.add(match[1].decode())
+        with suppress(UnreadableError):  # reported with the events
+            if match := RELEASE_PATTERN.search(read_prefix(source, RELEASE_SEARCH_BYTES)):
+                versions.add(match[1].decode())
     return max(versions, key=version_key, default=None)
 
 

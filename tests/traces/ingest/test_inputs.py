@@ -53,8 +53,9 @@ def validate(*paths: Path | str) -> Outcome:
 def truncate_gzipped_log(folder: Path) -> str:
     log = folder / "s1" / "zookeeper.log"
     packed = gzip.compress(log.read_bytes())
-    log.with_name("zookeeper.log.1.gz").write_bytes(packed[: len(packed) // 2])
-    return "zookeeper.log.1.gz"
+    log.rename(f"{log}.1")
+    log.with_name("zookeeper.log.gz").write_bytes(packed[: len(packed) // 2])
+    return "zookeeper.log.gz"
 
 
 def add_truncated_archive(folder: Path) -> str:

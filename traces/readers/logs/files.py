@@ -1,19 +1,19 @@
-"""Normalizes collected log files, which may mix several servers, list the newest line first, or use UTF-16."""
+"""Normalizes collected log files, which may mix several servers or list the newest line first."""
 
 from __future__ import annotations
 
-import codecs
 import io
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice, pairwise
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, BinaryIO, Literal
+from typing import TYPE_CHECKING, Literal
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE, Source
 from zabcheck.traces.readers.logs.chunks import open_reversed, read_chunks
+from zabcheck.traces.readers.logs.encodings import open_as_utf8
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, LogLine, parse_lines, read_log_lines
 from zabcheck.traces.readers.logs.parser import STARTUP_MESSAGES, extract_server_id
@@ -34,7 +34,6 @@ MAX_ID_SEARCH_LINES = 20_000
 MAX_STARTUP_LINES = 20
 # Timestamp decreases needed to treat a file as newest-first. Two suffice if there is no increase.
 MIN_TIME_DECREASES = 5
-UTF_16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
 @dataclass(frozen=True)
@@ -71,7 +70,7 @@ class ServerLog(Source):
     @classmethod
     def from_source(cls, source: Source) -> ServerLog:
         """Wrap a whole file as one log, transcoded to UTF-8 if necessary."""
-        return cls(source.name, source.size, partial(_open_as_utf8, source), progress=source.progress)
+        return cls(source.name, source.size, partial(open_as_utf8, source), progress=source.progress)
 
     def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:
         """Parse every line, and yield this server's, oldest first, optionally only those logged by ``classes``."""
@@ -229,34 +228,3 @@ def _is_newest_first(lines: list[LogLine]) -> bool:
     decreases = sum(time > next_time for time, next_time in pairwise(times))
     increases = sum(time < next_time for time, next_time in pairwise(times))
     return decreases > 9 * increases and decreases >= (MIN_TIME_DECREASES if increases else 2)
-
-
-def _open_as_utf8(source: Source) -> BinaryIO:
-    """Open a file as UTF-8, transcoding it if it has a UTF-16 byte order mark, as PowerShell writes."""
-    with source.open() as stream:
-        bom = stream.read(2)
-    stream = source.open()
-    return io.BufferedReader(_Utf16Transcoder(stream)) if bom in UTF_16_BOMS else stream
-
-
-class _Utf16Transcoder(io.RawIOBase):
-    """A stream that reads UTF-16 from another stream and returns UTF-8."""
-
-    def __init__(self, inner: BinaryIO) -> None:
-        self.inner = inner
-        self.decoder = codecs.getincrementaldecoder("utf-16")("replace")
-        self.pending = b""
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        while not self.pending and (chunk := self.inner.read(1 << 14)):
-            self.pending = self.decoder.decode(chunk).encode(errors="replace")
-        size = min(len(buffer), len(self.pending))
-        buffer[:size], self.pending = self.pending[:size], self.pending[size:]
-        return size
-
-    def close(self) -> None:
-        self.inner.close()
-        super().close()

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
+from zabcheck.traces.readers.logs.encodings import strip_hole
 from zabcheck.traces.readers.logs.lines import LayoutCache, read_log_lines
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 
@@ -110,6 +111,9 @@ class LogTailer:
         if self._remaining_lines <= 0:
             return b""
         line = self._partial_line + self._stream.readline(limit - len(self._partial_line))
+        while line.startswith(b"\0"):  # the hole that truncation leaves if the writer does not append
+            line = strip_hole(line)
+            line += b"" if line.endswith(b"\n") else self._stream.readline(limit - len(line))
         if line[-1:] != b"\n" and len(line) < limit:
             self._partial_line = line
             return b""
