@@ -22,6 +22,7 @@ from zabcheck.traces.event import (
     RoleTaken,
     Standalone,
     Started,
+    Unreached,
     UptodateReceived,
     VoteTimeout,
 )
@@ -31,7 +32,7 @@ from zabcheck.traces.results.server_reports import ServerMode
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.traces.event import RoleName, Unreached
+    from zabcheck.traces.event import RoleName
     from zabcheck.traces.history.errors import ErrorKey, ErrorOccurrences
     from zabcheck.traces.results.server_reports import ServerReport
 
@@ -39,6 +40,8 @@ EventT = TypeVar("EventT", bound=Base)
 
 # The lines about starts, elections and roles that a log at WARN level lacks.
 INFO_EVENTS = (Started, Looking, ElectionBegan, Notified, VoteTimeout, RoleTaken, UptodateReceived, Activated)
+# The lines that a server logs while it searches for a leader.
+ELECTION_EVENTS = (Left, Looking, Notified, Unreached, VoteTimeout)
 # A complete log may still lose a few lines, for example to an asynchronous appender.
 MAX_SKIPPED_FRACTION = 0.1
 
@@ -147,6 +150,12 @@ class ServerHistory(Struct, frozen=True):
             elif period.state in (State.SERVING, State.UNKNOWN) and not isinstance(period.start, Standalone):
                 break
         return time
+
+    @property
+    def search_end_time(self) -> float:
+        """The end of the log, on the clock of `looking_since`. The clock may have been set back since."""
+        event = self.find_last(*ELECTION_EVENTS)
+        return max(self.log_end_time or 0, (event and event.wall) or 0)
 
     # Events
 

@@ -22,6 +22,7 @@ from zabcheck.traces.event import (
     Warned,
 )
 from zabcheck.traces.history.clocks import ClockAligner
+from zabcheck.traces.history.crash_loops import stop_if_looping
 from zabcheck.traces.history.journal import Journal
 from zabcheck.traces.history.probes import apply_reports
 from zabcheck.traces.history.reducer import HISTORY_EVENTS, apply_event, end_log
@@ -152,4 +153,7 @@ class HistoryTracker:
         for sid in (*self.servers, *sorted({*self._inventory.with_log, *reports} - self.servers.keys())):
             history = end_log(self.get(sid), gaps.last_events.get(gaps.log_tracks.get(sid, "")))
             histories[sid] = replace(history, clock_offsets=gaps.clock_offsets.get(sid, {}))
-        return apply_reports(histories, reports)
+        histories = apply_reports(histories, reports)
+        return {
+            sid: stop_if_looping(history, histories, self._inventory) for sid, history in histories.items()
+        }

@@ -14,6 +14,7 @@ from zabcheck.traces.incidents.availability import (
     explain_unknown_state,
     find_stopped_peers,
     is_unavailable,
+    needs_own_evidence,
 )
 from zabcheck.traces.incidents.evidence_end import add_evidence_end
 from zabcheck.traces.incidents.leadership import (
@@ -155,7 +156,7 @@ def _build_ensemble_incident(
     unknown = {
         sid: reason
         for sid, history in histories.items()
-        if sid not in down and (reason := explain_unknown_state(history))
+        if sid not in down and (reason := explain_unknown_state(history, members))
     }
     served = [
         history
@@ -219,7 +220,11 @@ def _build_ensemble_incident(
             for history in served
             if not (history.logs_info or history.reported_mode)
         }
-    vouched = set(_find_vouched_servers(unknown, leader, histories))
+    vouched = {
+        sid
+        for sid in _find_vouched_servers(unknown, leader, histories)
+        if not (sid in histories and needs_own_evidence(histories[sid], members))
+    }
     split_brain = find_rival_leaders(groups, histories, members, inventory)
     rivals = {sid for head, others in (split_brain.groups if split_brain else ()) for sid in (head, *others)}
     # Quorums of one list intersect, so only another list lets an earlier leader keep its own.
@@ -269,9 +274,11 @@ def _rejoined_after_log(history: ServerHistory, histories: Mapping[int, ServerHi
     )
     if history.is_stopped or history.reported_mode or cannot_join:
         return False
+    # The server's clock may have been set back.
+    end = max(history.search_end_time, *(period.time or 0 for period in history.periods))
     return history.log_end_time is not None and any(
         leader.convert_time(leader.learners[history.server].wall, history.server)
-        > history.log_end_time + ELECTION_GRACE_SECONDS
+        > end + ELECTION_GRACE_SECONDS
         for leader in histories.values()
         if leader.is_serving and history.server in leader.find_learners(LearnerCame)
     )

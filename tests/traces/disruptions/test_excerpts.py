@@ -321,15 +321,15 @@ def test_output_of_the_jvm_belongs_to_the_only_container(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("last_line", "addresses"),
-    [("Connection broken for id 2, my id = 1", []), (REFUSAL[1], ["10.0.0.2:3888"])],
+    ("last_line", "servers", "addresses"),
+    [("Connection broken for id 2, my id = 1", (12,), []), (REFUSAL[1], (2, 12), ["10.0.0.2:3888"])],
     ids=["id", "port"],
 )
-def test_unfinished_line_loses_its_last_number_unless_that_is_a_port(last_line, addresses, tmp_path):
+def test_unfinished_line_loses_its_last_number_unless_that_is_a_port(last_line, servers, addresses, tmp_path):
     text = format_records([TIMEOUT, ("QuorumCnxManager", last_line, "")]).replace("myid:1", "myid:12")
     (tmp_path / "excerpt.log").write_text(text.rstrip())
     (disruption,) = validate(tmp_path / "excerpt.log").disruptions
-    assert (disruption.servers, [error.address for error in disruption.errors]) == ((12,), addresses)
+    assert (disruption.servers, [error.address for error in disruption.errors]) == (servers, addresses)
 
 
 def test_timeout_before_the_last_election_is_not_a_current_cause(tmp_path):
