@@ -207,7 +207,7 @@ class CommitTracker(Rule):
     # Deriving commits
 
     def list_commits(self) -> list[Commit]:
-        """Return the commits in order. Call this after the last event."""
+        """Return the commits in order, and then the unproven ones. Call this after the last event."""
         order = self._order
         commits: dict[tuple[int, int], Commit] = {}
         for activation, event in self._last_commits.values():
@@ -218,26 +218,33 @@ class CommitTracker(Rule):
             numbering = order.find_epoch(zxid, reply).numbering
             commits[numbering, zxid] = Commit(zxid, (reply,), numbering, needs_quorum=True)
         last_stated = {(numbering, get_epoch(zxid)): zxid for numbering, zxid in sorted(commits)}
+        unproven: list[Commit] = []
         for epoch, observations in self._observations_by_epoch.items():
             last = last_stated.get((epoch.numbering, epoch.number), 0)
-            for commit in self._derive_commits(epoch, observations):
-                # Weaker evidence only matters while no loss is certain.
-                if commit.zxid > last and not (
-                    commit.doubt and last and order.find_omitting(last, epoch.numbering)
-                ):
-                    known = commits.get((epoch.numbering, commit.zxid))
-                    if not (known and known.doubt and known.doubt.is_disk_replaced):
-                        commits[epoch.numbering, commit.zxid] = commit
-                    last = last if commit.doubt else commit.zxid
+            derived = [*self._derive_commits(epoch, observations)]
+            for commit in derived:
+                if not commit.doubt and commit.zxid > last:
+                    commits[epoch.numbering, commit.zxid], last = commit, commit.zxid
+            if doubtful := [commit for commit in derived if commit.doubt]:
+                unproven.append(
+                    max(doubtful, key=lambda each: (each.doubt and each.doubt.is_disk_replaced, each.zxid))
+                )
         for numbering, history in order.list_initial_histories():
             # The earliest evidence is compared with the most epochs.
             known = commits.get((numbering, history.zxid))
-            if known and not known.doubt and (known.is_independent or known.epoch):
+            if known and (known.is_independent or known.epoch):
                 commits[numbering, history.zxid] = known._replace(needs_quorum=True)
             elif get_counter(history.zxid):  # counter 0 only marks the start of an epoch
                 commit = Commit(history.zxid, history.events, numbering, history.epoch, needs_quorum=True)
                 commits[numbering, history.zxid] = commit
-        return [commits[key] for key in sorted(commits)]
+        # Weaker evidence matters only for an epoch that has no certain loss.
+        lossy = {
+            (each.numbering, get_epoch(each.zxid))
+            for each in (commits.values() if unproven else ())
+            if order.find_omitting(each.zxid, each.numbering, each.epoch)
+        }
+        unproven = [each for each in unproven if (each.numbering, get_epoch(each.zxid)) not in lossy]
+        return [*(commits[key] for key in sorted(commits)), *unproven]
 
     @cached_property
     def _observations_by_epoch(self) -> dict[Epoch, list[Observation]]:

@@ -137,11 +137,12 @@ class DurabilityRule(Rule):
         lacking = next((history for history in later_disks if history.contains(zxid) is False), None)
         omitting = self.order.find_omitting(zxid, commit.numbering, commit.epoch)
         if omitting and (
-            commit.doubt.is_disk_replaced if commit.doubt else self.replaced.may_have_lost(zxid)
+            commit.doubt.is_disk_replaced if commit.doubt else self.order.is_due_to_disks(omitting)
         ):
             self.lost_with_disks.append((commit, omitting))
             return
-        if lacking and not commit.doubt:
+        # A finding about a disk is void if that disk was replaced.
+        if lacking and not (omitting and (commit.doubt or self.replaced.by_server)):
             violation = self._build_loss_violation(zxid, commit.events, lacking)
             context.record_failure(COMMIT_DURABILITY, violation)
             if not violation.doubt:
@@ -229,11 +230,11 @@ class DurabilityRule(Rule):
         stale = frozenset(
             history.server
             for history in lacking
-            if self.commits.has_voted_with(history.server, zxid)
-            or (
-                history.epoch_files
-                and history.epoch_files.current is not None
-                and history.epoch_files.current < self._epoch_rule.find_persisted_epoch(history.server)
+            if history.epoch_files
+            and (current := history.epoch_files.current) is not None
+            and (
+                current < self._epoch_rule.find_persisted_epoch(history.server)
+                or (current > get_epoch(zxid) and self.commits.has_voted_with(history.server, zxid))
             )
         )
         return StaleDiskCopies(stale) if self.members.is_quorum(holders | stale) else None

@@ -7,6 +7,7 @@ ensemble has one. Only clocks can order the epochs of two numberings, but they n
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -16,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.model.quorums import Majority
-from zabcheck.traces.event import Activated, LearnerLost, Notified, Started, SyncInputs
+from zabcheck.traces.event import Activated, LearnerLost, Notified, Started, SyncInputs, UptodateReceived
 from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.initial_histories import InitialHistories, InitialHistory
@@ -70,13 +71,18 @@ class EpochOrder(Rule):
         self._elected_with: dict[int, InitialHistory] = {}
         self._unlogged: dict[int, Epoch] = {}  # by number
         self._times: dict[int | None, float] = defaultdict(float)  # by server, the latest of `stamp`
-        self._start_times: dict[tuple[str, int], float] = {}  # by track and sequence number
+        self._stamps: dict[
+            tuple[str, int], float
+        ] = {}  # of starts and services, by track and sequence number
+        # By track, the sequence numbers of the events with which the server began to serve.
+        self._services: dict[str, list[int]] = defaultdict(list)
         self._learners = context.histories.create_role_state(lambda _: dict[int, float]())
         self._voters = context.histories.create_incarnation_state(lambda history: {history.server})
 
     def get_handlers(self) -> EventHandlers:
         return {
-            Started: lambda event: self._start_times.update({(event.track, event.seq): self.stamp(event)}),
+            Started: self._remember,
+            UptodateReceived: self._on_service,
             Notified: lambda event: self._voters.get(event.server).add(event.sender),
             SyncInputs: lambda event: self._learners.get(event.server).update({event.learner: inf}),
             LearnerLost: self._on_learner_lost,
@@ -88,6 +94,13 @@ class EpochOrder(Rule):
         time = self._times[event.server] = max(self._times[event.server], event.wall or 0.0)
         return time
 
+    def _remember(self, event: Base) -> None:
+        self._stamps[event.track, event.seq] = self.stamp(event)
+
+    def _on_service(self, event: Activated | UptodateReceived) -> None:
+        self._remember(event)
+        self._services[event.track].append(event.seq)
+
     def _on_learner_lost(self, event: LearnerLost) -> None:
         learners = self._learners.get(event.server)
         if event.learner in learners and self.context.histories.get(event.server).is_current_connection(
@@ -96,6 +109,7 @@ class EpochOrder(Rule):
             learners[event.learner] = self.stamp(event)
 
     def _on_activated(self, event: Activated) -> None:
+        self._on_service(event)
         sid = event.server
         history = self.context.histories.get(sid)
         if (zxid := history.disk.election_zxid) is not None:
@@ -115,7 +129,7 @@ class EpochOrder(Rule):
 
     def _get_start_time(self, replacement: Replacement) -> float:
         start = replacement.start
-        return self._align(self._start_times[start.track, start.seq], start.server)
+        return self._align(self._stamps[start.track, start.seq], start.server)
 
     # The order
 
@@ -230,6 +244,29 @@ class EpochOrder(Rule):
         voters = {*members.voters, *self.context.histories.servers}.difference(members.recorded_observers)
         return len(voters) > 1 and 2 * len(sids & voters) > len(voters)
 
+    def is_due_to_disks(self, history: InitialHistory) -> bool:
+        """Return whether replaced disks explain that an epoch lacks commits.
+
+        They do if a supporter had not caught up since it got another disk, or if epoch numbers were reused.
+        """
+        activation = history.activation
+        time = self._align(self._stamps[activation.track, activation.seq], activation.server)
+        return bool(self.replaced.by_server) and (
+            self.has_reused_numbers
+            or any(
+                self._get_start_time(each) <= time <= self._find_next_service(each) + TOLERANCE_SECONDS
+                for sid in activation.supporters
+                for each in self.replaced.by_server.get(sid, ())
+            )
+        )
+
+    def _find_next_service(self, replacement: Replacement) -> float:
+        """Return when a server first served after it got another disk."""
+        start = replacement.start
+        seqs = self._services[start.track]
+        index = bisect_right(seqs, start.seq)
+        return self._align(self._stamps[start.track, seqs[index]], start.server) if index < len(seqs) else inf
+
     def list_replacements_in(self, epoch: Epoch) -> list[tuple[int, Replacement]]:
         """Return the servers that were last in this epoch before they started with less, each with that start."""
         return self._replacements_by_epoch.get(epoch, [])
@@ -239,7 +276,7 @@ class EpochOrder(Rule):
         found = defaultdict(list)
         for sid, history in self.context.histories.servers.items():
             for each in history.disk.replacements:
-                time = self._start_times[each.start.track, each.start.seq] - TOLERANCE_SECONDS
+                time = self._stamps[each.start.track, each.start.seq] - TOLERANCE_SECONDS
                 epoch = self.find_epoch(make_zxid(each.old.epoch), each.start, sid, time)
                 found[epoch].append((sid, each))
         return found

@@ -7,12 +7,13 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.event import Loaded, LogFileOpened, SnapshotTaken
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.history.disk import Replacement
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.rules.base import ValidationContext
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
     from zabcheck.traces.rules.logs.epochs import EpochRule
 
@@ -26,6 +27,17 @@ class ReplacedDisks:
         self._context = context
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
+        # By server and zxid, the first event which shows that a snapshot or a log file ends there.
+        self._file_ends: dict[tuple[int | None, int], Base] = {}
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            **dict.fromkeys((SnapshotTaken, Loaded), lambda event: self._add_file_end(event, event.zxid)),
+            LogFileOpened: lambda event: self._add_file_end(event, event.zxid - 1),
+        }
+
+    def _add_file_end(self, event: Base, zxid: int) -> None:
+        self._file_ends.setdefault((event.server, zxid), event)
 
     @cached_property
     def by_server(self) -> dict[int, list[Replacement]]:
@@ -34,11 +46,31 @@ class ReplacedDisks:
             sid: [
                 each
                 for each in history.disk.replacements
-                if each.is_evident or self._is_file_deleted(sid, each)
+                if (each.is_evident or self._is_file_deleted(sid, each))
+                and not self._breaks_promise(sid, each)
             ]
             for sid, history in self._context.histories.servers.items()
         }
         return {sid: replacements for sid, replacements in found.items() if replacements}
+
+    def _breaks_promise(self, sid: int, restart: Replacement) -> bool:
+        """Return whether a server kept an epoch that it supported, but only part of that epoch's initial history.
+
+        No backup has such a state, and deleted files leave it only at the end of another file. It breaks AckDurability.
+        """
+        disk, end = self._disk_rule.get_final_histories().get(sid), self._file_ends.get((sid, restart.has))
+        if (
+            not restart.has
+            or (end and end.seq < restart.start.seq)
+            or (disk and restart.has in disk.snapshot_zxids)
+        ):
+            return False
+        votes = (each for each in self._epoch_rule.list_initial_votes() if each.server == sid)
+        vote = next((each for each in votes if each.seq > restart.start.seq), None)
+        return vote is not None and any(
+            sid in each.activation.supporters and each.epoch == vote.epoch and restart.has < each.zxid
+            for each in self._epoch_rule.initial_histories.ordered
+        )
 
     def _is_file_deleted(self, sid: int, restart: Replacement) -> bool:
         """Return whether the log file that a restart lacked was deleted.
@@ -61,14 +93,6 @@ class ReplacedDisks:
         """By epoch, its last transaction that a later epoch started with."""
         zxids = sorted(history.zxid for history in self._epoch_rule.initial_histories.ordered)
         return {get_epoch(zxid): zxid for zxid in zxids}
-
-    def may_have_lost(self, zxid: int) -> bool:
-        """Return whether some server may have had a transaction on a disk that was replaced by one without it."""
-        return any(
-            each.has < zxid and get_epoch(zxid) <= each.old.epoch
-            for replacements in self.by_server.values()
-            for each in replacements
-        )
 
     def is_spanned_by(self, finding: Finding) -> bool:
         """Return whether a finding has both events of a server after its disk was replaced and other events.

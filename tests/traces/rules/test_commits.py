@@ -1,0 +1,324 @@
+"""The definition of a commit, on real operator errors and on legal runs that resemble them."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.traces.outages import ServerLog, save
+from tests.traces.zookeeper_files import log_of, snapshot
+from zabcheck import validate
+from zabcheck.reports.text.status import describe_outcome
+from zabcheck.traces.results.advice import AdviceKind
+from zabcheck.traces.results.details.kinds import FindingKind
+from zabcheck.traces.results.status import ProblemKind, Status
+
+OPERATORS = Path(__file__).parents[2] / "data/operators"
+ONE, TWO = 1 << 32, 2 << 32
+
+
+def list_holders(outcome):
+    return sorted({copy.server for copy in outcome.lost.copies})
+
+
+@pytest.mark.parametrize(
+    ("name", "after", "until", "holders", "replaced"),
+    [
+        ("grown-one-at-a-time", ONE + 0x2F, ONE + 0xAC, [2, 3], []),
+        ("grown-lagging-first", ONE + 0x20, ONE + 0x86, [2, 3], []),
+        ("forced-quorum", ONE + 0x20, ONE + 0x86, [2, 3], []),
+        ("one-log-directory", ONE + 0x20, ONE + 0x86, [2], [3]),
+        ("restored-backup", ONE + 0x20, ONE + 0x1AB - 2, [], [1, 2, 3]),
+        ("deleted-logs", ONE + 0x34, TWO + 1, [], [1, 2]),
+    ],
+)
+def test_operator_error_is_data_loss(name, after, until, holders, replaced):
+    outcome = validate(OPERATORS / f"{name}.tar.gz")
+    loss = outcome.incident.loss
+    lost = (loss.after + 1, loss.until) if replaced else outcome.lost.ranges[0]
+    assert (outcome.status, lost, list_holders(outcome)) == (Status.DATA_LOSS, (after + 1, until), holders)
+    assert sorted(disk.server for disk in outcome.incident.replaced) == replaced
+    assert not outcome.holds("P1s")
+    assert not any(finding.known_bug for finding in outcome.findings)
+
+
+def test_stopped_servers_with_the_only_copies_must_not_start():
+    advice = validate(OPERATORS / "grown-lagging-first.tar.gz").incident.advice
+    assert (advice.kind, advice.peers) == (AdviceKind.BACK_UP_BEFORE_START, (2, 3))
+
+
+def test_copy_that_spans_an_election_proves_no_loss():
+    assert validate(OPERATORS / "election-during-collect.tar.gz").status is Status.INCONCLUSIVE
+
+
+def test_reference_server_must_load_what_it_logged():
+    outcome = validate(OPERATORS / "lost-writes-under-snapshots.tar.gz")
+    lost = {each.server for each in outcome.findings if each.kind is FindingKind.LOGGED_TRANSACTION_LOST}
+    assert (outcome.status, lost) == (Status.VIOLATION, {1, 3})
+    assert not outcome.holds("P1s")
+
+
+class Ensemble:
+    """Writes the complete INFO logs of a run. Each step takes ten seconds."""
+
+    def __init__(self, size=3):
+        self.logs = {sid: ServerLog(sid) for sid in range(1, size + 1)}
+        self.state = dict.fromkeys(self.logs, (0, 0))  # by server: its epoch and last zxid
+
+    def step(self):
+        for log in self.logs.values():
+            log.second += 10
+
+    def start(self, *sids, zxid=None, epoch=None, is_wiped=False):
+        self.step()
+        for sid in sids:
+            old_epoch, old_zxid = (0, 0) if is_wiped else self.state[sid]
+            self.state[sid] = old_epoch if epoch is None else epoch, old_zxid if zxid is None else zxid
+            self.logs[sid].start(self.state[sid][1], 0 if is_wiped else None)
+            self._vote(sid, sid)
+
+    def look(self, *sids):
+        self.step()
+        for sid in sids:
+            self.logs[sid].look(self.state[sid][1])
+            self._vote(sid, sid)
+
+    def _vote(self, sid, leader, *senders):
+        epoch, zxid = self.state[leader]
+        self.logs[sid].vote(leader, *senders, zxid=zxid, epoch=epoch)
+
+    def elect(self, leader, epoch, *followers, completes=True):
+        """Synchronize the followers by DIFF, or by TRUNC if they have more."""
+        log, zxid = self.logs[leader], self.state[leader][1]
+        for sid in followers:
+            self._vote(sid, leader, leader, sid, *(set(followers) - {sid}))
+        if followers:
+            self._vote(leader, leader, *followers)
+        log.say("QuorumPeer", "LEADING")
+        for sid in followers:
+            had, thread = self.state[sid][1], f"LearnerHandler-/10.0.0.{sid}:5"
+            inputs = (
+                f"maxCommittedLog={zxid:#x} minCommittedLog={min(had, zxid):#x} lastProcessedZxid={zxid:#x}"
+            )
+            log.say("LearnerHandler", f"Follower sid: {sid} : info : x", thread=thread)
+            text = f"Synchronizing with Learner sid: {sid} {inputs} peerLastZxid={had:#x}"
+            log.say("LearnerHandler", text, thread=thread)
+            sync = "Truncating log to get in sync with" if had > zxid else "Getting a diff from"
+            self.logs[sid].say("QuorumPeer", "FOLLOWING")
+            self.logs[sid].say("Learner", f"{sync} the leader {zxid:#x}")
+            self.logs[sid].say("Learner", "Learner received NEWLEADER message")
+            self.state[sid] = (epoch if completes else self.state[sid][0], zxid)
+            if completes:
+                self.logs[sid].say("Learner", "Learner received UPTODATE message")
+        if completes:
+            self.state[leader] = epoch, zxid
+            quorum = ",".join(
+                map(str, sorted([leader, *followers[: len(followers) // 2 + len(followers) % 2]]))
+            )
+            zxid_text = f"starting up and setting last processed zxid: {epoch << 32:#x}"
+            log.say("Leader", f"Have quorum of supporters, sids: [[{quorum}]]; {zxid_text}")
+
+    def write(self, last, leader, *followers, opens_files=True):
+        for sid in (leader, *followers):
+            epoch, zxid = self.state[sid]
+            if zxid >> 32 < epoch:
+                if sid != leader:
+                    self.logs[sid].say("Follower", f"Got zxid {(epoch << 32) + 1:#x} expected 0x1")
+                if opens_files:
+                    self.logs[sid].say("FileTxnLog", f"Creating new log file: log.{(epoch << 32) + 1:x}")
+            self.state[sid] = epoch, last
+
+    def snapshot(self, sid):
+        zxid = self.state[sid][1]
+        self.logs[sid].say("FileTxnSnapLog", f"Snapshotting: {zxid:#x} to /data/version-2/snapshot.{zxid:x}")
+
+    def disconnect(self, leader, *sids):
+        self.step()
+        for sid in sids:
+            address = f"/10.0.0.{sid}:5"
+            thread = f"LearnerHandler-{address}"
+            self.logs[leader].say("LearnerHandler", f"******* GOODBYE {address} ********", thread=thread)
+
+    def validate(self, tmp_path, disks=None, voters=None):
+        folder = save(self.logs, tmp_path / "r")
+        lines = (f"server.{sid}=10.0.0.{sid}:2888:3888\n" for sid in voters or self.logs)
+        (folder / "zoo.cfg").write_text("".join(lines))
+        for sid, zxids in (disks or {}).items():
+            disk = folder / f"s{sid}/version-2"
+            disk.mkdir()
+            (disk / "snapshot.0").write_bytes(snapshot(digest_zxid=None))
+            (disk / f"log.{zxids[0]:x}").write_bytes(log_of(*zxids))
+        return validate(folder)
+
+
+def serve(size=3):
+    """Return an ensemble in which the last server leads epoch 1, and all have five transactions."""
+    ensemble = Ensemble(size)
+    ensemble.start(*ensemble.logs)
+    ensemble.elect(size, 1, *range(1, size))
+    ensemble.write(ONE + 5, size, *range(1, size))
+    return ensemble
+
+
+def get_comparisons(outcome):
+    return next(each.comparisons for each in outcome.properties if each.property.name == "P1s")
+
+
+def test_tail_of_the_leader_alone_is_not_committed(tmp_path):
+    ensemble = serve()
+    ensemble.write(ONE + 9, 3)
+    ensemble.look(1, 2)
+    ensemble.elect(2, 2, 1)
+    ensemble.start(3)
+    outcome = ensemble.validate(tmp_path)
+    assert (outcome.findings, outcome.has_lost, get_comparisons(outcome)) == ((), False, 1)
+
+
+@pytest.mark.parametrize(
+    ("size", "holders", "is_lost"), [(3, (2,), True), (5, (2,), False), (5, (2, 3), True)]
+)
+def test_quorum_is_that_of_the_epoch_and_not_of_the_final_list(size, holders, is_lost, tmp_path):
+    """Server 1 becomes the only voter."""
+    ensemble = serve(size)
+    ensemble.write(ONE + 9, size, *holders)
+    ensemble.look(*range(2, size + 1))
+    ensemble.start(1)
+    ensemble.elect(1, 2)
+    assert ensemble.validate(tmp_path, voters=(1,)).has_lost == is_lost
+
+
+@pytest.mark.parametrize("is_serving", [True, False])
+def test_snapshot_proves_a_commit_only_while_the_server_serves(is_serving, tmp_path):
+    """A read-only server applies its whole log."""
+    ensemble = serve()
+    ensemble.write(ONE + 9, 3)
+    if not is_serving:
+        ensemble.look(3)
+        ensemble.logs[3].say("ReadOnlyZooKeeperServer", "Read-only server started")
+    ensemble.snapshot(3)
+    ensemble.start(1, 2)
+    ensemble.elect(2, 2, 1)
+    assert ensemble.validate(tmp_path).has_lost == is_serving
+
+
+def interrupt_diff():
+    """Only server 3 logs a proposal in epoch 1. Server 2 gets it from a DIFF, and epoch 4 legally omits it."""
+    ensemble = serve()
+    ensemble.write(ONE + 6, 3)
+    ensemble.start(1, 2, 3)
+    ensemble.elect(3, 3, 2, completes=False)
+    ensemble.start(2)
+    ensemble.start(1, epoch=2)
+    ensemble.elect(1, 4, 2)
+    return ensemble
+
+
+def test_proposal_from_a_logged_diff_is_not_committed(tmp_path):
+    outcome = interrupt_diff().validate(tmp_path)
+    assert (outcome.has_lost, outcome.probably_lost) == (False, None)
+
+
+def test_quorum_without_logs_may_have_got_a_proposal_from_a_diff(tmp_path):
+    ensemble = interrupt_diff()
+    ensemble.logs[2].lines.clear()
+    ensemble.logs[3].lines.clear()
+    outcome = ensemble.validate(tmp_path, {3: range(ONE + 1, ONE + 7)})
+    assert (outcome.status, list_holders(outcome)) == (Status.INCONCLUSIVE, [3])
+    assert "probably lost" in describe_outcome(outcome)[0]
+
+
+def test_name_of_a_log_file_proves_no_sync(tmp_path):
+    """All servers lose power just after they created their files."""
+    ensemble = serve()
+    ensemble.start(1, 2, 3, zxid=0)
+    ensemble.elect(3, 2, 1, 2)
+    outcome = ensemble.validate(tmp_path)
+    assert (outcome.status, outcome.incident.replaced) == (Status.INCONCLUSIVE, ())
+    assert outcome.probably_lost.zxid == ONE + 1
+
+
+def test_older_disk_of_one_server_is_a_warning(tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    ensemble.start(1, zxid=ONE + 2)
+    ensemble.elect(3, 2, 1, 2)
+    outcome = ensemble.validate(tmp_path)
+    assert outcome.status is Status.HEALTHY
+    assert [(disk.server, disk.had, disk.has) for disk in outcome.incident.replaced] == [
+        (1, ONE + 5, ONE + 2)
+    ]
+
+
+def test_supporter_with_part_of_the_initial_history_breaks_its_promise(tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    ensemble.logs[1].say("QuorumPeerMain", "Starting quorum peer, myid=1")
+    ensemble.logs[1].say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {ONE + 4:#x}, digest is 1")
+    ensemble.state[1] = 2, ONE + 4
+    ensemble.look(1)
+    outcome = ensemble.validate(tmp_path)
+    assert (outcome.violates("AckDurability"), outcome.incident.replaced) == (True, ())
+
+
+@pytest.mark.parametrize("times", [1, 2])
+def test_restore_that_reuses_an_epoch_number_loses_that_epoch(times, tmp_path):
+    ensemble = serve()
+    for _ in range(times + 1):
+        ensemble.start(1, 2, 3, zxid=ONE + 5, epoch=1)
+        ensemble.elect(3, 2, 1, 2)
+        ensemble.write(TWO + 7, 3, 1, 2)
+        ensemble.snapshot(3)
+    outcome = ensemble.validate(tmp_path)
+    losses = (outcome.incident.loss, *outcome.incident.further_losses)
+    assert [(loss.after, loss.until, loss.is_probable) for loss in losses] == [
+        (ONE + 5, TWO + 7, False)
+    ] * times
+
+
+@pytest.mark.parametrize("step", [0, -3600])
+def test_wiped_follower_and_a_clock_step_reuse_no_epoch(step, tmp_path):
+    ensemble = serve()
+    ensemble.snapshot(3)
+    for log in ensemble.logs.values():
+        log.second += step
+    ensemble.start(1, is_wiped=True)
+    ensemble.look(2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    assert ensemble.validate(tmp_path).status is Status.HEALTHY
+
+
+@pytest.mark.parametrize(
+    ("is_simultaneous", "status"), [(False, Status.DATA_LOSS), (True, Status.INCONCLUSIVE)]
+)
+def test_wiped_follower_probably_had_the_tail_if_it_outlasted_the_other(is_simultaneous, status, tmp_path):
+    ensemble = serve()
+    for sids in [(1, 2)] if is_simultaneous else [(1,), (2,)]:
+        ensemble.disconnect(3, *sids)
+    ensemble.write(ONE + 9, 3)
+    ensemble.look(3)
+    ensemble.start(1)
+    ensemble.start(2, is_wiped=True)
+    ensemble.elect(1, 2, 2)
+    ensemble.start(3)
+    ensemble.logs[3].follow()
+    assert ensemble.validate(tmp_path).status is status
+
+
+def test_absent_quorum_of_an_earlier_list_may_have_more(tmp_path):
+    ensemble = serve()
+    ensemble.start(1)
+    ensemble.elect(1, 2)
+    problems = ensemble.validate(tmp_path, voters=(1,)).problems
+    assert [each.servers for each in problems if each.kind is ProblemKind.WEAK_QUORUM] == [(2, 3)]
+
+
+def test_restart_of_all_servers_is_no_independent_evidence(tmp_path):
+    """The same logs and disks would follow from a restore of all servers."""
+    ensemble = serve()
+    ensemble.start(1, 2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    ensemble.write(TWO + 2, 3, 1, 2)
+    outcome = ensemble.validate(
+        tmp_path, dict.fromkeys((1, 2, 3), (*range(ONE + 1, ONE + 6), TWO + 1, TWO + 2))
+    )
+    assert (outcome.has_lost, get_comparisons(outcome)) == (False, 0)
