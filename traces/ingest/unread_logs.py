@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 
 HEAD_BYTES = 1 << 16
 FORMAT_BY_MAGIC = {
-    b"\x1f\x8b": "gzip",
-    b"\xfd7zXZ\0": "xz",
-    b"BZh": "bzip2",
-    b"\x28\xb5\x2f\xfd": "zstd",
-    b"\x04\x22\x4d\x18": "lz4",
-    b"PK\x03\x04": "zip",
-    b"7z\xbc\xaf": "7-Zip",
+    b"\x1f\x8b": "compressed with gzip",
+    b"\xfd7zXZ\0": "compressed with xz",
+    b"BZh": "compressed with bzip2",
+    b"\x28\xb5\x2f\xfd": "compressed with zstd",
+    b"\x04\x22\x4d\x18": "compressed with lz4",
+    b"PK\x03\x04": "compressed with zip",
+    b"7z\xbc\xaf": "compressed with 7-Zip",
 }
 LOG_NAME_PATTERN = re.compile(r"\.(?:log|out)(?![a-z])", re.IGNORECASE)
 PRODUCT_NAME_PATTERN = re.compile("zookeeper|(?<![a-z])zk", re.IGNORECASE)
@@ -69,13 +69,13 @@ class UnreadFiles:
         if group := self._groups.get(get_rotation_group(source.name)):
             # In a quiet period, a log has no known message from which to infer its layout.
             layouts = LayoutCache(group[-1].layouts)
-            is_unread = head.strip() and not (
+            is_unread = bool(head.strip()) and not (
                 is_text and any(map(layouts.match_known_layout, head.splitlines(True)))
             )
         else:
             is_unread = self._is_named_like_log(
                 source, is_text=is_text, is_compressed=bool(compression)
-            ) and (not is_text or TIME_PATTERN.search(head))
+            ) and (not is_text or TIME_PATTERN.search(head) is not None)
         if (
             not source.progress.total
             and COMPRESSED_SUFFIX_PATTERN.search(source.name)
@@ -87,7 +87,7 @@ class UnreadFiles:
         if not is_unread:
             return None
         if compression:
-            reason = f"may be a server's newest log, but is compressed with {compression}; decompress it"
+            reason = f"may be a server's newest log, but is {compression}; decompress it"
         else:
             problem = "has no ZooKeeper log line" if is_text else "is not text"
             reason = f"may be a server's newest log, but {problem}; copy it again as plain text, or remove it"
