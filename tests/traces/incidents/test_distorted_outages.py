@@ -112,6 +112,14 @@ def test_last_lines_of_an_election_refute_a_role(kept, status, tmp_path):
     assert validate(save(logs, tmp_path / "logs")).status is status
 
 
+def test_leader_does_not_vouch_for_a_server_whose_election_is_missing(tmp_path):
+    logs = serving()
+    del logs[1].lines[3:]
+    logs[1].second = 60
+    logs[1].cannot_reach(3)
+    assert validate(save(logs, tmp_path / "logs")).status is Status.INCONCLUSIVE
+
+
 def test_shutdown_needs_the_end_of_the_role(tmp_path):
     logs = search(1, sids=(1, 2))
     whole = validate(save(logs, tmp_path / "whole"))
