@@ -176,6 +176,7 @@ DATA_LOSS: Keys = (
     "still_on",
     "is_probable",
     JsonKey("refusal", ("server", "last_zxid", "at")),
+    *("has_returned", "standalone"),
 )
 _ZXID, _FIRST, _LAST, _LAST_ZXID = (
     JsonKey(key, is_text=True) for key in ("zxid", "first", "last", "last_zxid")

@@ -98,6 +98,7 @@ class CommitTracker(Rule):
         # By server, process, epoch, proof and liveness, the one with the highest zxid.
         self._observations: dict[tuple[int, int, int, Proof, bool], Observation] = {}
         self._last_votes: dict[int, int] = {}  # by server
+        self._began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
         # By server, the zxids that a DIFF or SNAP offered. Its leader may have had a later epoch.
         self._synchronized: defaultdict[int, ZxidSet] = defaultdict(ZxidSet)
 
@@ -138,6 +139,8 @@ class CommitTracker(Rule):
         """Record the vote. It covers all that the process has logged, so any later proposal was only received."""
         if not is_unset(event.zxid):
             sid = event.server or 0
+            if sid not in self._last_votes and not event.zxid:
+                self._began_empty.add(sid)
             self._last_votes[sid] = int(event.zxid)
             key = sid, self._processes[sid], self.context.histories.get(sid).disk.epoch, Proof.RECEIVED, True
             if key in self._observations and self._observations[key].zxid > event.zxid:
@@ -275,6 +278,8 @@ class CommitTracker(Rule):
         holders: dict[int, Observation] = {}
         for each in observations:
             holders.setdefault(each.server, each)
+            if self._order.is_observer(each.server):
+                return [each]  # an observer is sent only commits
             if self._order.is_quorum(epoch, assumed.union(holders), each.zxid):
                 return [*holders.values()]
         return []
@@ -306,17 +311,16 @@ class CommitTracker(Rule):
             for sid, each in self._order.list_replacements_in(epoch)
             if each in self._order.replaced.by_server.get(sid, ())
         }
-        # A leader has proposed whatever any server has of its epoch.
-        possible = forgotten | (self._list_absent(epoch) & {epoch.leader})
+        possible = forgotten | self._list_absent(epoch)
         # An epoch that starts from a backup suggests that other servers were restored as well.
+        unlikely: set[int] = set()
         if any(0 < omitting.zxid <= each.has for each in replaced.values()):
-            voted = {
-                each.server for each in observations if each.is_live and isinstance(each.event, ElectionBegan)
-            }
-            restored = epoch.members - voted
-        else:
-            restored = frozenset()
-        for assumed in (frozenset[int](), possible, possible | restored):
+            votes = (each for each in observations if each.is_live and isinstance(each.event, ElectionBegan))
+            unlikely |= epoch.members - {each.server for each in votes}
+        # Without the leader's log, the quorum is today's. Servers that began empty may have been added since.
+        if not epoch.supporters:
+            unlikely |= self._began_empty - {each.server for each in observations}
+        for assumed in (frozenset[int](), possible, possible | unlikely):
             if holders := self._find_quorum(epoch, omitted, assumed):
                 sids = frozenset(each.server for each in holders)
                 is_loss = (
@@ -348,8 +352,9 @@ class CommitTracker(Rule):
         disks, histories = self._disk_rule.get_final_histories(), self.context.histories
         return frozenset(
             sid
-            for sid in epoch.members or self.members.voters
+            for sid in (epoch.members if epoch.supporters else self.members.voters)
             if sid not in disks
+            and not self._order.is_observer(sid)
             and (disk := histories.get(sid).disk).may_have_more
             and disk.epoch <= epoch.number
             and not self._order.is_followed(epoch, by=sid)
@@ -364,7 +369,7 @@ class CommitTracker(Rule):
         for epoch, observations in self._observations_by_epoch.items():
             if self._order.is_followed(epoch) and (absent := self._list_absent(epoch)):
                 forgotten = self._list_forgotten(epoch, observations)
-                if (forgotten or epoch.activation) and self._order.is_quorum(
+                if (forgotten or epoch.supporters) and self._order.is_quorum(
                     epoch, absent.union(forgotten), observations[0].zxid
                 ):
                     return tuple(sorted(absent))

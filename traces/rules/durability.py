@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from zabcheck.traces.event import Base
+    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.commits import Commit
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
@@ -83,6 +84,13 @@ class DurabilityRule(Rule):
         for commit in self.commits.list_commits():
             # A disk does not show to which use of an epoch number its records belong.
             self._check_commit(commit, {} if self.order.has_reused_numbers else finals)
+
+    def is_explained_by_disks(self, finding: Finding) -> bool:
+        """Return whether a finding may compare two disks of one server, or two uses of an epoch number."""
+        has_two_histories = bool(self.lost_with_disks) and self.order.has_reused_numbers
+        return self.replaced.is_spanned_by(finding) or (
+            has_two_histories and len({event.server for event in finding.events}) > 1
+        )
 
     def is_discarded(self, zxid: int) -> bool:
         """Return whether a log, capture or disk shows a later epoch without this transaction."""
@@ -163,7 +171,7 @@ class DurabilityRule(Rule):
         return Violation(
             CommitOmittedByEpoch(
                 Hex(zxid),
-                history.activation.server,
+                history.leader,
                 history.epoch,
                 Hex(history.zxid),
                 _is_read(zxid, commit.events),

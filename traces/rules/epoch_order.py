@@ -17,8 +17,21 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.model.quorums import Majority
-from zabcheck.traces.event import Activated, LearnerLost, Notified, Started, SyncInputs, UptodateReceived
-from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
+from zabcheck.traces.event import (
+    Activated,
+    FirstProposal,
+    Hex,
+    LearnerLost,
+    Looking,
+    Missing,
+    Notified,
+    RoleTaken,
+    Started,
+    SyncInputs,
+    SyncReceived,
+    UptodateReceived,
+)
+from zabcheck.traces.history.clocks import MAX_DELAY_SECONDS, TOLERANCE_SECONDS
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.initial_histories import InitialHistories, InitialHistory
 from zabcheck.traces.track import is_log_track
@@ -35,7 +48,7 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False)
 class Epoch:
-    """One use of an epoch number. Without the leader's log, only that number is known."""
+    """One use of an epoch number. Without the leader's log, it has no supporters, and at most one learner."""
 
     number: int
     numbering: int = 0
@@ -45,10 +58,6 @@ class Epoch:
     learners: dict[int, float] = field(default_factory=dict)
     # The servers from which the leader accepted votes, if its log shows them all. Other learners do not count.
     voters: set[int] | None = None
-
-    @property
-    def leader(self) -> int | None:
-        return self.activation.server if self.activation else None
 
     @property
     def supporters(self) -> frozenset[int]:
@@ -71,9 +80,11 @@ class EpochOrder(Rule):
         self._elected_with: dict[int, InitialHistory] = {}
         self._unlogged: dict[int, Epoch] = {}  # by number
         self._times: dict[int | None, float] = defaultdict(float)  # by server, the latest of `stamp`
-        self._stamps: dict[
-            tuple[str, int], float
-        ] = {}  # of starts and services, by track and sequence number
+        self._has_clock_step = False
+        self._roles: dict[int | None, set[str]] = {}  # by server
+        # The times of starts and of the beginnings of service, by track and sequence number.
+        self._stamps: dict[tuple[str, int], float] = {}
+        self._followed: dict[int, InitialHistory] = {}  # by epoch, as a learner's log shows it
         # By track, the sequence numbers of the events with which the server began to serve.
         self._services: dict[str, list[int]] = defaultdict(list)
         self._learners = context.histories.create_role_state(lambda _: dict[int, float]())
@@ -82,7 +93,9 @@ class EpochOrder(Rule):
     def get_handlers(self) -> EventHandlers:
         return {
             Started: self._remember,
-            UptodateReceived: self._on_service,
+            RoleTaken: lambda event: self._roles.setdefault(event.server, set()).add(event.role),
+            UptodateReceived: self._on_uptodate,
+            FirstProposal: lambda event: self._on_followed(event, get_epoch(event.zxid)),
             Notified: lambda event: self._voters.get(event.server).add(event.sender),
             SyncInputs: lambda event: self._learners.get(event.server).update({event.learner: inf}),
             LearnerLost: self._on_learner_lost,
@@ -91,6 +104,7 @@ class EpochOrder(Rule):
 
     def stamp(self, event: Base) -> float:
         """Return the time of the current event of a log. It does not decrease when the server's clock is set back."""
+        self._has_clock_step |= (event.wall or inf) < self._times[event.server] - MAX_DELAY_SECONDS
         time = self._times[event.server] = max(self._times[event.server], event.wall or 0.0)
         return time
 
@@ -100,6 +114,30 @@ class EpochOrder(Rule):
     def _on_service(self, event: Activated | UptodateReceived) -> None:
         self._remember(event)
         self._services[event.track].append(event.seq)
+
+    def _on_uptodate(self, event: UptodateReceived) -> None:
+        self._on_service(event)
+        self._on_followed(event, self.context.histories.get(event.server).current.epoch or 0)
+
+    def _on_followed(self, event: FirstProposal | UptodateReceived, epoch: int) -> None:
+        """Record an epoch's initial history, if a serving learner was synchronized to a zxid of an earlier epoch."""
+        history = self.context.histories.get(event.server)
+        sync = history.find(SyncReceived, unless=(Started, Looking, Missing, RoleTaken))
+        uptodate = (
+            event if isinstance(event, UptodateReceived) else history.find(UptodateReceived, (SyncReceived,))
+        )
+        if (
+            sync
+            and uptodate
+            and sync.mode != "trunc"
+            and get_epoch(sync.zxid) < epoch
+            and not history.may_have_log_gap
+        ):
+            track, seq, sid, wall = uptodate.track, uptodate.seq, uptodate.server, uptodate.wall
+            activation = Activated(track=track, seq=seq, server=sid, wall=wall, epoch=Hex(epoch))
+            self._followed.setdefault(
+                epoch, InitialHistory(activation, int(sync.zxid), sync, history.candidate)
+            )
 
     def _on_learner_lost(self, event: LearnerLost) -> None:
         learners = self._learners.get(event.server)
@@ -125,7 +163,7 @@ class EpochOrder(Rule):
         return time + offsets[min(offsets)] if offsets else time
 
     def _get_time(self, epoch: Epoch) -> float:
-        return self._align(epoch.time, epoch.leader)
+        return self._align(epoch.time, epoch.activation.server if epoch.activation else None)
 
     def _get_start_time(self, replacement: Replacement) -> float:
         start = replacement.start
@@ -135,29 +173,43 @@ class EpochOrder(Rule):
 
     @cached_property
     def epochs(self) -> list[Epoch]:
-        """The epochs whose activation is logged, in order."""
-        numbering, highest, since = 0, None, 0.0
-        for epoch in sorted(self._established, key=self._get_time):
-            if self._starts_numbering(epoch, highest, since):
-                numbering, highest, since = numbering + 1, None, self._get_time(epoch)
-            epoch.numbering = numbering
-            highest = max(epoch, highest or epoch, key=attrgetter("number"))
-        return sorted(self._established, key=attrgetter("numbering", "number"))
+        """The epochs that the logs show to be established, in order."""
+        logged = {epoch.number for epoch in self._established}
+        epochs = self._established + [
+            Epoch(
+                number,
+                0,
+                (event := each.activation),
+                self._stamps[event.track, event.seq],
+                {event.server or 0: inf},
+            )
+            for number, each in self._followed.items()
+            if number not in logged
+        ]
+        # If a clock was set back, only a number that is used twice shows that the numbers do not give the order.
+        if not self._has_clock_step or len(logged) < len(self._established):
+            numbering, highest, since = 0, None, 0.0
+            for epoch in sorted(epochs, key=self._get_time):
+                if self._starts_numbering(epoch, highest, since):
+                    numbering, highest, since = numbering + 1, None, self._get_time(epoch)
+                epoch.numbering = numbering
+                highest = max(epoch, highest or epoch, key=attrgetter("number"))
+        return sorted(epochs, key=attrgetter("numbering", "number"))
 
     def _starts_numbering(self, epoch: Epoch, highest: Epoch | None, since: float) -> bool:
         """Return whether an epoch's number is no higher than an earlier one, for a reason that the logs show."""
-        if highest and highest.number >= epoch.number and not self.members.config_history:
+        time = self._get_time(epoch)
+        if highest and highest.number >= epoch.number and highest.supporters and epoch.supporters:
             common = highest.supporters & epoch.supporters
-            if all(self._was_replaced(sid, self._get_time(highest), self._get_time(epoch)) for sid in common):
+            is_forgotten = all(self._was_replaced(sid, self._get_time(highest), time) for sid in common)
+            if is_forgotten and (common or not self.members.config_history):
                 return True
-        return any(
-            self._was_replaced(sid, since, self._get_time(epoch), epoch.number) for sid in epoch.supporters
-        )
+        return any(self._was_replaced(sid, since, time, epoch.number) for sid in epoch.supporters)
 
     def _was_replaced(self, sid: int, since: float, until: float, epoch: int = 0) -> bool:
         """Return whether a server got another disk between two times, when it had reached at least ``epoch``."""
         return any(
-            each.old.epoch >= epoch and since < self._get_start_time(each) < until
+            each.old.epoch >= epoch and since < self._get_start_time(each) <= until
             for each in self.replaced.by_server.get(sid, ())
         )
 
@@ -188,7 +240,8 @@ class EpochOrder(Rule):
     @cached_property
     def _histories(self) -> list[InitialHistories]:
         """The initial histories of each numbering."""
-        logged = {id(history.activation): history for history in self._epoch_rule.initial_histories.ordered}
+        known = (*self._epoch_rule.initial_histories.ordered, *self._followed.values())
+        logged = {id(history.activation): history for history in known}
         if self.replaced.by_server:
             logged = self._elected_with | logged
         count = self.epochs[-1].numbering + 1 if self.epochs else 1
@@ -222,6 +275,22 @@ class EpochOrder(Rule):
         last = self._last_epochs.get(by)
         return last is not None and (last.numbering, last.number) > (epoch.numbering, epoch.number)
 
+    def has_joined_since(self, sid: int, history: InitialHistory) -> bool:
+        """Return whether a server joined the epoch that started with a history, or a later one."""
+        epoch = next(
+            each for each in self._epochs_by_number[history.epoch] if each.activation is history.activation
+        )
+        return sid in epoch.members or self.is_followed(epoch, by=sid)
+
+    def has_returned(self, zxid: int, numbering: int) -> bool:
+        """Return whether a leader of a later numbering started from a history with this transaction."""
+        return any(
+            later > numbering
+            and history.zxid >= zxid
+            and self.find_epoch(history.zxid, history.evidence, history.leader).numbering <= numbering
+            for later, history in self.list_initial_histories()
+        )
+
     @cached_property
     def _last_epochs(self) -> dict[int | None, Epoch]:
         return {sid: epoch for epoch in self.epochs for sid in (None, *epoch.members)}
@@ -244,6 +313,12 @@ class EpochOrder(Rule):
         voters = {*members.voters, *self.context.histories.servers}.difference(members.recorded_observers)
         return len(voters) > 1 and 2 * len(sids & voters) > len(voters)
 
+    def is_observer(self, sid: int) -> bool:
+        """Return whether a server has never been anything else."""
+        if sid in self._roles:
+            return self._roles[sid] == {"observing"}
+        return sid in self.members.recorded_observers and not self.members.config_history
+
     def is_due_to_disks(self, history: InitialHistory) -> bool:
         """Return whether replaced disks explain that an epoch lacks commits.
 
@@ -255,7 +330,7 @@ class EpochOrder(Rule):
             self.has_reused_numbers
             or any(
                 self._get_start_time(each) <= time <= self._find_next_service(each) + TOLERANCE_SECONDS
-                for sid in activation.supporters
+                for sid in activation.supporters or (activation.server or 0,)
                 for each in self.replaced.by_server.get(sid, ())
             )
         )

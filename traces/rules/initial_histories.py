@@ -23,6 +23,8 @@ class InitialHistory(NamedTuple):
     activation: Activated
     zxid: int
     evidence: Base
+    # If only a learner's log shows the epoch, `activation` stands for its UPTODATE, and has no supporters.
+    followed_leader: int | None = None
 
     @property
     def epoch(self) -> int:
@@ -30,7 +32,11 @@ class InitialHistory(NamedTuple):
 
     @property
     def events(self) -> tuple[Base, ...]:
-        return self.evidence, self.activation
+        return (self.evidence, self.activation) if self.activation.supporters else (self.evidence,)
+
+    @property
+    def leader(self) -> int | None:
+        return self.activation.server if self.activation.supporters else self.followed_leader
 
 
 class InitialHistories:
