@@ -169,15 +169,8 @@ ANOMALY: Keys = ("kind", "text", "events")
 REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "at", "to", "address")
 REPLACED_DISK: Keys = ("server", "when", "had", "has")
 DAMAGED_FILE: Keys = ("server", "what", "last")
-DATA_LOSS: Keys = (
-    "after",
-    "until",
-    "when",
-    "still_on",
-    "is_probable",
-    JsonKey("refusal", ("server", "last_zxid", "at")),
-    *("has_returned", "standalone"),
-)
+FURTHER_LOSS: Keys = ("after", "until", "when", "still_on", "is_probable", "has_returned", "standalone")
+DATA_LOSS: Keys = (*FURTHER_LOSS, JsonKey("refusal", ("server", "last_zxid", "at")))
 _ZXID, _FIRST, _LAST, _LAST_ZXID = (
     JsonKey(key, is_text=True) for key in ("zxid", "first", "last", "last_zxid")
 )
@@ -204,7 +197,7 @@ INCIDENT: Keys = (
     *(JsonKey("complaints", REPORTED_ERROR), JsonKey("replaced", REPLACED_DISK), JsonKey("loss", DATA_LOSS)),
     *(JsonKey("damages", DAMAGED_FILE), "sound", "changed", "is_standalone", "anonymous", "absent"),
     JsonKey("unaccounted", ("server", "reason")),
-    JsonKey("further_losses", DATA_LOSS),
+    JsonKey("further_losses", FURTHER_LOSS),
     JsonKey("split_brain", ("groups", "standalone", "known_bug")),
     *("down", "missing_voters", "tolerated_failures", "as_of", "as_of_source"),
 )

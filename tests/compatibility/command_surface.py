@@ -39,6 +39,7 @@ RUNS = {
     "validate lost": "validate lost-write",
     "validate diverged": "validate returned-write",
     "validate emptied": "validate emptied",
+    "validate restored": "validate restored",
     "validate damaged": "validate bad-disk --config three.cfg",
     "validate probes": "validate split-brain --config three.cfg",
     "validate refused": "validate refused-client.log --config three.cfg",

@@ -3,46 +3,33 @@
 A transaction is committed if a quorum of the configuration then in force logged it in its own epoch, or if a serving
 server applied it. A commit implies those before it in its epoch, so the last one of each epoch suffices.
 
-Replies, COMMITs and established initial histories state commits directly. The other evidence consists of
-*observations* that one server had a transaction: its votes, its snapshots, the names of its log files, and its disk.
+Replies, COMMITs and established initial histories state commits directly. Other commits follow from `Observations`.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from enum import IntEnum, auto
-from functools import cached_property
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import (
-    Applied,
     Committed,
     ElectionBegan,
-    FirstProposal,
-    Loaded,
-    LogFileOpened,
-    Logged,
     Operation,
-    SnapshotTaken,
-    Started,
-    SyncInputs,
-    SyncReceived,
 )
-from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.doubts import CommitUnproven
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.rules.observations import Proof
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from zabcheck.traces.event import Activated, Base, Record, Snapshot
+    from zabcheck.traces.event import Activated, Base
     from zabcheck.traces.history.disk import Replacement
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
     from zabcheck.traces.rules.epoch_order import Epoch, EpochOrder
+    from zabcheck.traces.rules.observations import Observation, Observations
 
 # For a quorum to get a proposal from an interrupted DIFF and then lose it, two leaders in a row must fail to establish
 # their epochs: one that gives its epoch to a server without the proposal, and the one that sends the DIFF.
@@ -63,61 +50,27 @@ class Commit(NamedTuple):
     doubt: CommitUnproven | None = None
 
 
-class Proof(IntEnum):
-    """The weakest fact that an observation proves."""
-
-    RECEIVED = auto()  # the server may have crashed before the sync
-    LOGGED = auto()
-    APPLIED = auto()
-
-
-class Observation(NamedTuple):
-    """An event which shows that a server had a transaction in the transaction's own epoch."""
-
-    zxid: int
-    proof: Proof
-    is_live: bool  # made by a process that has served, so that no change of its disk can have preceded it
-    server: int
-    event: Base
-    time: float  # see `EpochOrder.stamp`
-
-
 class CommitTracker(Rule):
     """Collects the evidence of commits. It checks nothing; `DurabilityRule` does."""
 
-    def __init__(self, context: ValidationContext, order: EpochOrder, disk_rule: DiskConsistencyRule) -> None:
+    def __init__(
+        self,
+        context: ValidationContext,
+        order: EpochOrder,
+        observations: Observations,
+        disk_rule: DiskConsistencyRule,
+    ) -> None:
         super().__init__(context)
         self._order = order
         self._disk_rule = disk_rule
+        self._observations = observations
         # By zxid, the reply to its write, or else to the first read.
         self._replies: dict[int, Operation] = {}
-        # The tables with the number of a server's process in their keys keep reused zxids apart.
-        self._processes: Counter[int] = Counter()
         # By epoch: its highest logged commit, and the activation if the epoch's leader logged it.
         self._last_commits: dict[int, tuple[Activated | None, Committed]] = {}
-        # By server, process, epoch, proof and liveness, the one with the highest zxid.
-        self._observations: dict[tuple[int, int, int, Proof, bool], Observation] = {}
-        self._last_votes: dict[int, int] = {}  # by server
-        self._began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
-        # By server, the zxids that a DIFF or SNAP offered. Its leader may have had a later epoch.
-        self._synchronized: defaultdict[int, ZxidSet] = defaultdict(ZxidSet)
 
     def get_handlers(self) -> EventHandlers:
-        return {
-            Operation: self._on_operation,
-            Committed: self._on_committed,
-            Started: lambda event: self._processes.update([event.server or 0]),
-            ElectionBegan: self._on_election_began,
-            **dict.fromkeys((Loaded, Logged), lambda event: self._observe(event, event.zxid, Proof.LOGGED)),
-            LogFileOpened: lambda event: self._observe(event, event.zxid, Proof.RECEIVED),
-            FirstProposal: self._on_first_proposal,
-            SnapshotTaken: self._on_snapshot_taken,
-            Applied: lambda event: self._observe_data_tree(event, event.zxid),
-            SyncInputs: self._on_sync_inputs,
-            SyncReceived: self._on_sync_received,
-        }
-
-    # Collecting evidence
+        return {Operation: self._on_operation, Committed: self._on_committed}
 
     def _on_operation(self, event: Operation) -> None:
         if event.ok:
@@ -135,80 +88,6 @@ class CommitTracker(Rule):
         if known is None or event.zxid > known[1].zxid or (activation and event.zxid == known[1].zxid):
             self._last_commits[epoch] = (activation, event)
 
-    def _on_election_began(self, event: ElectionBegan) -> None:
-        """Record the vote. It covers all that the process has logged, so any later proposal was only received."""
-        if not is_unset(event.zxid):
-            sid = event.server or 0
-            if sid not in self._last_votes and not event.zxid:
-                self._began_empty.add(sid)
-            self._last_votes[sid] = int(event.zxid)
-            key = sid, self._processes[sid], self.context.histories.get(sid).disk.epoch, Proof.RECEIVED, True
-            if key in self._observations and self._observations[key].zxid > event.zxid:
-                del self._observations[key]
-            self._observe(event, event.zxid, Proof.LOGGED)
-
-    def _on_first_proposal(self, event: FirstProposal) -> None:
-        """Record the proposal. It also shows whether the leader synchronized the server within its own epoch."""
-        self._observe(event, event.zxid, Proof.RECEIVED)
-        history = self.context.histories.get(event.server)
-        sync = history.find(SyncReceived, unless=(Started, ElectionBegan))
-        if (
-            history.is_serving
-            and sync
-            and sync.mode != "trunc"
-            and get_epoch(sync.zxid) == get_epoch(event.zxid)
-        ):
-            self._observe(sync, sync.zxid, Proof.APPLIED)
-
-    def _on_snapshot_taken(self, event: SnapshotTaken) -> None:
-        self._observe(event, event.zxid, Proof.LOGGED)
-        self._observe_data_tree(event, event.zxid)
-
-    def _on_sync_inputs(self, event: SyncInputs) -> None:
-        self._observe_data_tree(event, event.last_processed)
-        self._observe(event, event.peer_last, Proof.LOGGED, event.learner)
-
-    def _on_sync_received(self, event: SyncReceived) -> None:
-        sid = event.server or 0
-        if event.mode != "trunc" and not is_unset(event.zxid):
-            had = self._last_votes.get(sid, make_zxid(get_epoch(event.zxid)))
-            self._synchronized[sid].add_range(had + 1, event.zxid + 1)
-
-    def _observe_data_tree(self, event: Base, zxid: int) -> None:
-        """Record the last zxid that a server has applied, if it serves in that epoch.
-
-        Any other server, such as a read-only one, applies its whole log. A zxid of an earlier epoch is either part of
-        an initial history, or a discarded proposal.
-        """
-        history = self.context.histories.get(event.server)
-        if history.is_serving and history.current.epoch == get_epoch(zxid):
-            self._observe(event, zxid, Proof.APPLIED)
-
-    def _observe(self, event: Base, zxid: int, proof: Proof, learner: int | None = None) -> None:
-        sid = (event.server or 0) if learner is None else learner
-        if (
-            is_unset(zxid)
-            or not get_counter(zxid)
-            or (proof < Proof.APPLIED and zxid in self._synchronized[sid])
-        ):
-            return
-        is_live = learner is None and self.context.histories.get(sid).has_served_since_start
-        key = sid, self._processes[sid], get_epoch(zxid), proof, is_live
-        if key not in self._observations or self._observations[key].zxid < zxid:
-            self._observations[key] = Observation(
-                int(zxid), proof, is_live, sid, event, self._order.stamp(event)
-            )
-
-    def _list_disk_observations(self) -> Iterator[Observation]:
-        """Yield the end of each run of records, including those that a SNAP has superseded, and each snapshot."""
-        for sid, disk in self._disk_rule.get_final_histories().items():
-            entries: list[Record | Snapshot] = [last for _, last in disk.contiguous_ranges]
-            for entry in [*entries, disk.snapshot] if disk.snapshot else entries:
-                if get_counter(entry.zxid) and entry.zxid not in self._synchronized[sid]:
-                    yield Observation(int(entry.zxid), Proof.LOGGED, False, sid, entry, inf)
-
-    # Deriving commits
-
     def list_commits(self) -> list[Commit]:
         """Return the commits in order, and then the unproven ones. Call this after the last event."""
         order = self._order
@@ -222,7 +101,7 @@ class CommitTracker(Rule):
             commits[numbering, zxid] = Commit(zxid, (reply,), numbering, needs_quorum=True)
         last_stated = {(numbering, get_epoch(zxid)): zxid for numbering, zxid in sorted(commits)}
         unproven: list[Commit] = []
-        for epoch, observations in self._observations_by_epoch.items():
+        for epoch, observations in self._observations.by_epoch.items():
             last = last_stated.get((epoch.numbering, epoch.number), 0)
             derived = [*self._derive_commits(epoch, observations)]
             for commit in derived:
@@ -248,15 +127,6 @@ class CommitTracker(Rule):
         }
         unproven = [each for each in unproven if (each.numbering, get_epoch(each.zxid)) not in lossy]
         return [*(commits[key] for key in sorted(commits)), *unproven]
-
-    @cached_property
-    def _observations_by_epoch(self) -> dict[Epoch, list[Observation]]:
-        """The observations of each epoch, highest first."""
-        groups = defaultdict(list)
-        observations = (*self._observations.values(), *self._list_disk_observations())
-        for each in sorted(observations, key=lambda each: each[:3], reverse=True):
-            groups[self._order.find_epoch(each.zxid, each.event, each.server, each.time)].append(each)
-        return groups
 
     def _derive_commits(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
         """Yield the last commit that each kind of observation shows, from the strongest kind to the weakest."""
@@ -319,7 +189,7 @@ class CommitTracker(Rule):
             unlikely |= epoch.members - {each.server for each in votes}
         # Without the leader's log, the quorum is today's. Servers that began empty may have been added since.
         if not epoch.supporters:
-            unlikely |= self._began_empty - {each.server for each in observations}
+            unlikely |= self._observations.began_empty - {each.server for each in observations}
         for assumed in (frozenset[int](), possible, possible | unlikely):
             if holders := self._find_quorum(epoch, omitted, assumed):
                 sids = frozenset(each.server for each in holders)
@@ -366,7 +236,7 @@ class CommitTracker(Rule):
         A later quorum normally includes a server of each earlier one. That fails if such a server lost its disk, or if
         the server list was changed too much at once.
         """
-        for epoch, observations in self._observations_by_epoch.items():
+        for epoch, observations in self._observations.by_epoch.items():
             if self._order.is_followed(epoch) and (absent := self._list_absent(epoch)):
                 forgotten = self._list_forgotten(epoch, observations)
                 if (forgotten or epoch.supporters) and self._order.is_quorum(
@@ -374,18 +244,6 @@ class CommitTracker(Rule):
                 ):
                     return tuple(sorted(absent))
         return ()
-
-    def has_voted_with(self, sid: int, zxid: int) -> bool:
-        """Return whether a server's last process took a transaction through an election, without reloading it."""
-        history = self.context.histories.get(sid)
-        vote = history.find(ElectionBegan, unless=(Started,))
-        later = history.find(FirstProposal, unless=(Started,))
-        has_voted = vote is not None and zxid <= vote.zxid and self._has_live_vote(vote)
-        return has_voted or (later is not None and get_epoch(later.zxid) > get_epoch(zxid))
-
-    def _has_live_vote(self, vote: ElectionBegan) -> bool:
-        sid = vote.server or 0
-        return (sid, self._processes[sid], get_epoch(vote.zxid), Proof.LOGGED, True) in self._observations
 
 
 def _outlasted_others(epoch: Epoch, sids: frozenset[int]) -> bool:

@@ -23,6 +23,7 @@ from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.commits import CommitTracker
 from zabcheck.traces.rules.disks.disk_consistency import LOG_GAP_BUG
 from zabcheck.traces.rules.epoch_order import EpochOrder
+from zabcheck.traces.rules.observations import Observations
 from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 if TYPE_CHECKING:
@@ -69,7 +70,10 @@ class DurabilityRule(Rule):
         self._disk_rule = disk_rule
         self.replaced = ReplacedDisks(context, epoch_rule, disk_rule)
         self.order = EpochOrder(context, epoch_rule, self.replaced)
-        self.commits = CommitTracker(context, self.order, disk_rule)
+        self._observations = Observations(context, self.order, disk_rule)
+        self.commits = CommitTracker(context, self.order, self._observations, disk_rule)
+        # They collect evidence, and must receive the events too.
+        self.trackers = (self.replaced, self.order, self._observations, self.commits)
         # After `finish`: the omitted commits that replaced disks explain. They are lost, but through no server's fault.
         self.lost_with_disks: list[tuple[Commit, InitialHistory]] = []
         self._epochs_with_logged_proposals: set[int] = set()
@@ -242,7 +246,7 @@ class DurabilityRule(Rule):
             and (current := history.epoch_files.current) is not None
             and (
                 current < self._epoch_rule.find_persisted_epoch(history.server)
-                or (current > get_epoch(zxid) and self.commits.has_voted_with(history.server, zxid))
+                or (current > get_epoch(zxid) and self._observations.has_voted_with(history.server, zxid))
             )
         )
         return StaleDiskCopies(stale) if self.members.is_quorum(holders | stale) else None

@@ -123,9 +123,8 @@ class EpochOrder(Rule):
         """Record an epoch's initial history, if a serving learner was synchronized to a zxid of an earlier epoch."""
         history = self.context.histories.get(event.server)
         sync = history.find(SyncReceived, unless=(Started, Looking, Missing, RoleTaken))
-        uptodate = (
-            event if isinstance(event, UptodateReceived) else history.find(UptodateReceived, (SyncReceived,))
-        )
+        since = (SyncReceived, FirstProposal)
+        uptodate = event if isinstance(event, UptodateReceived) else history.find(UptodateReceived, since)
         if (
             sync
             and uptodate

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import Loaded, LogFileOpened, SnapshotTaken
+from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
@@ -18,13 +19,13 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.logs.epochs import EpochRule
 
 
-class ReplacedDisks:
+class ReplacedDisks(Rule):
     """Completes the evidence in each server's log with that of its data directory."""
 
     def __init__(
         self, context: ValidationContext, epoch_rule: EpochRule, disk_rule: DiskConsistencyRule
     ) -> None:
-        self._context = context
+        super().__init__(context)
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
         # By server and zxid, the first event which shows that a snapshot or a log file ends there.
@@ -49,7 +50,7 @@ class ReplacedDisks:
                 if (each.is_evident or self._is_file_deleted(sid, each))
                 and not self._breaks_promise(sid, each)
             ]
-            for sid, history in self._context.histories.servers.items()
+            for sid, history in self.context.histories.servers.items()
         }
         return {sid: replacements for sid, replacements in found.items() if replacements}
 

@@ -1,11 +1,12 @@
 """The definition of a commit, on real operator errors and on legal runs that resemble them."""
 
+import tarfile
 from pathlib import Path
 
 import pytest
 
-from tests.traces.outages import ServerLog, save
-from tests.traces.zookeeper_files import log_of, snapshot
+from tests.traces.outages import ServerLog
+from tests.traces.scripted_logs import ONE, TWO, restore_repeatedly, serve
 from zabcheck import validate
 from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
@@ -13,7 +14,6 @@ from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.status import ProblemKind, Status
 
 OPERATORS = Path(__file__).parents[2] / "data/operators"
-ONE, TWO = 1 << 32, 2 << 32
 
 
 def list_holders(outcome):
@@ -57,106 +57,8 @@ def test_reference_server_must_load_what_it_logged():
     assert not outcome.holds("P1s")
 
 
-class Ensemble:
-    """Writes the complete INFO logs of a run. Each step takes ten seconds."""
-
-    def __init__(self, size=3):
-        self.logs = {sid: ServerLog(sid) for sid in range(1, size + 1)}
-        self.state = dict.fromkeys(self.logs, (0, 0))  # by server: its epoch and last zxid
-
-    def step(self):
-        for log in self.logs.values():
-            log.second += 10
-
-    def start(self, *sids, zxid=None, epoch=None, is_wiped=False):
-        self.step()
-        for sid in sids:
-            old_epoch, old_zxid = (0, 0) if is_wiped else self.state[sid]
-            self.state[sid] = old_epoch if epoch is None else epoch, old_zxid if zxid is None else zxid
-            self.logs[sid].start(self.state[sid][1], 0 if is_wiped else None)
-            self._vote(sid, sid)
-
-    def look(self, *sids):
-        self.step()
-        for sid in sids:
-            self.logs[sid].look(self.state[sid][1])
-            self._vote(sid, sid)
-
-    def _vote(self, sid, leader, *senders):
-        epoch, zxid = self.state[leader]
-        self.logs[sid].vote(leader, *senders, zxid=zxid, epoch=epoch)
-
-    def elect(self, leader, epoch, *followers, completes=True):
-        """Synchronize the followers by DIFF, or by TRUNC if they have more."""
-        log, zxid = self.logs[leader], self.state[leader][1]
-        for sid in followers:
-            self._vote(sid, leader, leader, sid, *(set(followers) - {sid}))
-        if followers:
-            self._vote(leader, leader, *followers)
-        log.say("QuorumPeer", "LEADING")
-        for sid in followers:
-            had, thread = self.state[sid][1], f"LearnerHandler-/10.0.0.{sid}:5"
-            inputs = (
-                f"maxCommittedLog={zxid:#x} minCommittedLog={min(had, zxid):#x} lastProcessedZxid={zxid:#x}"
-            )
-            log.say("LearnerHandler", f"Follower sid: {sid} : info : x", thread=thread)
-            text = f"Synchronizing with Learner sid: {sid} {inputs} peerLastZxid={had:#x}"
-            log.say("LearnerHandler", text, thread=thread)
-            sync = "Truncating log to get in sync with" if had > zxid else "Getting a diff from"
-            self.logs[sid].say("QuorumPeer", "FOLLOWING")
-            self.logs[sid].say("Learner", f"{sync} the leader {zxid:#x}")
-            self.logs[sid].say("Learner", "Learner received NEWLEADER message")
-            self.state[sid] = (epoch if completes else self.state[sid][0], zxid)
-            if completes:
-                self.logs[sid].say("Learner", "Learner received UPTODATE message")
-        if completes:
-            self.state[leader] = epoch, zxid
-            quorum = ",".join(
-                map(str, sorted([leader, *followers[: len(followers) // 2 + len(followers) % 2]]))
-            )
-            zxid_text = f"starting up and setting last processed zxid: {epoch << 32:#x}"
-            log.say("Leader", f"Have quorum of supporters, sids: [[{quorum}]]; {zxid_text}")
-
-    def write(self, last, leader, *followers, opens_files=True):
-        for sid in (leader, *followers):
-            epoch, zxid = self.state[sid]
-            if zxid >> 32 < epoch:
-                if sid != leader:
-                    self.logs[sid].say("Follower", f"Got zxid {(epoch << 32) + 1:#x} expected 0x1")
-                if opens_files:
-                    self.logs[sid].say("FileTxnLog", f"Creating new log file: log.{(epoch << 32) + 1:x}")
-            self.state[sid] = epoch, last
-
-    def snapshot(self, sid):
-        zxid = self.state[sid][1]
-        self.logs[sid].say("FileTxnSnapLog", f"Snapshotting: {zxid:#x} to /data/version-2/snapshot.{zxid:x}")
-
-    def disconnect(self, leader, *sids):
-        self.step()
-        for sid in sids:
-            address = f"/10.0.0.{sid}:5"
-            thread = f"LearnerHandler-{address}"
-            self.logs[leader].say("LearnerHandler", f"******* GOODBYE {address} ********", thread=thread)
-
-    def validate(self, tmp_path, disks=None, voters=None):
-        folder = save(self.logs, tmp_path / "r")
-        lines = (f"server.{sid}=10.0.0.{sid}:2888:3888\n" for sid in voters or self.logs)
-        (folder / "zoo.cfg").write_text("".join(lines))
-        for sid, zxids in (disks or {}).items():
-            disk = folder / f"s{sid}/version-2"
-            disk.mkdir()
-            (disk / "snapshot.0").write_bytes(snapshot(digest_zxid=None))
-            (disk / f"log.{zxids[0]:x}").write_bytes(log_of(*zxids))
-        return validate(folder)
-
-
-def serve(size=3):
-    """Return an ensemble in which the last server leads epoch 1, and all have five transactions."""
-    ensemble = Ensemble(size)
-    ensemble.start(*ensemble.logs)
-    ensemble.elect(size, 1, *range(1, size))
-    ensemble.write(ONE + 5, size, *range(1, size))
-    return ensemble
+def load(log, zxid):
+    log.say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {zxid:#x}, digest is 1")
 
 
 def get_comparisons(outcome):
@@ -253,7 +155,7 @@ def test_supporter_with_part_of_the_initial_history_breaks_its_promise(tmp_path)
     ensemble.look(1, 2, 3)
     ensemble.elect(3, 2, 1, 2)
     ensemble.logs[1].say("QuorumPeerMain", "Starting quorum peer, myid=1")
-    ensemble.logs[1].say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {ONE + 4:#x}, digest is 1")
+    load(ensemble.logs[1], ONE + 4)
     ensemble.state[1] = 2, ONE + 4
     ensemble.look(1)
     outcome = ensemble.validate(tmp_path)
@@ -262,13 +164,7 @@ def test_supporter_with_part_of_the_initial_history_breaks_its_promise(tmp_path)
 
 @pytest.mark.parametrize("times", [1, 2])
 def test_restore_that_reuses_an_epoch_number_loses_that_epoch(times, tmp_path):
-    ensemble = serve()
-    for _ in range(times + 1):
-        ensemble.start(1, 2, 3, zxid=ONE + 5, epoch=1)
-        ensemble.elect(3, 2, 1, 2)
-        ensemble.write(TWO + 7, 3, 1, 2)
-        ensemble.snapshot(3)
-    outcome = ensemble.validate(tmp_path)
+    outcome = restore_repeatedly(times).validate(tmp_path)
     losses = (outcome.incident.loss, *outcome.incident.further_losses)
     assert [(loss.after, loss.until, loss.is_probable) for loss in losses] == [
         (ONE + 5, TWO + 7, False)
@@ -322,3 +218,71 @@ def test_restart_of_all_servers_is_no_independent_evidence(tmp_path):
         tmp_path, dict.fromkeys((1, 2, 3), (*range(ONE + 1, ONE + 6), TWO + 1, TWO + 2))
     )
     assert (outcome.has_lost, get_comparisons(outcome)) == (False, 0)
+
+
+@pytest.mark.parametrize(
+    ("name", "removed", "status", "holders"),
+    [
+        ("grown-lagging-first", "s2/zookeeper.log", Status.INCONCLUSIVE, [2, 3]),
+        ("grown-lagging-first", "s3/", Status.INCONCLUSIVE, [2]),
+        ("grown-lagging-first", "s1/zookeeper.log", Status.DATA_LOSS, [2, 3]),
+        ("grown-one-at-a-time", "s2/zookeeper.log", Status.INCONCLUSIVE, [2, 3]),
+        ("deleted-logs", "s3/", Status.DATA_LOSS, []),
+    ],
+)
+def test_missing_evidence_does_not_make_a_loss_healthy(name, removed, status, holders, tmp_path):
+    with tarfile.open(OPERATORS / f"{name}.tar.gz") as archive:
+        members = [each for each in archive if each.isfile() and removed not in each.name]
+        archive.extractall(tmp_path, members, filter="data")
+    outcome = validate(tmp_path)
+    assert (outcome.status, list_holders(outcome)) == (status, holders)
+
+
+@pytest.mark.parametrize(("role", "is_lost"), [("OBSERVING", True), ("FOLLOWING", False)])
+def test_observer_has_only_commits(role, is_lost, tmp_path):
+    ensemble = serve()
+    log = ensemble.logs[4] = ServerLog(4, second=10)
+    log.start()
+    log.say("QuorumPeer", role)
+    ensemble.start(1, 2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    log.say("QuorumPeerMain", "Starting quorum peer, myid=4")
+    load(log, ONE + 9)
+    assert ensemble.validate(tmp_path, voters=(1, 2, 3)).has_lost == is_lost
+
+
+@pytest.mark.parametrize("leader", [1, 2])
+def test_standalone_server_commits_by_itself(leader, tmp_path):
+    ensemble = serve()
+    log = ensemble.logs[1]
+    ensemble.step()
+    log.say("QuorumPeerConfig", "Reading configuration from: zoo.cfg")
+    log.say("ZooKeeperServerMain", "Starting server")
+    load(log, ONE + 5)
+    ensemble.step()
+    log.say("QuorumPeerMain", "Starting quorum peer, myid=1")
+    load(log, ONE + 9)
+    ensemble.state[1] = 1, ONE + 9
+    ensemble.look(1, 2, 3)
+    ensemble.elect(leader, 2, *({1, 2, 3} - {leader}))
+    loss = ensemble.validate(tmp_path).incident.loss
+    assert (loss and (loss.after, loss.until, loss.standalone)) == (
+        None if leader == 1 else (ONE + 5, ONE + 9, 1)
+    )
+
+
+def test_clock_that_is_set_back_does_not_reorder_the_epochs(tmp_path):
+    """After the step, each leader's epoch has the time of its last line before it."""
+    ensemble = serve()
+    ensemble.look(1, 2)
+    ensemble.elect(2, 2, 1)
+    ensemble.write(TWO + 3, 2, 1)
+    for log in ensemble.logs.values():
+        log.second -= 3600
+    ensemble.start(3, is_wiped=True)
+    ensemble.start(1, 2)
+    ensemble.elect(2, 3, 1, 3)
+    ensemble.start(1, is_wiped=True)
+    ensemble.look(2, 3)
+    ensemble.elect(3, 4, 1, 2)
+    assert ensemble.validate(tmp_path).status is Status.HEALTHY

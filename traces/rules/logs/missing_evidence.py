@@ -23,10 +23,10 @@ from zabcheck.traces.results.details.doubts import (
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import ActivationWithoutQuorum, UnknownLearnerZxid, UnmatchedSync
 from zabcheck.traces.results.details.packets import PacketWithoutQuorum
+from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.logs.lost_lines import LostLineRule
 from zabcheck.traces.rules.logs.missing_files import MissingFileDetector
-from zabcheck.traces.rules.logs.segments import is_from_text_log
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt

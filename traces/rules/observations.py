@@ -1,0 +1,177 @@
+"""Collects the evidence that a server had a transaction: its votes, its snapshots, its log files and its disk.
+
+A transaction that a DIFF or SNAP may have brought does not count. That leader may have had a later epoch, which it
+never established.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from enum import IntEnum, auto
+from functools import cached_property
+from math import inf
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
+from zabcheck.traces.event import (
+    Applied,
+    ElectionBegan,
+    FirstProposal,
+    Loaded,
+    LogFileOpened,
+    Logged,
+    SnapshotTaken,
+    Started,
+    SyncInputs,
+    SyncReceived,
+)
+from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.zxid_ranges import ZxidSet
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base, Record, Snapshot
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.epoch_order import Epoch, EpochOrder
+
+
+class Proof(IntEnum):
+    """The weakest fact that an observation proves."""
+
+    RECEIVED = auto()  # the server may have crashed before the sync
+    LOGGED = auto()
+    APPLIED = auto()
+
+
+class Observation(NamedTuple):
+    """An event which shows that a server had a transaction in the transaction's own epoch."""
+
+    zxid: int
+    proof: Proof
+    is_live: bool  # made by a process that has served, so that no change of its disk can have preceded it
+    server: int
+    event: Base
+    time: float  # see `EpochOrder.stamp`
+
+
+class Observations(Rule):
+    """Keeps the last transaction of each epoch that each process shows."""
+
+    def __init__(self, context: ValidationContext, order: EpochOrder, disk_rule: DiskConsistencyRule) -> None:
+        super().__init__(context)
+        self._order = order
+        self._disk_rule = disk_rule
+        self._processes: Counter[int] = Counter()  # by server; a new process may reuse zxids
+        # By server, process, epoch, proof and liveness, the one with the highest zxid.
+        self._latest: dict[tuple[int, int, int, Proof, bool], Observation] = {}
+        self._last_votes: dict[int, int] = {}  # by server
+        self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
+        # By server, the zxids that a DIFF or SNAP offered.
+        self._synchronized: defaultdict[int, ZxidSet] = defaultdict(ZxidSet)
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Started: lambda event: self._processes.update([event.server or 0]),
+            ElectionBegan: self._on_election_began,
+            **dict.fromkeys((Loaded, Logged), lambda event: self._observe(event, event.zxid, Proof.LOGGED)),
+            LogFileOpened: lambda event: self._observe(event, event.zxid, Proof.RECEIVED),
+            FirstProposal: self._on_first_proposal,
+            SnapshotTaken: self._on_snapshot_taken,
+            Applied: lambda event: self._observe_data_tree(event, event.zxid),
+            SyncInputs: self._on_sync_inputs,
+            SyncReceived: self._on_sync_received,
+        }
+
+    def _on_election_began(self, event: ElectionBegan) -> None:
+        """Record the vote. It covers all that the process has logged, so any later proposal was only received."""
+        if not is_unset(event.zxid):
+            sid = event.server or 0
+            if sid not in self._last_votes and not event.zxid:
+                self.began_empty.add(sid)
+            self._last_votes[sid] = int(event.zxid)
+            key = sid, self._processes[sid], self.context.histories.get(sid).disk.epoch, Proof.RECEIVED, True
+            if key in self._latest and self._latest[key].zxid > event.zxid:
+                del self._latest[key]
+            self._observe(event, event.zxid, Proof.LOGGED)
+
+    def _on_first_proposal(self, event: FirstProposal) -> None:
+        """Record the proposal. It also shows whether the leader synchronized the server within its own epoch."""
+        self._observe(event, event.zxid, Proof.RECEIVED)
+        history = self.context.histories.get(event.server)
+        sync = history.find(SyncReceived, unless=(Started, ElectionBegan))
+        if (
+            history.is_serving
+            and sync
+            and sync.mode != "trunc"
+            and get_epoch(sync.zxid) == get_epoch(event.zxid)
+        ):
+            self._observe(sync, sync.zxid, Proof.APPLIED)
+
+    def _on_snapshot_taken(self, event: SnapshotTaken) -> None:
+        self._observe(event, event.zxid, Proof.LOGGED)
+        self._observe_data_tree(event, event.zxid)
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        self._observe_data_tree(event, event.last_processed)
+        self._observe(event, event.peer_last, Proof.LOGGED, event.learner)
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        sid = event.server or 0
+        if event.mode != "trunc" and not is_unset(event.zxid):
+            had = self._last_votes.get(sid, make_zxid(get_epoch(event.zxid)))
+            self._synchronized[sid].add_range(had + 1, event.zxid + 1)
+
+    def _observe_data_tree(self, event: Base, zxid: int) -> None:
+        """Record the last zxid that a server has applied, if it serves in that epoch.
+
+        Any other server, such as a read-only one, applies its whole log. A zxid of an earlier epoch is either part of
+        an initial history, or a discarded proposal.
+        """
+        history = self.context.histories.get(event.server)
+        if history.is_serving and history.current.epoch == get_epoch(zxid):
+            self._observe(event, zxid, Proof.APPLIED)
+
+    def _observe(self, event: Base, zxid: int, proof: Proof, learner: int | None = None) -> None:
+        sid = (event.server or 0) if learner is None else learner
+        if (
+            is_unset(zxid)
+            or not get_counter(zxid)
+            or (proof < Proof.APPLIED and zxid in self._synchronized[sid])
+        ):
+            return
+        is_live = learner is None and self.context.histories.get(sid).has_served_since_start
+        key = sid, self._processes[sid], get_epoch(zxid), proof, is_live
+        if key not in self._latest or self._latest[key].zxid < zxid:
+            self._latest[key] = Observation(int(zxid), proof, is_live, sid, event, self._order.stamp(event))
+
+    def _list_disk_observations(self) -> Iterator[Observation]:
+        """Yield the end of each run of records, including those that a SNAP has superseded, and each snapshot."""
+        for sid, disk in self._disk_rule.get_final_histories().items():
+            entries: list[Record | Snapshot] = [last for _, last in disk.contiguous_ranges]
+            for entry in [*entries, disk.snapshot] if disk.snapshot else entries:
+                if get_counter(entry.zxid) and entry.zxid not in self._synchronized[sid]:
+                    yield Observation(int(entry.zxid), Proof.LOGGED, False, sid, entry, inf)
+
+    @cached_property
+    def by_epoch(self) -> dict[Epoch, list[Observation]]:
+        """The observations of each epoch, highest first. Read it only after the last event."""
+        groups = defaultdict(list)
+        observations = (*self._latest.values(), *self._list_disk_observations())
+        for each in sorted(observations, key=lambda each: each[:3], reverse=True):
+            groups[self._order.find_epoch(each.zxid, each.event, each.server, each.time)].append(each)
+        return groups
+
+    def has_voted_with(self, sid: int, zxid: int) -> bool:
+        """Return whether a server's last process took a transaction through an election, without reloading it."""
+        history = self.context.histories.get(sid)
+        vote = history.find(ElectionBegan, unless=(Started,))
+        later = history.find(FirstProposal, unless=(Started,))
+        has_voted = vote is not None and zxid <= vote.zxid and self._has_live_vote(vote)
+        return has_voted or (later is not None and get_epoch(later.zxid) > get_epoch(zxid))
+
+    def _has_live_vote(self, vote: ElectionBegan) -> bool:
+        sid = vote.server or 0
+        return (sid, self._processes[sid], get_epoch(vote.zxid), Proof.LOGGED, True) in self._latest
