@@ -27,7 +27,7 @@ from zabcheck.traces.ingest.redaction import redact_stream
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.parser import ServerLogParser
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
-from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN, sort_rotated_files
+from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN
 from zabcheck.traces.readers.logs.tail import LINES_PER_POLL, LogTailer
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
@@ -51,8 +51,7 @@ class _LiveLog:
     """One server's log: the rotated files, which are read once, and the current file, which is tailed."""
 
     def __init__(self, sid: int, files: Sequence[ServerLog]) -> None:
-        order = sort_rotated_files({file.name for file in files})
-        self._rotated_files = sorted(files, key=lambda file: order.index(file.name))
+        self._rotated_files = list(files)
         self._tailer: LogTailer | None = None
         last = self._rotated_files[-1]
         if (
@@ -103,8 +102,8 @@ class _LiveLog:
         return [*self._parser.flush()]
 
     def switch_to_newest(self, files: Sequence[ServerLog]) -> None:
-        """Start tailing the newest of ``files``, unless it is compressed or is already being tailed."""
-        last = max(files, key=lambda file: sort_rotated_files({f.name for f in files}).index(file.name))
+        """Start tailing the last of ``files``, unless it is compressed or is already being tailed."""
+        last = files[-1]
         if (
             last.can_be_tailed
             and not COMPRESSED_SUFFIX_PATTERN.search(last.name)

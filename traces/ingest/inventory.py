@@ -12,7 +12,6 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
 from zabcheck.traces.readers.four_letter_words import read_server_reports
-from zabcheck.traces.readers.logs.rotation import sort_rotated_files
 from zabcheck.traces.results.inventory import ServerInventory
 
 if TYPE_CHECKING:
@@ -60,10 +59,8 @@ def _has_standalone_thread(logs: Iterable[ServerLog]) -> bool:
 
 
 def _read_last_line_time(logs: list[ServerLog]) -> float | None:
-    """Return the last timestamp in the newest of a log's rotated files."""
-    newest = sort_rotated_files({log.name for log in logs})[-1]
-    log = [log for log in logs if log.name == newest][-1]
+    """Return the last timestamp of a log, whose files are sorted oldest first."""
     # A read error is reported with the events. A validation that was stopped needs no end of the log.
     with suppress(UnreadableError, StopSearch):
-        return log.find_last_time()
+        return logs[-1].find_last_time()
     return None

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.readers.logs import parser
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
-from zabcheck.traces.readers.logs.rotation import list_missing_files
+from zabcheck.traces.readers.logs.rotation import list_missing_before
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +27,7 @@ def _read_lines_and_gaps(sources: list[ServerLog]) -> Iterator[LogLine | Unreada
     """Yield the lines of the files, with an error for each missing range of files and each failure to read."""
     repeats = RepeatFilter()
     for index, source in enumerate(sources):
-        if index and (missing := list_missing_files(sources[index - 1].name, source.name)):
+        if missing := list_missing_before(sources, index):
             yield UnreadableError(missing[0], None, "the file is missing")
         try:
             yield from repeats.filter(source.read_relevant_lines())

@@ -13,7 +13,7 @@ import heapq
 import re
 from contextlib import suppress
 from dataclasses import dataclass, field
-from itertools import chain, pairwise
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -59,7 +59,7 @@ from zabcheck.traces.readers import client_history, itf
 from zabcheck.traces.readers.disks import data_dir
 from zabcheck.traces.readers.disks.record_runs import merge_disks
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
-from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_files
+from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_before
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
@@ -323,8 +323,8 @@ def open_recording(
     missing_logs = [
         missing
         for logs in rotations
-        for older, newer in pairwise(logs)
-        if (missing := list_missing_files(older.name, newer.name))
+        for index in range(len(logs))
+        if (missing := list_missing_before(logs, index))
     ]
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)

@@ -1,107 +1,186 @@
-"""Decides which of the files that were not read may hold the end of a server's log, and so rule out `healthy`."""
+"""Finds the unread files, and unread ends of files, that may hold the end of a server's log and rule out `healthy`.
+
+Timestamps decide if they can be decoded. Names decide the rest.
+"""
 
 from __future__ import annotations
 
+import math
 import re
+from collections import deque
+from contextlib import suppress
 from itertools import chain
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.traces.ingest.owners import get_basename
+from zabcheck.formats.streams.preview import read_preview
+from zabcheck.formats.streams.source import source_from_bytes
+from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.lines import LayoutCache
+from zabcheck.traces.readers.logs.parser import extract_server_id
 from zabcheck.traces.readers.logs.rotation import (
     COMPRESSED_SUFFIX_PATTERN,
     get_rotation_group,
     is_rotated,
     is_superseded,
+    sort_log_files,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
+    from zabcheck.formats.streams.preview import Preview
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.owners import FolderOwners
 
-HEAD_BYTES = 1 << 16
-FORMAT_BY_MAGIC = {
-    b"\x1f\x8b": "compressed with gzip",
-    b"\xfd7zXZ\0": "compressed with xz",
-    b"BZh": "compressed with bzip2",
-    b"\x28\xb5\x2f\xfd": "compressed with zstd",
-    b"\x04\x22\x4d\x18": "compressed with lz4",
-    b"PK\x03\x04": "compressed with zip",
-    b"7z\xbc\xaf": "compressed with 7-Zip",
-}
+# This much is examined at the start or the end of a file.
+SAMPLE_BYTES = 1 << 16
+# At most this much is decoded to find the last timestamp of a file, or the end of one that is not seekable.
+MAX_DECODED_BYTES = 32 << 20
 LOG_NAME_PATTERN = re.compile(r"\.(?:log|out)(?![a-z])", re.IGNORECASE)
 PRODUCT_NAME_PATTERN = re.compile("zookeeper|(?<![a-z])zk", re.IGNORECASE)
-OTHER_LOG_PATTERN = re.compile("(?<![a-z])(?:gc|audit)(?![a-z])", re.IGNORECASE)
+LOG_WORD_PATTERN = re.compile("(?<![a-z])(?:logs?|out|journal)(?![a-z])", re.IGNORECASE)
+OTHER_LOG_PATTERN = re.compile("(?<![a-z])(?:gc|audit)(?:log)?(?![a-z])", re.IGNORECASE)
 CONTROL_PATTERN = re.compile(rb"[\0-\x06]")
+NON_TEXT_PATTERN = re.compile(rb"[^\t-~]")
 TIME_PATTERN = re.compile(rb"\d\d:\d\d:\d\d")
+HEADER_PATTERN = re.compile(rb"\d\d:\d\d:\d\d.{0,40}?\b(?:TRACE|DEBUG|INFO|WARN|ERROR)\b")
+# The rest of a stack trace that rotation has split, and the notices of the JVM and the start script.
+NOTICE_PATTERN = re.compile(rb"^(?:\s|$|Caused by: |Picked up |SLF4J|Using config)|VM warning|JMX enabled")
 
 
 class UnreadFiles:
     """Judges a file that was not read by the logs that were."""
 
     def __init__(self, logs: Mapping[int, Mapping[str, list[ServerLog]]], owners: FolderOwners) -> None:
-        self._servers, self._owners = logs.keys(), owners
+        self._logs, self._owners = logs, owners
         self._groups: dict[str, list[ServerLog]] = {}
         for log in chain.from_iterable(group for groups in logs.values() for group in groups.values()):
             self._groups.setdefault(get_rotation_group(log.name), []).append(log)
+        self._ends: dict[int, float] = {}
 
-    def is_dispensable(self, name: str) -> bool:
-        """Return whether a file is an older part of a log that was read, or the log of something else."""
-        if group := self._groups.get(get_rotation_group(name)):
-            return any(is_superseded(name, log.name) for log in group)
-        base = get_basename(name)
-        has_log = self._owners.find_owner(name) in self._servers
-        is_superfluous = OTHER_LOG_PATTERN.search(base) or (has_log and is_rotated(name))
-        return bool(is_superfluous and LOG_NAME_PATTERN.search(base))
+    def is_dispensable(self, source: Source) -> bool:
+        """Return whether a file that failed to read is an older part of a log, or the log of something else."""
+        if source.basename.startswith("._"):  # macOS stores the attributes of a file under this prefix
+            return True
+        if not (source.size or source.progress.total) and LOG_NAME_PATTERN.search(source.basename):
+            return self.explain(source) is None
+        return self._is_named_dispensable(source) and not any(
+            self._compare_times(source, read_preview(source, SAMPLE_BYTES))
+        )
 
     def explain(self, source: Source) -> UnreadableError | None:
         """Return the error for an unrecognized file that may be a server's newest log."""
-        if self.is_dispensable(source.name):
+        if source.basename.startswith("."):
             return None
-        with source.open() as stored, ServerLog.from_source(source).open() as decoded:
-            start, head = stored.read(16), decoded.read(HEAD_BYTES)
-        compression = next((name for magic, name in FORMAT_BY_MAGIC.items() if start.startswith(magic)), None)
-        is_text = not compression and not CONTROL_PATTERN.search(head)
-        if group := self._groups.get(get_rotation_group(source.name)):
-            # In a quiet period, a log has no known message from which to infer its layout.
-            layouts = LayoutCache(group[-1].layouts)
-            is_unread = bool(head.strip()) and not (
-                is_text and any(map(layouts.match_known_layout, head.splitlines(True)))
-            )
+        preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
+        if preview.compression and not (is_dispensable or preview.is_complete):
+            preview = read_preview(source, MAX_DECODED_BYTES)
+        are_later = set(self._compare_times(source, preview)) if preview.compression else set()
+        if is_dispensable or any(are_later):
+            is_unread = any(are_later)
+        elif are_later:
+            # The current file of a log may have earlier timestamps after a clock step.
+            group = self._groups.get(get_rotation_group(source.name), [])
+            is_current = group and all(is_superseded(log.name, source.name) for log in group)
+            is_unread = bool(is_current) or not preview.is_complete
         else:
-            is_unread = self._is_named_like_log(
-                source, is_text=is_text, is_compressed=bool(compression)
-            ) and (not is_text or TIME_PATTERN.search(head) is not None)
-        if (
-            not source.progress.total
-            and COMPRESSED_SUFFIX_PATTERN.search(source.name)
-            and LOG_NAME_PATTERN.search(source.basename)
-        ):
-            return UnreadableError(
-                source.name, None, "the compressed file is empty; copy it again, or remove it"
-            )
+            is_unread = self._may_be_log(source, preview)
         if not is_unread:
             return None
-        if compression:
-            reason = f"may be a server's newest log, but is {compression}; decompress it"
+        if preview.compression:
+            problem = f"is compressed with {preview.compression}; decompress it"
+        elif not preview.content:
+            problem = "is empty; copy it again, or remove it"
         else:
-            problem = "has no ZooKeeper log line" if is_text else "is not text"
-            reason = f"may be a server's newest log, but {problem}; copy it again as plain text, or remove it"
-        return UnreadableError(source.name, None, reason)
+            problem = (
+                "is not text" if CONTROL_PATTERN.search(preview.content) else "has no ZooKeeper log line"
+            )
+            problem += "; copy it again as plain text, or remove it"
+        return UnreadableError(source.name, None, f"may be a server's newest log, but {problem}")
 
-    def _is_named_like_log(self, source: Source, *, is_text: bool, is_compressed: bool) -> bool:
-        """Return whether a file outside the rotation groups may be a log. Less suffices if its server has none."""
+    def find_unread_ends(self) -> Iterator[UnreadableError]:
+        """Yield an error for each server's newest log that does not end in lines of text."""
+        for sid, groups in self._logs.items():
+            for log in (sort_log_files(group)[-1] for group in groups.values()):
+                if problem := log.can_be_tailed and _describe_unread_end(log):
+                    is_older = len(groups) > 1 and -math.inf < _find_last_time([log]) < self._find_end(sid)
+                    if not is_older:
+                        reason = f"the end of the log {problem}; copy it again, or remove that part"
+                        yield UnreadableError(log.name, None, reason)
+
+    def _find_end(self, sid: int) -> float:
+        """Return the last timestamp that was read for a server."""
+        if sid not in self._ends:
+            self._ends[sid] = _find_last_time(chain.from_iterable(self._logs.get(sid, {}).values()))
+        return self._ends[sid]
+
+    def _compare_times(self, source: Source, preview: Preview) -> Iterator[bool]:
+        """Yield, for the outline of a preview, whether each line is later than the logs of its server."""
+        log = ServerLog.from_source(source_from_bytes(source.name, preview.content))
         owner = self._owners.find_owner(source.name)
-        is_log, names_product = (
-            LOG_NAME_PATTERN.search(source.basename),
-            PRODUCT_NAME_PATTERN.search(source.basename),
-        )
-        if owner in self._servers or (owner is None and self._servers):
+        for line in log.read_outline():
+            if line.wall is not None:
+                sid = owner if (named := extract_server_id(line)) is None else named
+                sids = self._logs if sid is None else [sid]
+                yield all(line.wall > self._find_end(each) for each in sids)
+
+    def _is_named_dispensable(self, source: Source) -> bool:
+        if group := self._groups.get(get_rotation_group(source.name)):
+            return any(is_superseded(source.name, log.name) for log in group)
+        has_log = self._owners.find_owner(source.name) in self._logs
+        is_superfluous = OTHER_LOG_PATTERN.search(source.basename) or (has_log and is_rotated(source.name))
+        return bool(is_superfluous and LOG_NAME_PATTERN.search(source.basename))
+
+    def _may_be_log(self, source: Source, preview: Preview) -> bool:
+        """Return whether a file without a decodable log line may be a log. Less suffices if its server has none."""
+        if preview.content or (preview.is_complete and source.size is not None):
+            with ServerLog.from_source(source_from_bytes(source.name, preview.content)).open() as decoded:
+                head = decoded.read(SAMPLE_BYTES) or preview.content
+        else:
+            head = b"\0"  # nothing was decoded, which shows no more than binary data does
+        is_text = not CONTROL_PATTERN.search(head)
+        if group := self._groups.get(get_rotation_group(source.name)):
+            # In a quiet period, a log has no known message from which to infer its layout.
+            layouts, lines = LayoutCache(group[-1].layouts), head.splitlines(True)
+            is_quiet = any(map(layouts.match_known_layout, lines)) or all(map(NOTICE_PATTERN.search, lines))
+            return not (is_text and is_quiet)
+        owner, name = self._owners.find_owner(source.name), source.basename
+        is_log, names_product = LOG_NAME_PATTERN.search(name), PRODUCT_NAME_PATTERN.search(name)
+        is_opaque = preview.compression and not preview.content
+        if owner in self._logs or (owner is None and self._logs):
+            if is_opaque and COMPRESSED_SUFFIX_PATTERN.search(name):
+                return bool(names_product or LOG_WORD_PATTERN.search(name))
             return bool(is_log and names_product and not is_text)
         if is_text:
-            return bool(is_log and names_product and self._servers)
-        return bool(is_log or (is_compressed and owner is not None))
+            # Standard output has other text even if the server logs elsewhere.
+            is_unexpected = head.strip() if name.endswith(".log") else TIME_PATTERN.search(head)
+            return bool(is_log and names_product and self._logs and is_unexpected)
+        return bool(is_log or (is_opaque and owner is not None))
+
+
+def _find_last_time(logs: Iterable[ServerLog]) -> float:
+    last = -math.inf
+    for log in logs:
+        with suppress(UnreadableError):  # reported when the log is parsed
+            last = max(last, log.find_last_time() or last)
+    return last
+
+
+def _describe_unread_end(log: ServerLog) -> str | None:
+    """Return the reason why the end of a file cannot be split into log lines, if there is one."""
+    tail = b""
+    with suppress(UnreadableError), log.open() as stream:  # reported when the log is parsed
+        if log.size is not None and stream.seekable():
+            stream.seek(max(0, log.size - SAMPLE_BYTES))
+            tail = stream.read(SAMPLE_BYTES)
+        elif log.progress.total < MAX_DECODED_BYTES // (1 if log.size else 16):  # logs compress about 16-fold
+            tail = b"".join(deque(read_chunks(stream), 2))[-SAMPLE_BYTES:]
+    # Every second byte of UTF-16 is NUL. A complete line of UTF-8 may be in any language.
+    is_terminated = tail.endswith(b"\n") and not tail.endswith(b"\0\n")
+    if not is_terminated and len(NON_TEXT_PATTERN.findall(tail[-256:])) > 100:
+        return "has NUL bytes, binary data or another encoding"
+    if len(HEADER_PATTERN.findall(tail.rstrip().rpartition(b"\n")[2])) > 2:
+        return "has several records in one line"
+    return None

@@ -2,8 +2,11 @@
 
 import bz2
 import gzip
+import io
 import lzma
+import tarfile
 
+import cramjam
 import pytest
 
 from tests.traces.outages import promised_epoch, save, serving
@@ -17,6 +20,7 @@ from zabcheck.traces.readers.logs.files import ServerLog, open_log_file
 from zabcheck.traces.readers.logs.tail import LogTailer
 from zabcheck.traces.results.status import ProblemKind, Status
 
+HEALTHY = "".join(serving()[1].lines).encode()
 OUTAGE = "".join(promised_epoch()[1].lines[len(serving()[1].lines) :]).encode()
 ROUTINE = b"2026-03-01 04:00:30,000 [myid:1] - INFO  [main:PurgeTxnLog@1] - Purge task completed.\n"
 HOLE = bytes(3 << 20)
@@ -39,9 +43,30 @@ UNREADABLE = {
     "medium truncated gzip": (".gz", gzip.compress(ROUTINE * 6000 + OUTAGE, 1)[:-500], "again"),
     "long truncated gzip": (".gz", gzip.compress(ROUTINE * 20_000 + OUTAGE, 1)[:-500], "again"),
     "empty gzip": (".gz", b"", "is empty; copy it again"),
+    "only NUL": ("", bytes(500), "is not text; copy it again"),
+    "error message": ("", b"cat: zookeeper.log: Permission denied\n", "has no ZooKeeper log line"),
     "binary": ("", bytes(range(256)), "is not text; copy it again"),
     "other layout": ("", b"04:01:00 error: lost connection\n", "has no ZooKeeper log line; copy it again"),
 }
+
+
+def xz(content):
+    return lzma.compress(content, preset=0)
+
+
+def tar(content):
+    stored, member = io.BytesIO(), tarfile.TarInfo("zookeeper.log")
+    member.size = len(content)
+    with tarfile.open(fileobj=stored, mode="w") as archive:
+        archive.addfile(member, io.BytesIO(content))
+    return stored.getvalue()
+
+
+def describe_unusable(home):
+    outcome = validate(home.parent)
+    assert outcome.status is Status.INCONCLUSIVE
+    (problem,) = (each for each in outcome.problems if each.kind is ProblemKind.UNUSABLE_FILE)
+    return describe_problem(problem, None)
 
 
 @pytest.fixture
@@ -89,11 +114,7 @@ def test_unread_newest_log_is_never_healthy(form, has_older_log, home):
     rotate(home, suffix, content)
     if not has_older_log:
         (home / "zookeeper.log.1").unlink()
-    outcome = validate(home.parent)
-    (text,) = (
-        describe_problem(each, None) for each in outcome.problems if each.kind is ProblemKind.UNUSABLE_FILE
-    )
-    assert outcome.status is Status.INCONCLUSIVE
+    text = describe_unusable(home)
     assert text.startswith(f"{home}/zookeeper.log{suffix}")
     assert reason in text
 
@@ -103,14 +124,129 @@ def test_unread_newest_log_is_never_healthy(form, has_older_log, home):
 )
 @pytest.mark.parametrize("form", ["xz", "truncated gzip", "binary"])
 def test_unread_older_or_unrelated_log_is_only_noted(form, name, home):
-    suffix, content, _ = UNREADABLE[form]
+    suffix, content = {
+        "xz": (".xz", xz(HEALTHY)),
+        "truncated gzip": (".gz", gzip.compress(HEALTHY)[:-50]),
+        "binary": ("", bytes(range(256))),
+    }[form]
     (home / f"{name}{suffix}").write_bytes(content)
     outcome = validate(home.parent)
     assert outcome.status is Status.HEALTHY
     assert any(name in remark for remark in outcome.remarks)
 
 
-@pytest.mark.parametrize("content", [b"", b"\n", HOLE, ROUTINE], ids=["empty", "blank", "hole", "routine"])
+@pytest.mark.parametrize(
+    "content",
+    [b"", b"\n", ROUTINE, b"\tat a.B.run(B.java:1)\n", b"OpenJDK 64-Bit Server VM warning: no large pages\n"],
+    ids=["empty", "blank", "routine", "stack frame", "JVM warning"],
+)
 def test_newest_log_may_have_nothing_to_report(content, home):
     rotate(home, "", content)
     assert validate(home.parent).status is Status.HEALTHY
+
+
+PACKERS = {
+    "zookeeper.log.bak.xz": xz,
+    "zookeeper.log.xz": xz,
+    "zookeeper.log.1.xz": xz,
+    "zookeeper-2026-03-02.log.xz": xz,
+    "zookeeper.log.2026-02.bz2": bz2.compress,
+    "zookeeper.log-1772337600.zst": lambda content: bytes(cramjam.zstd.compress(content)),
+    "zookeeper-server-10.0.0.1.log.lz4": lambda content: bytes(cramjam.lz4.compress(content)),
+    "zookeeper-gc-prod.out.xz": xz,
+    "journal.xz": xz,
+    "../compose.log.xz": xz,
+    "logs.tar.bz2": lambda content: bz2.compress(tar(content)),
+}
+
+
+@pytest.mark.parametrize("name", PACKERS)
+def test_timestamps_decide_whether_a_compressed_file_matters(name, home):
+    (home / name).write_bytes(PACKERS[name](HEALTHY))
+    assert validate(home.parent).status is Status.HEALTHY
+    (home / name).write_bytes(PACKERS[name](HEALTHY + OUTAGE))
+    assert f"{name.removeprefix('../')}: may be a server's newest log" in describe_unusable(home)
+
+
+@pytest.mark.parametrize(
+    ("read", "unread", "content"),
+    [
+        ("zookeeper.log", "zookeeper.log.gz", gzip.compress(HEALTHY + OUTAGE)[:-300]),
+        ("zookeeper.log", "zookeeper.log.xz", xz(HEALTHY)[:-20]),
+        ("zookeeper.log", "zookeeper-2026-03-02.log.gz", gzip.compress(OUTAGE)[:-50]),
+        ("zookeeper.1.log", "zookeeper.2.log.gz", gzip.compress(OUTAGE)[:60]),
+        ("zookeeper.log.1", "zookeeper.log-20260301.7z", b"7z\xbc\xaf"),
+        ("zookeeper.log.1", "zookeeper.log.xz", xz(HEALTHY)),
+        ("zookeeper.log", "zookeeper.7z", b"7z\xbc\xaf"),
+        ("zookeeper.log", "logs.tar.zst", b"\x28\xb5\x2f\xfd"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_name_does_not_dismiss_a_file_that_may_be_newer(read, unread, content, home):
+    (home / "zookeeper.log").rename(home / read)
+    (home / unread).write_bytes(content)
+    assert describe_unusable(home).startswith(str(home / unread))
+
+
+UNRELATED = {
+    "._zookeeper.log": b"\0\5\x16\7\0\2\0\0Mac OS X",
+    "._zookeeper.log.gz": b"\0\5\x16\7\0\2\0\0Mac OS X",
+    ".zookeeper.log.swp": b"b0VIM 8.2\0\0\0",
+    "dmesg.log.gz": b"",
+    "dmesg.log.xz": xz(b"04:05:00 eth0: link up\n"),
+    "zookeeper_gclog.log.xz": xz(b"GC"),
+    "zookeeper-02-28-2026-1.log.7z": b"7z\xbc\xaf",
+    "zookeeper.jar": b"PK\3\4\0",
+}
+
+
+@pytest.mark.parametrize("name", UNRELATED)
+def test_unrelated_file_keeps_the_status(name, home):
+    (home / name).write_bytes(UNRELATED[name])
+    assert validate(home.parent).status is Status.HEALTHY
+
+
+@pytest.mark.parametrize("current", [[], ["zookeeper.log"]], ids=["rotated", "current"])
+@pytest.mark.parametrize("indexes", [(1, 2), (2, 1), (9, 10)], ids=str)
+def test_timestamps_decide_the_direction_of_indexes(indexes, current, home):
+    names = [f"zookeeper.{index}.log" for index in indexes] + current
+    (home / "zookeeper.log").unlink()
+    for name, content in zip(names, (HEALTHY, OUTAGE, ROUTINE), strict=False):
+        (home / name).write_bytes(content)
+    (logs,) = open_recording([str(home.parent)]).files.logs[1].values()
+    assert [log.basename for log in logs] == names
+    outcome = validate(home.parent)
+    assert outcome.incident.out == (1,)
+    assert not any("missing" in remark for remark in outcome.remarks)
+
+
+def test_current_file_stays_last_after_a_clock_step(home):
+    rotate(home, "", OUTAGE.replace(b" 04:", b" 03:"))
+    (logs,) = open_recording([str(home.parent)]).files.logs[1].values()
+    assert [log.basename for log in logs] == ["zookeeper.log.1", "zookeeper.log"]
+
+
+DAMAGED_ENDS = {
+    "UTF-16 after UTF-8": HEALTHY + OUTAGE.decode().encode("utf-16-le"),
+    "UTF-8 after UTF-16": HEALTHY.decode().encode("utf-16") + OUTAGE,
+    "CR after LF": HEALTHY + b"\tat x\n" * 4000 + OUTAGE.replace(b"\n", b"\r"),
+    "gzip after text": HEALTHY + gzip.compress(OUTAGE),
+    "NUL": HEALTHY + bytes(500),
+    "one line": HEALTHY + OUTAGE.replace(b"\n", b" "),
+}
+
+
+@pytest.mark.parametrize("form", DAMAGED_ENDS)
+def test_unread_end_matters_only_in_the_newest_log(form, home):
+    (home / "zookeeper.log").write_bytes(DAMAGED_ENDS[form])
+    assert describe_unusable(home).startswith(f"{home}/zookeeper.log: the end of the log has ")
+    rotate(home, "", ROUTINE)
+    assert validate(home.parent).status is Status.HEALTHY
+
+
+def test_broken_link_matters_only_as_a_server_log(home):
+    (home / "gc.log").symlink_to("nowhere")
+    assert validate(home.parent).status is Status.HEALTHY
+    (home / "zookeeper.log").rename(home / "zookeeper.log.1")
+    (home / "zookeeper.log").symlink_to("nowhere")
+    assert "zookeeper.log: the target of the symbolic link is missing" in describe_unusable(home)
