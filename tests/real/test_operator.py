@@ -8,11 +8,11 @@ from dataclasses import asdict
 import pytest
 
 from tests.real.diagnosis.__main__ import main
-from tests.real.diagnosis.operator import run as runner
-from tests.real.diagnosis.operator.plan import Action, Kind, OperatorPlan, draw_plan
-from tests.real.diagnosis.operator.score import Result, compute_figures
-from tests.real.diagnosis.operator.summary import format_losses
-from tests.real.diagnosis.operator.truth import (
+from tests.real.diagnosis.random_operator import run as runner
+from tests.real.diagnosis.random_operator.plan import Action, Kind, OperatorPlan, draw_plan
+from tests.real.diagnosis.random_operator.score import Result, compute_figures
+from tests.real.diagnosis.random_operator.summary import format_losses
+from tests.real.diagnosis.random_operator.truth import (
     EVIDENCE_NAME,
     Epoch,
     Run,

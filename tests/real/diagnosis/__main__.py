@@ -12,10 +12,10 @@ import sys
 from itertools import cycle
 from pathlib import Path
 
-from tests.real.diagnosis.operator import run
-from tests.real.diagnosis.operator.plan import draw_plan
-from tests.real.diagnosis.operator.score import score_operator
 from tests.real.diagnosis.plan import FAULTS, NO_FAULT, Plan, choose_fault
+from tests.real.diagnosis.random_operator import run
+from tests.real.diagnosis.random_operator.plan import draw_plan
+from tests.real.diagnosis.random_operator.score import score_operator
 from tests.real.diagnosis.record import record, run_plans
 from tests.real.diagnosis.score import score
 from tests.real.diagnosis.views import VIEWS

@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from tests.real.diagnosis.cluster import Probe, Release, Server
-    from tests.real.diagnosis.operator.plan import OperatorPlan
     from tests.real.diagnosis.plan import Plan
+    from tests.real.diagnosis.random_operator.plan import OperatorPlan
     from tests.real.diagnosis.scenario import ActiveFault, Scenario
 
 FAILURE_NAME = "failure.txt"

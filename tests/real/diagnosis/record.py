@@ -26,8 +26,8 @@ from zabcheck.implementation.local.layout import free_ports
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from tests.real.diagnosis.operator.plan import OperatorPlan
     from tests.real.diagnosis.plan import Plan
+    from tests.real.diagnosis.random_operator.plan import OperatorPlan
 
 REPOSITORY = Path(__file__).parents[3]
 

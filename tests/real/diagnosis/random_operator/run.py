@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING
 
 from tests.real.diagnosis.cluster import Cluster, HarnessError, poll, require
 from tests.real.diagnosis.observe import SUMMARY_NAME
-from tests.real.diagnosis.operator.client import SESSION_MILLIS, Client
-from tests.real.diagnosis.operator.disk import is_in_snapshot, read_log
-from tests.real.diagnosis.operator.plan import ALL_IDS, Kind
-from tests.real.diagnosis.operator.summary import format_run
-from tests.real.diagnosis.operator.truth import EVIDENCE_NAME, Run, Transaction
+from tests.real.diagnosis.random_operator.client import SESSION_MILLIS, Client
+from tests.real.diagnosis.random_operator.disk import is_in_snapshot, read_log
+from tests.real.diagnosis.random_operator.plan import ALL_IDS, Kind
+from tests.real.diagnosis.random_operator.summary import format_run
+from tests.real.diagnosis.random_operator.truth import EVIDENCE_NAME, Run, Transaction
 from tests.real.diagnosis.truth import OBSERVATION_NAME
 
 if TYPE_CHECKING:
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
     from tests.real.diagnosis.cluster import Server
     from tests.real.diagnosis.observe import Job
-    from tests.real.diagnosis.operator.plan import Action
-    from tests.real.diagnosis.operator.truth import Epoch
+    from tests.real.diagnosis.random_operator.plan import Action
+    from tests.real.diagnosis.random_operator.truth import Epoch
 
 # Seconds to wait for servers that may never serve. The truth does not depend on them.
 PATIENCE, FINAL_PATIENCE = 6, 15

@@ -20,7 +20,7 @@ from kazoo.protocol.serialization import Connect, Create, GetChildren, ReplyHead
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.real.diagnosis.cluster import PROBE_SECONDS, parse_srvr
-from tests.real.diagnosis.operator.truth import Epoch
+from tests.real.diagnosis.random_operator.truth import Epoch
 
 if TYPE_CHECKING:
     import random

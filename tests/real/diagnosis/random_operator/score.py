@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import zabcheck
 from tests.real.diagnosis.observe import FAILURE_NAME
-from tests.real.diagnosis.operator.truth import EVIDENCE_NAME, Truth, derive_truth, find_losses, load_run
+from tests.real.diagnosis.random_operator.truth import (
+    EVIDENCE_NAME,
+    Truth,
+    derive_truth,
+    find_losses,
+    load_run,
+)
 from tests.real.diagnosis.score import (
     CRASHED,
     REJECTED,

@@ -6,12 +6,12 @@ from datetime import datetime
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from tests.real.diagnosis.operator.truth import derive_truth, find_losses, list_blind_spots
+from tests.real.diagnosis.random_operator.truth import derive_truth, find_losses, list_blind_spots
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.real.diagnosis.operator.truth import Loss, Run
+    from tests.real.diagnosis.random_operator.truth import Loss, Run
 
 
 def format_time(seconds: float) -> str:
