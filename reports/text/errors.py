@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.servers import name_server, name_servers
+from zabcheck.traces.results.incident import ErrorCause
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -64,6 +65,8 @@ def _describe_failure(group: Sequence[ReportedError], incident: Incident, *, is_
             f"{name_servers(subjects, incident)} {verb.removesuffix('s' * (len(subjects) > 1))}{space}{rest}"
         )
 
+    if example.cause is ErrorCause.SILENT_EXIT:
+        return write(sids, "stopped and restarted")
     if example.about not in PHRASES_BY_CONNECTION_ERROR:
         addresses = join_with_and(sorted({error.address for error in group if error.address}))
         return write(

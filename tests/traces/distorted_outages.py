@@ -1,5 +1,7 @@
 """Applies pauses, clock steps and deleted spans to the logs of outages, and lists those that become healthy.
 
+Each trial is repeated with probes that were saved while the servers still served.
+
 Usage: python -m tests.traces.distorted_outages [--seed N] [--trials N] FOLDER...
 """
 
@@ -18,6 +20,7 @@ from random import Random
 
 from tests.traces.degradations import read_entries
 from tests.traces.lossy_logs import TIMESTAMP_BYTES
+from tests.traces.readers.test_four_letter_words import format_srvr
 from zabcheck import validate
 from zabcheck.traces.results.status import Status
 
@@ -27,6 +30,7 @@ ELECTION_LINE = re.compile(
 ROLE_LINE = re.compile(
     rb"- (?:FOLLOWING|LEADING|OBSERVING)|UPTODATE|- broadcast|Have quorum|my state:(?!LOOKING)"
 )
+SERVICE_LINE = re.compile(rb"UPTODATE message|Have quorum of supporters")
 STEP_SECONDS = (3, 12, 25, 75, 600, 3600, 86_400)
 
 
@@ -95,6 +99,18 @@ def delete_span(logs, random):
 CHANGES = (pause, set_clock_back, delete_span)
 
 
+def add_earlier_probes(logs, is_dated):
+    """Save a probe beside each log that shows service, dated at the last start of it, and return the files."""
+    files = []
+    for path, entries in logs.items():
+        entry = next(filter(SERVICE_LINE.search, reversed(entries)), None)
+        if entry and not (file := path.with_name("srvr.txt")).exists():
+            date = f"{read_time(entry):%FT%T}+00:00\n" if is_dated else ""
+            file.write_text(date + format_srvr("leader" if b"Have quorum" in entry else "follower", 1 << 32))
+            files.append(file)
+    return files
+
+
 def distort(folder, seed, trials):
     """Yield a description and the status of each trial in which an unavailable server's log ends in an election."""
     logs = {
@@ -116,6 +132,13 @@ def distort(folder, seed, trials):
             for path, entries in changed.items():
                 path.write_bytes(b"".join(entries))
             yield f"{change.__name__} {trial}: {description}", validate(folder).status
+            is_dated = trial % 2 == 0
+            # A probe reads the same clock as the log, and outlasts the deletion of lines.
+            if probes := add_earlier_probes(logs if change is delete_span else logs | changed, is_dated):
+                kind = "dated" if is_dated else "undated"
+                yield f"{change.__name__} {trial}: {description}, {kind} probes", validate(folder).status
+            for path in probes:
+                path.unlink()
             for path in changed:
                 path.write_bytes(b"".join(logs[path]))
 

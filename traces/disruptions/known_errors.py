@@ -58,6 +58,7 @@ HANDSHAKE_KINDS = (CauseKind.TLS_FAILURE, CauseKind.SASL_FAILURE)
 REMEDIES = (
     Remedy("less than accepted epoch|Epoch of leader is lower", AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH,
         kind=CauseKind.EPOCH_AHEAD),
+    Remedy(None, AdviceKind.FIND_STOP_REASON, ("stop", ErrorCause.SILENT_EXIT)),
     Remedy("^id", AdviceKind.ASSIGN_UNIQUE_IDS, kind=CauseKind.DUPLICATE_ID),
     Remedy(r"^listen.*Unresolved address.*(?<! None)$", AdviceKind.FIX_NAME_RESOLUTION, kind=CauseKind.UNRESOLVED_HOST),
     Remedy("^(?:listen|warn).*Unresolved address", AdviceKind.FIX_LISTEN_ADDRESS, kind=CauseKind.UNRESOLVED_HOST),

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.incident import Incident
 
 # The advice that names the servers at fault, and the advice that names the ends of links.
-PEER_ADVICE = (AdviceKind.START_PEER, AdviceKind.CHECK_PAUSES)
+PEER_ADVICE = (AdviceKind.START_PEER, AdviceKind.CHECK_PAUSES, AdviceKind.FIND_STOP_REASON)
 LINK_ADVICE = (AdviceKind.TEST_LINKS, AdviceKind.CHECK_PROXY, AdviceKind.CHECK_PEERS)
 
 

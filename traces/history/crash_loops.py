@@ -1,12 +1,12 @@
 """Detects a server that crashes again and again, so that it counts as stopped also between two crashes.
 
-A *run* lasts from one crash to the next. The loop is over when a new process has come further than the earlier
-runs, or when the current run has lasted much longer.
+A *crash* is a fatal error, or a start that no fatal error precedes. A *run* lasts from one crash to the next. The
+loop is over when the current run has come further than the earlier ones, or has lasted much longer.
 """
 
 from __future__ import annotations
 
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from zabcheck.traces.event import Refused, SnapshotTaken, Started
 from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
 from zabcheck.traces.history.errors import ErrorKey, count_error, identify_error
-from zabcheck.traces.history.probes import convert_to_log_time
+from zabcheck.traces.history.probes import convert_to_log_time, is_ordered
 from zabcheck.traces.history.server import Period, ServerHistory, State
 from zabcheck.traces.results.incident import ErrorCause
 
@@ -24,10 +24,12 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.errors import ErrorOccurrences
     from zabcheck.traces.results.inventory import ServerInventory
 
-# An operator restarts a crashed server once, and again after a repair. More restarts are a supervisor's.
-MIN_RESTARTS = 3
-# Without a logged error, as under the OOM killer, only their number tells restarts from maintenance.
-MIN_SILENT_RESTARTS = 5
+# Restarts make a loop when their weights add up to this. An operator restarts a crashed server once, and again after
+# a repair. Without a logged error, as under the OOM killer, only their number tells restarts from maintenance.
+LOOP_WEIGHT = 30
+FATAL_WEIGHT, SILENT_WEIGHT, MAINTENANCE_WEIGHT = 10, 6, 3
+# A silent restart looks like maintenance after a run this long, or if servers take turns.
+MAINTENANCE_RUN_SECONDS = 120.0
 # A longer run is not part of a loop. Kubernetes also forgets a container's crashes after ten minutes.
 MAX_RUN_SECONDS = 600.0
 # The next crash is overdue after twice the longest run, but no sooner than this, because crashes come in bursts.
@@ -42,65 +44,36 @@ def stop_if_looping(
     if history.is_stopped or not (history.logs_every_state or history.is_standalone):
         return history
     periods = history.periods
-    loop = _find_fatal_errors(history) or _find_silent_restarts(history, histories)
+    crashes = _list_recent_crashes(periods)
+    # Earlier silent restarts may be unrelated to a series of fatal errors.
+    fatal = list(takewhile(lambda index: periods[index].state is State.STOPPED, reversed(crashes)))[::-1]
+    loop = next((each for each in (fatal, crashes) if _is_loop(each, history, histories)), None)
     if not loop:
         return history
     runs = [_get_run(periods, start, end) for start, end in pairwise(loop)]
     current = _get_run(periods, loop[-1], len(periods))
-    if current[0].state is State.STARTING and _measure_progress(current) > max(map(_measure_progress, runs)):
+    # A process that outlives its errors must also get past the state in which the first one occurred.
+    before = [] if current[0].state is State.STARTING else _get_run(periods, loop[0] - 1, loop[0])
+    if _measure_progress(current) > max(map(_measure_progress, (before, *runs))):
         return history
     longest = max(_measure_seconds(run, periods[end].time) for run, end in zip(runs, loop[1:], strict=True))
     uptime = _measure_seconds(current, _find_last_sign_of_run(history, histories, inventory))
-    if uptime > max(2 * longest, MIN_RECOVERY_SECONDS):
+    if uptime > min(max(2 * longest, MIN_RECOVERY_SECONDS), MAX_RUN_SECONDS):
         return history
     stop = replace(periods[loop[0]], state=State.STOPPED, last=periods[loop[-1]].last)
     errors = _count_crashes([periods[index] for index in loop])
     return replace(history, periods=(*periods[: loop[0]], stop), errors={**history.errors, **errors})
 
 
-def _find_fatal_errors(history: ServerHistory) -> list[int]:
-    """Return the indexes of the periods that begin with the fatal errors of a loop, if there are at least two."""
-    periods = history.periods
-    loop = _list_recent(periods, State.STOPPED)
-    # A process that ended without a fatal error was stopped on purpose.
-    while loop and _has_silent_restart(periods[loop[0] :]):
-        del loop[0]
-    if len(loop) < 2:
-        return []
-    if periods[loop[-1] + 1].state is State.STARTING:
-        restarts = sum(period.state is State.STARTING for period in periods[loop[0] :])
-        # A standalone server logs no message when it begins to serve, but takes a snapshot just before.
-        has_started = history.is_standalone and history.find(SnapshotTaken, unless=(Started,))
-        if restarts < MIN_RESTARTS or (has_started and isinstance(periods[loop[-1]].start, Refused)):
-            return []
-    return loop
-
-
-def _find_silent_restarts(history: ServerHistory, histories: Mapping[int, ServerHistory]) -> list[int]:
-    """Return the indexes of the starts of a loop without fatal errors. In a rolling restart, servers take turns."""
-    periods = history.periods
-    loop = _list_recent(periods, State.STARTING)[-MIN_SILENT_RESTARTS - 1 :]
-    if len(loop) <= MIN_SILENT_RESTARTS or any(
-        period.state is State.STOPPED for period in periods[loop[0] :]
-    ):
-        return []
-    has_other_start = any(
-        other.convert_time(other.find_period(State.STARTING).time, history.server)
-        > (periods[loop[1]].time or 0)
-        for other in histories.values()
-        if other.server != history.server
-    )
-    return [] if has_other_start else loop[1:]
-
-
-def _list_recent(periods: Sequence[Period], state: State) -> list[int]:
-    """Return the indexes of the latest periods in a state that no gap and no long run separates, oldest first."""
+def _list_recent_crashes(periods: Sequence[Period]) -> list[int]:
+    """Return the indexes of the latest crashes that no gap and no long run separates, oldest first."""
     found: list[int] = []
-    for index in reversed(range(len(periods))):
-        period = periods[index]
+    for index in reversed(range(1, len(periods))):
+        period, previous = periods[index], periods[index - 1]
         if period.state is State.UNKNOWN:
             break
-        if period.state is state and period.time is not None:
+        is_silent = period.state is State.STARTING and previous.state not in (State.STOPPED, State.UNKNOWN)
+        if (is_silent or period.state is State.STOPPED) and period.time is not None:
             run = _get_run(periods, index, found[-1]) if found else ()
             if run and _measure_seconds(run, periods[found[-1]].time) > MAX_RUN_SECONDS:
                 break
@@ -108,11 +81,35 @@ def _list_recent(periods: Sequence[Period], state: State) -> list[int]:
     return found[::-1]
 
 
-def _has_silent_restart(periods: Sequence[Period]) -> bool:
-    return any(
-        period.state is State.STARTING and previous.state is not State.STOPPED
-        for previous, period in pairwise(periods)
+def _is_loop(crashes: Sequence[int], history: ServerHistory, histories: Mapping[int, ServerHistory]) -> bool:
+    """Return whether a process outlives repeated fatal errors, or the restarts are too many for an operator."""
+    if len(crashes) < 2:
+        return False
+    periods, last = history.periods, history.periods[crashes[-1]]
+    starts = [index for index in range(crashes[0], len(periods)) if periods[index].state is State.STARTING]
+    if not starts or starts[-1] < crashes[-1]:
+        return periods[crashes[-2]].state is State.STOPPED
+    # A standalone server logs no message when it begins to serve, but takes a snapshot just before.
+    if history.is_standalone and isinstance(last.start, Refused) and history.find(SnapshotTaken, (Started,)):
+        return False
+    # The latest restarts suffice, since each has at least the weight of maintenance.
+    starts = starts[-LOOP_WEIGHT // MAINTENANCE_WEIGHT :]
+    return sum(_weigh_restart(index, history, histories) for index in starts) >= LOOP_WEIGHT
+
+
+def _weigh_restart(index: int, history: ServerHistory, histories: Mapping[int, ServerHistory]) -> int:
+    periods = history.periods
+    if periods[index - 1].state is State.STOPPED:
+        return FATAL_WEIGHT
+    start = replace(history, periods=periods[:index]).find_period(State.STARTING).time or 0
+    end = periods[index].time or 0
+    is_maintenance = end - start > MAINTENANCE_RUN_SECONDS or any(
+        start + TOLERANCE_SECONDS < other.convert_time(period.time, history.server) < end
+        for other in histories.values()
+        for period in other.periods
+        if period.state is State.STARTING and other.server != history.server
     )
+    return MAINTENANCE_WEIGHT if is_maintenance else SILENT_WEIGHT
 
 
 def _get_run(periods: Sequence[Period], start: int, end: int) -> list[Period]:
@@ -143,7 +140,8 @@ def _find_last_sign_of_run(
         return max(inventory.read_last_line_time(log.server) or 0.0, log.log_end_time or 0.0)
 
     end = read_end(history)
-    times = [end, convert_to_log_time(history.probe, histories) if history.probe else 0.0]
+    probe = history.probe
+    times = [end, convert_to_log_time(probe, histories) if probe and is_ordered(probe, history) else 0.0]
     for peer in histories.values():
         if peer.server == sid or sid not in peer.clock_offsets:
             continue
@@ -159,7 +157,8 @@ def _find_last_sign_of_run(
 def _count_crashes(crashes: Sequence[Period]) -> Mapping[ErrorKey, ErrorOccurrences]:
     errors: Mapping[ErrorKey, ErrorOccurrences] = {}
     for event in filter(None, (period.start for period in crashes)):
-        key = identify_error(ServerHistory(0), event) or ErrorKey("stop", ErrorCause.UNSPECIFIED)
+        cause = ErrorCause.SILENT_EXIT if isinstance(event, Started) else ErrorCause.UNSPECIFIED
+        key = identify_error(ServerHistory(0), event) or ErrorKey("stop", cause)
         errors = count_error(
             errors, ErrorKey("start" if key.activity == "start" else "stop", key.reason), event
         )

@@ -56,6 +56,7 @@ REASON_BY_CAUSE = {
     ErrorCause.SYNC_TIMEOUT: "synchronization did not finish within initLimit",
     ErrorCause.DUPLICATE_ID: "another server has the same id",
     ErrorCause.UNSPECIFIED: "no reason was logged",
+    ErrorCause.SILENT_EXIT: "no error was logged",
 }
 
 

@@ -1,6 +1,7 @@
 """Completes the servers' histories with saved probes, such as ``srvr`` output.
 
-A probe shows the final state unless the logs have later evidence. An undated probe is taken to follow the logs.
+A probe shows the final state unless the logs have later evidence. An undated probe is taken to follow the logs,
+but only a probe that is known to be later outweighs a log that ends in a failure.
 """
 
 from __future__ import annotations
@@ -55,6 +56,9 @@ def apply_reports(
     )
 
     def is_final(report: ServerReport) -> bool:
+        history = histories[report.server]
+        if report.mode in SERVING_MODES and _ends_in_failure(history) and not is_ordered(report, history):
+            return False
         if report.time is None:
             return not (are_undated_old and report.mode in SERVING_MODES)
         if any(_is_earlier_leader(report, other) for other in reports.values()):
@@ -63,6 +67,17 @@ def apply_reports(
 
     final = filter(is_final, reports.values())
     return {**histories, **{each.server: _apply_report(histories[each.server], each) for each in final}}
+
+
+def is_ordered(report: ServerReport, history: ServerHistory) -> bool:
+    """Return whether times show the order of a probe and the lines of its server's log."""
+    return report.time is not None and not history.has_clock_setback
+
+
+def _ends_in_failure(history: ServerHistory) -> bool:
+    """Return whether a log that would show a return to service ends in an election or an error."""
+    has_failed = history.is_stopped or history.looking_since is not None or bool(history.errors)
+    return has_failed and history.logs_every_state and not history.is_serving
 
 
 def _follows_logs(report: ServerReport, histories: Mapping[int, ServerHistory]) -> bool:
@@ -155,14 +170,10 @@ def _list_signs_of_service(
 
 
 def _apply_report(history: ServerHistory, report: ServerReport) -> ServerHistory:
-    """Return the history that ends in the reported mode. Only a dated sign of service outweighs a fatal error."""
+    """Return the history that ends in the reported mode. Only a sign of service outweighs a fatal error."""
     if report.mode is ServerMode.DOWN:
         return replace(history, probe=report)
-    if (
-        history.is_stopped
-        and history.logs_every_state
-        and (report.time is None or report.mode not in SERVING_MODES)
-    ):
+    if history.is_stopped and history.logs_every_state and report.mode not in SERVING_MODES:
         return history
     role, disk = ROLE_BY_MODE.get(report.mode), history.disk
     if report.mode not in SERVING_MODES:

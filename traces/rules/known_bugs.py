@@ -1,7 +1,7 @@
 """Decides which known bug, if any, a report names for a symptom.
 
 A rule names the bug that typically produces what it saw. That is only a candidate: the server at fault must have run
-a release that has the bug.
+a release that has the bug when the fault can have happened.
 """
 
 from __future__ import annotations
@@ -16,10 +16,13 @@ from msgspec import structs
 from zabcheck.checker import UsageError
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges, resolve_release
-from zabcheck.traces.event import Started, SyncReceived, Warned
+from zabcheck.traces.event import Loaded, Started, SyncReceived, Warned
 from zabcheck.traces.results.details.anomalies import AckBeforeNewleader
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
@@ -46,12 +49,26 @@ def may_have_bug(release: str, name: str) -> bool:
     return bug is None or release == FIXED or is_in_ranges(release, bug.affects)
 
 
+def _select_processes(starts: Sequence[Started], events: Sequence[Base]) -> Sequence[Started]:
+    """Return the starts of those of a server's processes that may have caused the events."""
+    tracks = {start.track for start in starts}
+    if own := [event for event in events if {event.track} == tracks]:
+        first = min(own, key=lambda event: event.seq)
+        # The data that a process loads was written by the one before.
+        begin = sum(start.seq <= first.seq for start in starts) - 1 - isinstance(first, (Started, Loaded))
+        return [start for start in starts[max(begin, 0) :] if start.seq <= max(event.seq for event in own)]
+    # Only times relate the log to other sources. A process that ended before their first event is not at fault.
+    time = min((event.wall for event in events if event.wall), default=0)
+    return starts[sum((start.wall or time) < time for start in starts[1:]) :]
+
+
 class KnownBugs:
     """Collects the releases that each server ran, and replaces or removes the bugs that they do not have."""
 
     def __init__(self, context: ValidationContext) -> None:
         self._members = context.members
-        self._releases: defaultdict[int | None, set[str]] = defaultdict(set)
+        self._reports = context.inventory.reports
+        self._starts: defaultdict[int | None, list[Started]] = defaultdict(list)
         self._has_failed_write: set[int | None] = set()  # in the current process
         self._rejoined_after_failed_write: set[int | None] = set()
 
@@ -60,8 +77,7 @@ class KnownBugs:
 
     def _on_started(self, event: Started) -> None:
         self._has_failed_write.discard(event.server)
-        if event.release:
-            self._releases[event.server].add(event.release)
+        self._starts[event.server].append(event)
 
     def _on_warned(self, event: Warned) -> None:
         if event.symptom in ("disk full", "disk unwritable"):
@@ -71,27 +87,38 @@ class KnownBugs:
         if event.server in self._has_failed_write:
             self._rejoined_after_failed_write.add(event.server)
 
-    def choose(self, name: str | None, *sids: int | None) -> str | None:
-        """Return the first bug with the symptom of ``name`` that one of these servers may have."""
+    def choose(self, name: str | None, *sids: int | None, events: Sequence[Base] = ()) -> str | None:
+        """Return the first bug with the symptom of ``name`` that one of these servers may have had at ``events``."""
         for bug in CANDIDATES_BY_BUG.get(name, (name,)) if name else ():
             suspects = self._rejoined_after_failed_write & {*sids} if bug == FAILED_WRITE_BUG else sids
-            if any(self._may_have(sid, bug) for sid in suspects):
+            if any(self._may_have(sid, bug, events) for sid in suspects):
                 return bug
         return None
 
-    def _may_have(self, sid: int | None, bug: str) -> bool:
-        """Judge a server by the releases that it logged, or else by those that are known for the ensemble."""
+    def _may_have(self, sid: int | None, bug: str, events: Sequence[Base]) -> bool:
+        """Judge a server by its releases at the events, else by any of its own, else by those of the ensemble."""
         stated = set() if self._members.is_release_assumed else {self._members.release}
-        releases = self._releases.get(sid) or stated.union(*self._releases.values())
+        releases = (
+            {start.release for start in _select_processes(self._starts[sid], events) if start.release}
+            or self._list_releases(sid)
+            or stated.union(*map(self._list_releases, {*self._starts, *self._reports}))
+        )
         return not releases or any(may_have_bug(release, bug) for release in releases)
 
+    def _list_releases(self, sid: int | None) -> set[str]:
+        """Return the releases in a server's log and probe."""
+        sources = (*self._starts[sid], self._reports.get(sid or 0))
+        return {source.release for source in sources if source and source.release}
+
     def revise_finding(self, finding: Finding) -> Finding:
-        return replace(finding, known_bug=self.choose(finding.known_bug, finding.server))
+        return replace(
+            finding, known_bug=self.choose(finding.known_bug, finding.server, events=finding.events)
+        )
 
     def revise_anomaly(self, anomaly: Anomaly) -> Anomaly:
         if not isinstance(detail := anomaly.detail, AckBeforeNewleader):
             return anomaly
-        bug = self.choose(detail.known_bug, detail.learner)
+        bug = self.choose(detail.known_bug, detail.learner, events=anomaly.events)
         return replace(anomaly, detail=structs.replace(detail, known_bug=bug))
 
     def revise_incident(self, incident: Incident) -> Incident:

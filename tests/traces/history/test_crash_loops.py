@@ -8,6 +8,7 @@ import pytest
 from tests.traces.degradations import read_entries
 from tests.traces.outages import ServerLog, save, serving
 from zabcheck import validate
+from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import Status
 
@@ -127,6 +128,85 @@ def test_rolling_restarts_are_no_loop(tmp_path):
     for sid in (1, 2):
         restart(logs[sid], get_killed, 8)
     assert list_unavailable(logs, tmp_path) == ()
+
+
+@pytest.mark.parametrize(
+    "crashes",
+    [
+        [exit_on_error, get_killed] * 2,
+        [exit_on_error] * 3 + [get_killed],
+        [get_killed, get_killed, exit_on_error, get_killed, get_killed],
+        [run_out_of_memory, run_out_of_memory, get_killed, run_out_of_memory],
+    ],
+)
+def test_crashes_of_different_kinds_add_up(crashes, tmp_path):
+    logs = serving()
+    for crash in crashes:
+        restart(logs[1], crash, 1)
+    assert list_unavailable(logs, tmp_path) == (1,)
+
+
+@pytest.mark.parametrize(("times", "out"), [(1, (1,)), (10, (1, 2))])
+def test_restarts_of_a_peer_do_not_hide_a_loop(times, out, tmp_path):
+    logs = serving()
+    restart(logs[1], get_killed, 10)
+    logs[2].second = logs[1].second - 15 - 30 * times
+    restart(logs[2], get_killed, times)
+    assert list_unavailable(logs, tmp_path) == out
+
+
+@pytest.mark.parametrize("uptime", [300, 540])
+def test_restarts_minutes_apart_are_maintenance(uptime, tmp_path):
+    logs = serving()
+    restart(logs[1], get_killed, 6, uptime=uptime)
+    assert list_unavailable(logs, tmp_path) == ()
+
+
+def test_ten_minutes_of_service_end_any_loop(tmp_path):
+    logs = serving()
+    restart(logs[1], exit_on_error, 4, uptime=500)
+    assert list_unavailable(logs, tmp_path) == (1,)
+    logs[1].second += 601
+    logs[1].say("PurgeTxnLog", "Purge task completed.")
+    assert list_unavailable(logs, tmp_path) == ()
+
+
+def test_silent_loop_is_not_described_as_a_fatal_error(tmp_path):
+    logs = serving()
+    restart(logs[1], get_killed, 5)
+    outcome = validate(save(logs, tmp_path / "logs"))
+    assert "server 1 stopped and restarted: no error was logged (5 times" in " ".join(
+        describe_outcome(outcome)
+    )
+    assert (outcome.incident.advice.kind, outcome.incident.advice.peers) == (
+        AdviceKind.FIND_STOP_REASON,
+        (1,),
+    )
+
+
+@pytest.mark.parametrize(("was_serving", "out"), [(True, (1,)), (False, ())])
+def test_errors_while_joining_end_when_the_server_joins(was_serving, out, tmp_path):
+    logs = serving()
+    if not was_serving:
+        logs[1].look()
+    for _ in range(3):
+        logs[1].second += 1
+        lose_log_thread(logs[1])
+        logs[1].look()
+    rejoin(logs[1])
+    assert list_unavailable(logs, tmp_path) == out
+
+
+def test_proposal_of_an_earlier_diff_is_no_sign_of_service(tmp_path):
+    logs = serving()
+    log = logs[1]
+    lose_log_thread(log)
+    log.say("Learner", "Getting a diff from the leader 0x100000091")
+    log.say("Follower", "Exception when following the leader", "java.io.EOFException")
+    log.look()
+    log.second += 3
+    log.say("Learner", "Got zxid 0x10000006b expected 0x1")
+    assert list_unavailable(logs, tmp_path) == (1,)
 
 
 def test_link_that_has_healed_is_no_loop(tmp_path):

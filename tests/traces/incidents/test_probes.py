@@ -179,6 +179,14 @@ def test_older_successful_probes_do_not_hide_an_outage(tmp_path, second, status)
     assert validate(write(tmp_path, logs, SERVING, second)).status is status
 
 
+@pytest.mark.parametrize(("second", "step"), [(None, 0), (30, -120), (30, -3600)])
+def test_probe_of_unknown_order_does_not_outweigh_an_election(tmp_path, second, step):
+    logs = serving()
+    lose_leader(logs[1], 60 + step)
+    logs[1].cannot_reach(2, 3, times=10)
+    assert validate(write(tmp_path, logs, SERVING, second)).status is Status.OUTAGE
+
+
 def test_undated_probes_of_an_ended_epoch_do_not_hide_an_outage(tmp_path):
     logs = serving()
     logs[3].second = 60

@@ -6,11 +6,13 @@ from dataclasses import replace
 
 import pytest
 
+from tests.traces.readers.test_four_letter_words import format_srvr
 from tests.traces.story import ONE, Story, add_election, add_start, add_sync, vote
 from zabcheck import validate
-from zabcheck.traces.event import Hex, Started, SyncReceived, Warned
+from zabcheck.traces.event import Base, Hex, Loaded, Started, SyncReceived, Warned
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.membership.members import build_recorded_ensemble
+from zabcheck.traces.readers.four_letter_words import parse_server_report
 from zabcheck.traces.results.details.anomalies import AckBeforeNewleader, AnomalyKind
 from zabcheck.traces.results.finding import Anomaly
 from zabcheck.traces.results.incident import SplitBrain
@@ -129,6 +131,43 @@ def test_lost_acknowledged_history_is_reported_with_or_without_a_bug(release, ex
     assert [(each.property, each.known_bug) for each in story.outcome().findings] == [
         ("AckDurability", expected)
     ]
+
+
+@pytest.mark.parametrize(
+    ("releases", "expected"),
+    [
+        (("3.8.0", "3.9.5", "3.9.5", "3.9.5"), None),
+        (("3.9.5", "3.8.0", "3.9.5", "3.9.5"), EARLY_ACK),
+        (("3.9.5", "3.9.5", "3.9.5", "3.8.0"), None),
+    ],
+)
+def test_restart_with_less_data_is_blamed_on_the_process_before_it(releases, expected):
+    story = Story()
+    for release in releases:
+        story.add("s1/log", Started, release=release)
+        story.add("s1/log", Loaded, zxid=ONE)
+    loaded = [event for event in story.events() if isinstance(event, Loaded)]
+    bugs = collect_bugs({})
+    for event in story.events():
+        bugs.get_handlers().get(type(event), id)(event)
+    assert bugs.choose(EARLY_ACK, 1, events=loaded[2:3]) == expected
+
+
+@pytest.mark.parametrize(("wall", "expected"), [(150, EARLY_ACK), (250, None)])
+def test_process_that_ended_before_the_evidence_of_another_source_is_not_at_fault(wall, expected):
+    story = Story()
+    story.add("s1/log", Started, release="3.8.0", wall=100)
+    story.add("s1/log", Started, release="3.9.5", wall=200)
+    events = [Base(track="wire/1", seq=0, wall=wall)]
+    assert collect_bugs({}, story=story).choose(EARLY_ACK, 1, events=events) == expected
+
+
+@pytest.mark.parametrize("sid", [1, 2])
+@pytest.mark.parametrize(("release", "expected"), [("3.8.0", EARLY_ACK), ("3.9.5", None)])
+def test_probe_shows_a_release_that_the_logs_lack(sid, release, expected):
+    inventory = ServerInventory(reports={1: parse_server_report(1, format_srvr(release=release).encode())})
+    bugs = KnownBugs(ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3})), inventory))
+    assert bugs.choose(EARLY_ACK, sid) == expected
 
 
 @pytest.mark.parametrize("release", [None, "3.9.4"])
