@@ -82,7 +82,7 @@ class LossCauses:
                     finding,
                     detail=CommitTruncatedByLeader(inputs.server, trunc.server, finding.detail),
                     events=(*finding.events, inputs, trunc),
-                    known_bug=self._bugs.choose(STALE_ACK_BUG, inputs.server),
+                    known_bug=self._bugs.choose(STALE_ACK_BUG, inputs.server, events=(inputs,)),
                     cause=trunc,
                 )
         return finding
