@@ -207,12 +207,21 @@ def read_facts(text):
 @pytest.mark.parametrize("release", ["892652c8"], indirect=True)
 @pytest.mark.parametrize("path", ["collected.tar.gz", "unpacked"])
 def test_archive_gets_the_result_that_the_release_gave(release, path):
+    """The archive is of `lost-write` without its capture. The release missed the loss, which two votes show."""
     with tarfile.open("collected.tar.gz") as archive:
         archive.extractall("unpacked", filter="data")
     stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
     status, output = run(f"validate {path} --json -")
-    assert status == 4
     current = read_facts(output)
+    assert (status, current["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
+    for result in (current, stored):
+        for key in ("status", "verdict", "reason", "action", "lost_transactions"):
+            del result[key]
+        for key in ("followed", "shown", "rejection", "findings"):
+            del result[key]
+        for name in ("P1s", "P2"):
+            del result["properties"][name], result["property_details"][name]
+        del result["disruptions"][-1]["action"], result["property_details"]["AckDurability"]["needs"]
     for added in (
         "break_with_late_acks",
         "leader_process_late_ack",
