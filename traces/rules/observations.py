@@ -26,6 +26,7 @@ from zabcheck.traces.event import (
     SyncReceived,
 )
 from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.zxid_ranges import ZxidSet
 
@@ -80,7 +81,7 @@ class Observations(Rule):
             LogFileOpened: lambda event: self._observe(event, event.zxid, Proof.RECEIVED),
             FirstProposal: self._on_first_proposal,
             SnapshotTaken: self._on_snapshot_taken,
-            Applied: lambda event: self._observe_data_tree(event, event.zxid),
+            Applied: self._on_applied,
             SyncInputs: self._on_sync_inputs,
             SyncReceived: self._on_sync_received,
         }
@@ -113,6 +114,11 @@ class Observations(Rule):
     def _on_snapshot_taken(self, event: SnapshotTaken) -> None:
         self._observe(event, event.zxid, Proof.LOGGED)
         self._observe_data_tree(event, event.zxid)
+
+    def _on_applied(self, event: Applied) -> None:
+        """Ignore a text log. It has the same line when a server replays its log, after lines that may be lost."""
+        if not is_from_text_log(event):
+            self._observe_data_tree(event, event.zxid)
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         self._observe_data_tree(event, event.last_processed)

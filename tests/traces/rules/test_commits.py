@@ -51,7 +51,8 @@ def test_copy_that_spans_an_election_proves_no_loss():
 
 
 def test_reference_server_must_load_what_it_logged():
-    outcome = validate(OPERATORS / "lost-writes-under-snapshots.tar.gz")
+    """The server was simulated without one of its syncs, and lost three acknowledged writes."""
+    outcome = validate(Path(__file__).with_name("lost-writes-under-snapshots.tar.gz"))
     lost = {each.server for each in outcome.findings if each.kind is FindingKind.LOGGED_TRANSACTION_LOST}
     assert (outcome.status, lost) == (Status.VIOLATION, {1, 3})
     assert not outcome.holds("P1s")

@@ -45,9 +45,10 @@ def validate_packets(folder, packets):
     return validate(folder)
 
 
-def validate_demo(folder, frames, link=1):
-    """Validate the demo's logs with another capture. The logs alone do not show the lost write."""
-    for path, data in DEMO.items():
+def validate_demo(folder, frames, link=1, demo="discarded-write"):
+    """Validate a demo's logs with another capture. Those of the default are healthy."""
+    for name, data in load_bundled_files(demo).items():
+        path = Path(name).relative_to(demo)
         if path.name in ("zookeeper.log", "zoo.cfg"):
             (folder / path).parent.mkdir(exist_ok=True)
             (folder / path).write_bytes(data)
@@ -108,7 +109,7 @@ def test_detects_a_skipped_packet(tmp_path, kind, name):
 def test_late_start_of_a_real_capture_adds_no_finding_and_keeps_the_lost_write(tmp_path):
     expected = {(name, EPOCH + 3) for name in ("CommitSupport", "LeaderLogCompleteness", "P1s")}
     for start in range(0, len(DEMO_FRAMES), 9):
-        outcome = validate_demo(tmp_path, DEMO_FRAMES[start:])
+        outcome = validate_demo(tmp_path, DEMO_FRAMES[start:], demo="lost-write")
         assert {(finding.property, finding.zxid) for finding in outcome.findings} <= expected, start
         # Frame 229 has the ACK that the leader later miscounts.
         assert start > 229 or outcome.violates("LeaderLogCompleteness"), start
