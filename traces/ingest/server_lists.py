@@ -1,9 +1,9 @@
 """Finds the static server list in force when the ``zoo.cfg`` files of one ensemble differ.
 
 A server reads its list only when it starts, so a file may be newer than the process, and a removed server keeps an
-outdated one. The list in force is the one that the latest leader runs with. Another list is harmless if its server is
-known to be stopped, or if it is one of too few removed servers for a quorum, and has been silent since the others
-restarted. Otherwise, the lists conflict.
+outdated one. The list in force is the one that the latest leader runs with. Another list is harmless if its server
+follows that leader or is known to be stopped, or if it is one of too few removed servers for a quorum, and has been
+silent since the others restarted. Otherwise, the lists conflict.
 """
 
 from __future__ import annotations
@@ -129,7 +129,11 @@ def find_list_in_force(configs: Sequence[EnsembleConfig], files: DiscoveredFiles
 
     activations = {sid: each.align(each.last_activation) for sid, each in servers.items()}
     leader = max(activations, key=activations.__getitem__, default=None)
-    if leader is None or activations[leader] == -inf or not (in_force := find_running_list(leader)):
+    if leader is None or activations[leader] == -inf:
+        return None
+    # The leader's own file may have been edited since it started, so that no file has its list.
+    running = find_running_list(leader)
+    if not (in_force := running or next((config for sid, config in owned if sid == leader), None)):
         return None
     members = in_force.endpoints.keys()
     if leader not in members:
@@ -142,6 +146,11 @@ def find_list_in_force(configs: Sequence[EnsembleConfig], files: DiscoveredFiles
     dissenting = {
         sid for sid, config in running_lists.items() if not config or config.quorums != in_force.quorums
     }
+    # A file that belongs to no server leaves open which list a follower has.
+    learners = servers[leader].learners if len(file_lists) == len(owned) else set()
+    following = {sid for sid in learners & servers.keys() if servers[sid].is_following}
+    if following and not running:
+        following.add(leader)
     # A file that is not a server's only one may apply to any process.
     unassigned = [
         config
@@ -149,20 +158,24 @@ def find_list_in_force(configs: Sequence[EnsembleConfig], files: DiscoveredFiles
         if config.quorums != (in_force if sid is None else file_lists[sid]).quorums
     ]
     # In a conflict, a second leader shows only under a list that has its servers.
-    possible = (in_force, *unassigned, *filter(None, map(running_lists.get, sorted(dissenting))))
+    possible = (in_force, *unassigned, *filter(None, map(running_lists.get, sorted(dissenting - following))))
     edited = {sid for sid in members & file_lists.keys() if file_lists[sid].quorums != in_force.quorums}
-    clauses = [f"the last leader runs with the server list {_name_voters(members)}"]
+    clauses = [
+        f"the last leader {'runs' if running else 'will restart'} with the server list {_name_voters(members)}"
+    ]
     if sids := removed & stopped:
         clauses.append(f"removed and stopped: {_name_voters(sids)}")
-    if sids := (outsiders - stopped) & file_lists.keys():
+    if sids := (outsiders - stopped - following) & file_lists.keys():
         clauses.append(f"not on it and possibly running: {_name_voters(sids)}")
-    if sids := dissenting & members:
-        clauses.append(f"running with another list: {_name_voters(sids)}")
+    if sids := dissenting & (members | following):
+        clauses.append(
+            f"running with another list, which is unsafe in the next election: {_name_voters(sids)}"
+        )
     if sids := edited - dissenting:
         clauses.append(f"with another list in zoo.cfg for the next start: {_name_voters(sids)}")
     ends = {sid: servers[sid].end if sid in servers else -inf for sid in removed}
     largest = max(possible, key=lambda config: len(config.voters))
-    return ListInForce(largest, ends, bool(dissenting or unassigned), "; ".join(clauses))
+    return ListInForce(largest, ends, bool(dissenting - following or unassigned), "; ".join(clauses))
 
 
 def _read_servers(files: DiscoveredFiles) -> dict[int, _Server]:

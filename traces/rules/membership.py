@@ -148,7 +148,10 @@ class MembershipRule(Rule):
     def find_doubt(self, finding: Finding) -> Doubt | None:
         """Return a doubt if other quorums than the assumed ones could make the finding legal."""
         # The evidence of such a commit uses the quorum then in force, not that of any file.
-        is_omission = finding.kind is FindingKind.COMMIT_OMITTED_BY_EPOCH
+        is_omission = finding.kind in (
+            FindingKind.COMMIT_OMITTED_BY_EPOCH,
+            FindingKind.COMMIT_MISSING_FROM_HISTORY,
+        )
         if (
             doubt := self._missing_config
             if is_omission and self.context.inventory.is_one_ensemble

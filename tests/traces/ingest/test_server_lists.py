@@ -157,12 +157,15 @@ def test_edited_file_does_not_count_until_a_restart(tmp_path):
     assert any("for the next start: 2 and 3" in remark for remark in outcome.remarks)
 
 
-def test_member_that_has_not_loaded_the_new_list_is_a_conflict(tmp_path):
+@pytest.mark.parametrize("is_following", [False, True])
+def test_member_that_has_not_loaded_the_new_list_is_a_conflict_unless_it_follows(is_following, tmp_path):
     logs = restart(serving(), 3, 2)
     logs[2].vote(1, 1)  # only a server that lists server 1 logs its vote
+    if not is_following:
+        logs[2].look()
     outcome = validate(write(logs, tmp_path, dict.fromkeys((2, 3), (2, 3))))
-    assert has_conflict(outcome)
-    assert any("running with another list: 2" in remark for remark in outcome.remarks)
+    assert has_conflict(outcome) != is_following
+    assert any("another list, which is unsafe in the next election: 2" in each for each in outcome.remarks)
 
 
 def test_follow_sees_a_removed_server_that_starts_again(tmp_path):
@@ -207,3 +210,12 @@ def test_omitted_commit_is_in_doubt_only_between_unrelated_lists(own_line, is_tr
     (finding,) = (each for each in outcome.findings if each.kind is FindingKind.COMMIT_OMITTED_BY_EPOCH)
     assert has_conflict(outcome)
     assert (finding.doubt_reason != outcome.incident.membership_doubt) == is_trusted
+
+
+def test_leader_whose_list_is_in_no_file_is_healthy_while_all_follow_it(tmp_path):
+    lists = {1: (1, 2, 3, 4), 2: (1, 2, 3, 4), 3: (1, 2, 3, 4, 5)}
+    logs = restart(serving(), 3, 2)
+    lose_learner(logs[3], 1, 110)
+    outcome = validate(write(logs, tmp_path, lists))
+    assert not has_conflict(outcome)
+    assert any("will restart with the server list 1, 2, 3, 4 and 5" in each for each in outcome.remarks)
