@@ -161,8 +161,10 @@ class CommitTracker(Rule):
         omitting = self._order.find_omitting(holders[-1].zxid, epoch.numbering)
         # The log of such a server would show a later DIFF.
         followed = {each.server for each in observations if each.is_live or each.proof is Proof.RECEIVED}
+        # One unestablished epoch suffices to give a proposal to an observer.
+        failed = 1 if self._order.is_observer(holders[-1].server) else EPOCHS_OF_INTERRUPTED_DIFF
         return all(each.server in followed for each in holders) or (
-            omitting is not None and omitting.epoch <= epoch.number + EPOCHS_OF_INTERRUPTED_DIFF
+            omitting is not None and omitting.epoch <= epoch.number + failed
         )
 
     def _list_unproven_commits(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:

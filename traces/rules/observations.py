@@ -66,7 +66,7 @@ class Observations(Rule):
         self._order = order
         self._disk_rule = disk_rule
         self._processes: Counter[int] = Counter()  # by server; a new process may reuse zxids
-        # By server, process, epoch, proof and liveness, the one with the highest zxid.
+        # By server, process (-1 in its leader's log), epoch, proof and liveness, the one with the highest zxid.
         self._latest: dict[tuple[int, int, int, Proof, bool], Observation] = {}
         self._last_votes: dict[int, int] = {}  # by server
         self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
@@ -149,7 +149,7 @@ class Observations(Rule):
         ):
             return
         is_live = learner is None and self.context.histories.get(sid).has_served_since_start
-        key = sid, self._processes[sid], get_epoch(zxid), proof, is_live
+        key = sid, self._processes[sid] if learner is None else -1, get_epoch(zxid), proof, is_live
         if key not in self._latest or self._latest[key].zxid < zxid:
             self._latest[key] = Observation(int(zxid), proof, is_live, sid, event, self._order.stamp(event))
 
@@ -165,7 +165,13 @@ class Observations(Rule):
     def by_epoch(self) -> dict[Epoch, list[Observation]]:
         """The observations of each epoch, highest first. Read it only after the last event."""
         groups = defaultdict(list)
-        observations = (*self._latest.values(), *self._list_disk_observations())
+        # A leader's line about a learner may be read before that learner's earlier synchronizations.
+        logged = (
+            each
+            for each in self._latest.values()
+            if each.server == each.event.server or each.zxid not in self._synchronized[each.server]
+        )
+        observations = (*logged, *self._list_disk_observations())
         for each in sorted(observations, key=lambda each: each[:3], reverse=True):
             groups[self._order.find_epoch(each.zxid, each.event, each.server, each.time)].append(each)
         return groups
