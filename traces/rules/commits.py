@@ -232,6 +232,15 @@ class CommitTracker(Rule):
             and not self._order.is_followed(epoch, by=sid)
         )
 
+    def list_unwitnessed_epochs(self) -> Iterator[int]:
+        """Yield the epochs whose end only restarted servers show. A restore of them all would look the same."""
+        if self._replies:
+            return
+        for epoch, observations in self._observations.by_epoch.items():
+            has_witness = any(each.is_live and isinstance(each.event, ElectionBegan) for each in observations)
+            if epoch.supporters and self._order.is_followed(epoch) and not has_witness:
+                yield epoch.number
+
     def list_unverified(self) -> tuple[int, ...]:
         """Return the absent servers that may have commits which a later epoch omits.
 

@@ -114,6 +114,10 @@ class DurabilityRule(Rule):
         observed = self.context.gaps.log_tracks.keys() & self._disk_rule.get_final_histories().keys()
         return observed >= set(self.members.for_zxid(UNSET).voters)
 
+    def has_unwitnessed_end(self) -> bool:
+        """Return whether an epoch may have had commits that a restore removed, and that no log would show."""
+        return not self._epochs_with_logged_proposals.issuperset(self.commits.list_unwitnessed_epochs())
+
     def has_unexplained_omission(self) -> bool:
         """Return whether an epoch omits a server's last transaction, and no log would show a commit of it."""
         return any(

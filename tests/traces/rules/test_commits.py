@@ -287,3 +287,15 @@ def test_clock_that_is_set_back_does_not_reorder_the_epochs(tmp_path):
     ensemble.look(2, 3)
     ensemble.elect(3, 4, 1, 2)
     assert ensemble.validate(tmp_path).status is Status.HEALTHY
+
+
+@pytest.mark.parametrize("all_restart", [False, True])
+def test_earlier_failover_does_not_vouch_for_a_restart_of_all_servers(all_restart, tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    ensemble.write(TWO + 2, 3, 1, 2)
+    (ensemble.start if all_restart else ensemble.look)(1, 2, 3)
+    ensemble.elect(3, 3, 1, 2)
+    zxids = (*range(ONE + 1, ONE + 6), TWO + 1, TWO + 2)
+    assert ensemble.validate(tmp_path, dict.fromkeys((1, 2, 3), zxids)).holds("P1s") != all_restart
