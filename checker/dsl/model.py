@@ -113,6 +113,8 @@ class Model(Generic[C]):
         """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
         self.expects_unfired_transitions = False
         """If true, a result does not warn that most transitions never fired."""
+        self.outcome_field = ""
+        """A plain field at the root of the state. `CheckResult.outcomes` has its values in all reached states."""
         self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}
         """By transition, maps its arguments to a step that must precede it, but that older traces take later."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None

@@ -172,6 +172,17 @@ class StateSchema:
         }
         self._ignored_values: dict[int, Any] = {}
 
+    def find_plain_field(self, name: str) -> int:
+        """Return the index of a field at the root that holds a value; raise `ContractError` if there is none."""
+        index = self.index.get((name,))
+        if index is None or (name,) in self._templates or index in self.ignored:
+            raise ContractError(
+                f"the state has no plain field '{name}'",
+                where=self._where,
+                remedy="name a field that holds an immutable value, and is not constant or ignored",
+            )
+        return index
+
     def _register_templates(self, node: Any, path: tuple[Any, ...]) -> None:
         """Record the structure of the first initial state below ``node``, and choose how each dict is stored."""
         if not _is_inner_node(node):

@@ -50,6 +50,8 @@ class InterpretedSearch:
                 stats.stop_reason = stop.stop_reason
             stats.states_by_depth = [n for n in self.level_sizes if n]
             stats.varying_fields = self._find_varying_fields()
+            if (index := self.problem.outcome_index) is not None:
+                stats.outcomes = {state[index] for state in self.visited}
             stats.checked_assertions = self.problem.evaluator.checked_assertions
             check_liveness(self.problem, stats, self._build_graph)
         return stats

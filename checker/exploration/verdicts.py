@@ -146,6 +146,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
             r.text for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.ASSUMPTION
         ),
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
+        outcomes=frozenset(stats.outcomes - {None}),
+        is_exhaustive=not _is_partial(stats, problem),
     )
     return add_copy_warning(result, stats.copy_warning)
 

@@ -535,6 +535,9 @@ class NativeSearch:
             checked_assertions=self.builder.checked_assertions,
         )
         self.session.copy_counters(stats)
+        if (index := self.problem.outcome_index) is not None:
+            # The value of a plain field is interned only for an initial state, or for a step of a reached state.
+            stats.outcomes = set(self.builder.values[self.builder.partitions.owner.index(index)])
         if states > MIN_STATES_FOR_ADVICE and self.stop_reason and self.stop_reason.cause in RESOURCE_LIMITS:
             stats.search_notes.append(SearchNote(NoteKind.REMEDIES, remedies=tuple(self._suggest_remedies())))
         if distributed := self.session.distributed:
