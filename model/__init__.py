@@ -68,8 +68,12 @@ EXAMPLES = (
 # All bundled models, by their command-line names.
 MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
 
-# Parts of a compositional check, by module. They are not listed, but can be checked and replayed by name.
-COMPONENTS = {"fle-voter": "zookeeper.presets.voter"}
+# The preset whose initial state is read from a recording.
+RESTART = "restart"
+
+# Models that can be checked and replayed by name, but are not listed, by module. One is a part of a compositional
+# check, and the other has no default scope.
+COMPONENTS = {"fle-voter": "zookeeper.presets.voter", RESTART: "zookeeper.presets.restart"}
 
 
 def shipped(name: str) -> Model[Any]:

@@ -108,6 +108,10 @@ class OpenRecording:
     stored_log_ends: Mapping[int, float] = field(default_factory=dict)
     # Whether an archive or a folder could not be listed to its end.
     may_lack_files: bool = False
+    # Whether ``collect`` had to leave out some files.
+    is_archive_incomplete: bool = False
+    # Whether the user's zoo.cfg replaces those in the recording.
+    is_config_given: bool = False
     # See `ServerInventory`.
     is_one_ensemble: bool = False
     removed_servers: Mapping[int, float] = field(default_factory=dict)
@@ -286,7 +290,9 @@ def open_recording(
     is_bundled = allow_bundled and refers_to_bundled(names)
     sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors))
     may_lack_files = bool(read_errors)
-    files = discover_files(list(check_and_drop_markers(sources)), read_errors)
+    notes: list[str] = []
+    files = discover_files(list(check_and_drop_markers(sources, notes)), read_errors)
+    is_archive_incomplete = bool(notes)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
@@ -298,7 +304,7 @@ def open_recording(
     config_events = build_config_events(configs)
     ensembles = select_latest_ensembles(configs)
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
-    notes = [SYNTHETIC_NOTE] if files.is_synthetic else []
+    notes += [SYNTHETIC_NOTE] if files.is_synthetic else []
     is_one_ensemble = are_lists_of_one_ensemble(configs) and not files.duplicate_ids
     if in_force := find_list_in_force(configs, files) if is_one_ensemble and len(ensembles) > 1 else None:
         ensemble, ensembles = in_force.config, ensembles if in_force.has_conflict else [in_force.config]
@@ -355,6 +361,8 @@ def open_recording(
         conflict_kind=conflict_kind,
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=may_lack_files,
+        is_archive_incomplete=is_archive_incomplete,
+        is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},
     )

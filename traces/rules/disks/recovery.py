@@ -48,20 +48,26 @@ def predict_recoveries(
     Transaction logs alone may be a ``dataLogDir`` whose ``dataDir`` was not copied. If that is all there is of
     several servers, only damage in them is reported.
     """
-    release = MASTER if members.release == FIXED and not members.switches.epoch_marker else members.release
-    assumed = OLDER_RELEASE if members.is_release_assumed else release
     expects_snapshots = len(members.sids) < 2 or any(each.snapshots for each in directories.values())
     for server, directory in sorted(directories.items()):
-        recovery = predict_recovery(server, directory, assumed)
+        recovery = predict_with_repair(server, directory, members)
         if directory.snapshots or directory.epochs:
-            is_certain = recovery.is_certain and (
-                recovery.starts or not predict_recovery(server, directory, release).starts
-            )
-            yield _add_repair(replace(recovery, is_certain=is_certain), directory, assumed)
+            yield recovery
         elif damaged := next(((log.name, log.damage) for log in directory.logs if log.damage), None):
             yield replace(_fail_at_log(Recovery(server), *damaged), is_certain=False)
         elif directory.logs and expects_snapshots:
             yield replace(recovery, is_certain=False)
+
+
+def predict_with_repair(server: int, directory: DataDirectory, members: RecordedEnsemble) -> Recovery:
+    """Return the prediction for the release of ``members``, with the repair if there is one."""
+    release = MASTER if members.release == FIXED and not members.switches.epoch_marker else members.release
+    assumed = OLDER_RELEASE if members.is_release_assumed else release
+    recovery = predict_recovery(server, directory, assumed)
+    is_certain = recovery.is_certain and (
+        recovery.starts or not predict_recovery(server, directory, release).starts
+    )
+    return _add_repair(replace(recovery, is_certain=is_certain), directory, assumed)
 
 
 def predict_recovery(server: int, directory: DataDirectory, release: str) -> Recovery:

@@ -1,0 +1,146 @@
+"""Reads what each server would recover from its data directory, as found and after the what-if options."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import UsageError
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.event import Configured, Record
+from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
+from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
+from zabcheck.traces.readers.disks.log_index import index_logs
+from zabcheck.traces.readers.disks.record_runs import RecordRun
+from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.results.restart import DiskKind
+from zabcheck.traces.rules.disks.recovery import predict_with_repair
+from zabcheck.traces.rules.disks.replay_plan import find_links
+from zabcheck.traces.track import Track
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.readers.disks.log_index import LogRun
+    from zabcheck.traces.rules.disks.replay_plan import Link
+
+
+@dataclass(frozen=True)
+class WhatIf:
+    """The changes that the operator makes before the restart, by server id."""
+
+    down: tuple[int, ...] = ()
+    wipe: tuple[int, ...] = ()
+    restore: Mapping[int, Sequence[Source]] = field(default_factory=dict)
+    """The files of a backup, which replace the server's directory."""
+    repair: tuple[int, ...] = ()
+    """The servers whose files of `Recovery.repair` are moved aside."""
+
+
+@dataclass(frozen=True, eq=False)
+class Disk:
+    """A data directory. For a damaged one, the fields describe the parts that can be read."""
+
+    server: int
+    kind: DiskKind
+    files: Sequence[Source] = ()
+    accepted_epoch: int = 0
+    current_epoch: int = 0
+    snapshot_zxid: int = 0  # in the name of the snapshot that is loaded
+    covered_zxid: int = 0  # of the last transaction in that snapshot, if known; otherwise `snapshot_zxid`
+    runs: Sequence[LogRun] = ()
+    links: Sequence[Link] = ()
+    reconfigurations: Sequence[Configured] = ()  # in the logs
+    reason: str = ""
+    repair: tuple[str, ...] = ()
+
+    @property
+    def last_zxid(self) -> int:
+        return max([self.snapshot_zxid, *(run.last for run in self.runs)])
+
+
+def read_disks(recording: OpenRecording) -> dict[int, Disk]:
+    """Return the disk of each member of the ensemble, as found. A ``myid`` without data marks an empty one."""
+    files, ensemble = recording.list_final_disks(), recording.ensemble
+    files = {sid: [] for sid in recording.files.myids if not recording.is_archive_incomplete} | files
+    # Servers that a reconfiguration has removed count as observers in `members`.
+    observers = (
+        [each.sid for each in ensemble.observers] if ensemble else recording.members.recorded_observers
+    )
+    return {
+        sid: read_disk(sid, files[sid], recording) if sid in files else Disk(sid, DiskKind.MISSING)
+        for sid in sorted({*recording.members.voters, *observers})
+    }
+
+
+def read_disk(server: int, files: Sequence[Source], recording: OpenRecording) -> Disk:
+    """Return what a server of the recording's release would recover from ``files``."""
+    directory, reconfigurations = DataDirectory(), []
+    scan_snapshots(files, recording.snapshot_scans)
+    for event in read_data_dir(files, Track("disk", server), has_runs=True, scans=recording.snapshot_scans):
+        if isinstance(event, FILE_EVENTS):
+            directory.add_file_event(event)
+        elif isinstance(event, Record | RecordRun):
+            directory.add_record(event.zxid, event.length if isinstance(event, RecordRun) else 1)
+        elif isinstance(event, Configured) and directory.logs:
+            reconfigurations.append(event)
+    recovery = predict_with_repair(server, directory, recording.members)
+    snapshot = next((each.event for each in reversed(directory.snapshots) if each.event.valid), None)
+    named = covered = int(snapshot.zxid) if snapshot else 0
+    if snapshot and snapshot.digest_zxid is not None and not get_counter(named):
+        covered = min(named, int(snapshot.digest_zxid))
+    logs = [log for _, log in sort_by_zxid(files, "log")]
+    runs = index_logs(logs, lambda count: report_progress(f"indexing server {server}, {count:,} records"))
+    links = find_links(runs, [each.event.zxid for each in directory.snapshots], {named: covered})
+    last = max([named, *(run.last for run in runs)])
+    # A missing epoch file defaults to the epoch of the last zxid.
+    epochs = {name: epoch for name, epoch in directory.epochs.items() if isinstance(epoch, int)}
+    current = max(epochs.get(CURRENT_EPOCH, 0), get_epoch(last))
+    accepted = max(epochs.get(ACCEPTED_EPOCH, 0), current)
+    if recovery.reason:
+        kind = DiskKind.INCOMPLETE if recovery.starts else DiskKind.DAMAGED
+    else:
+        kind = DiskKind.INTACT if runs else DiskKind.NO_LOG if last or current else DiskKind.EMPTY
+    return Disk(
+        *(server, kind, files, accepted, current, named, covered, runs, tuple(links)),
+        *(reconfigurations, recovery.reason, recovery.repair),
+    )
+
+
+def apply_what_if(found: Mapping[int, Disk], what_if: WhatIf, recording: OpenRecording) -> dict[int, Disk]:
+    """Return the disks with which the servers start; raise `UsageError` for a change that is impossible."""
+    changes = {"wipe": what_if.wipe, "restore": tuple(what_if.restore), "repair": what_if.repair}
+    require_members({"down": what_if.down, **changes}, found)
+    for sid in found:
+        if len(names := [f"--{name}" for name, sids in changes.items() if sid in sids]) > 1:
+            raise UsageError(f"{join_with_and(names)} both name server {sid}", hint="omit one of them")
+    disks = {**found, **{sid: Disk(sid, DiskKind.WIPED) for sid in what_if.wipe}}
+    for sid, files in what_if.restore.items():
+        backup = read_disk(sid, files, recording)
+        disks[sid] = backup if backup.kind is DiskKind.DAMAGED else replace(backup, kind=DiskKind.RESTORED)
+    for sid in what_if.repair:
+        if (disk := found[sid]).repair:
+            repaired = read_disk(
+                sid, [file for file in disk.files if file.basename not in disk.repair], recording
+            )
+            disks[sid] = replace(repaired, kind=DiskKind.REPAIRED, reason=disk.reason, repair=disk.repair)
+        elif disk.kind is DiskKind.DAMAGED:
+            raise UsageError(
+                f"--repair {sid}: no repair keeps all transactions of server {sid} ({disk.reason})",
+                hint=f"use --down {sid}, --wipe {sid} or --restore {sid}=DIR",
+            )
+    return disks
+
+
+def require_members(sids_by_option: Mapping[str, Sequence[int]], disks: Mapping[int, Disk]) -> None:
+    """Raise `UsageError` if an option names a server that is not in the ensemble."""
+    for name, sids in sids_by_option.items():
+        if unknown := [sid for sid in sids if sid not in disks]:
+            raise UsageError(
+                f"--{name}: the ensemble has no server {unknown[0]}",
+                hint=f"its servers are {join_with_and(disks)}",
+            )

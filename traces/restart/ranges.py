@@ -1,0 +1,83 @@
+"""Replaces each range of zxids that no disk tells apart by one transaction of the model.
+
+The handlers only compare zxids with each other, and with those at which a history, a snapshot or a log ends. Since each
+of those ends a range, a range behaves like its last transaction, and millions of records become a few.
+"""
+
+from __future__ import annotations
+
+from itertools import groupby, pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxid
+from zabcheck.model.transaction import Txn
+from zabcheck.model.zookeeper.state.log import make_log
+from zabcheck.model.zookeeper.state.storage import Files
+from zabcheck.traces.rules.disks.replay_plan import History, select_epoch_links
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.restart.disks import Disk
+
+
+class Span(NamedTuple):
+    """The first and last zxid of a range, and the number of its transactions."""
+
+    first: int
+    last: int
+    length: int
+
+    @property
+    def txn(self) -> Txn:
+        """The model's transaction. Its value names the range."""
+        return Txn(
+            unpack_zxid(self.last),
+            f"{self.first:#x} to {self.last:#x}" if self.length > 1 else hex(self.last),
+        )
+
+
+class Ranges:
+    """The ranges of a set of disks, in zxid order. Equal zxids must have equal data."""
+
+    def __init__(self, disks: Sequence[Disk]) -> None:
+        runs = [run for disk in disks for run in disk.runs]
+        links = select_epoch_links([link for disk in disks for link in disk.links], runs)
+        self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
+        fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
+        ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
+        ends |= {link.before for link in links.values()}
+        self.spans = list(self._merge(sorted(filter(get_counter, ends)), fixed))
+
+    def _merge(self, ends: Sequence[int], fixed: set[int]) -> Iterator[Span]:
+        """Yield the ranges between ``ends``, joined wherever each snapshot and each log has both or neither."""
+        pending: Span | None = None
+        for (previous, end), following in zip(pairwise((0, *ends)), (*ends[1:], 0), strict=False):
+            first = max(previous, make_zxid(get_epoch(end))) + 1
+            span = Span(first, end, end - first + 1)
+            pending = Span(pending.first, end, pending.length + span.length) if pending else span
+            # Whether a leader may send TRUNC depends on the epoch of its next transaction after the learner's last.
+            ends_epoch = get_epoch(following) != get_epoch(end) and pending.first - 1 in fixed
+            if end in fixed or ends_epoch or not following or self._locate(end) != self._locate(following):
+                yield pending
+                pending = None
+
+    def _locate(self, zxid: int) -> list[tuple[bool, bool]]:
+        return [(self._is_in_snapshot(disk, zxid), is_logged(disk, zxid)) for disk in self._snapshots]
+
+    def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
+        """Return whether the snapshot has a transaction. It has all of an epoch whose end no log shows."""
+        history = self._snapshots[disk]
+        return zxid in history or get_epoch(zxid) < min(history.last_by_epoch)
+
+    def build_files(self, disk: Disk) -> Files:
+        """Return the model's snapshot and log for a disk."""
+        logged = (span for run in disk.runs for span in self.spans if run.first <= span.last <= run.last)
+        in_snapshot = (span.txn for span in self.spans if self._is_in_snapshot(disk, span.last))
+        records = (span.txn for span, _ in groupby(logged))
+        return Files(make_log(*records), make_log(*in_snapshot), unpack_zxid(disk.snapshot_zxid))
+
+
+def is_logged(disk: Disk, zxid: int) -> bool:
+    """Return whether a disk's log has a record with this zxid."""
+    return any(run.first <= zxid <= run.last for run in disk.runs)

@@ -1,0 +1,149 @@
+"""The result of searching the start orders of a stopped ensemble, as plain data."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.result import CheckResult
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import Hex
+
+
+class DiskKind(StrEnum):
+    """The state of a server's data directory, after any what-if option. The values appear in JSON reports."""
+
+    INTACT = "intact"
+    EMPTY = "empty"
+    NO_LOG = "no log"  # it has a snapshot or epochs, but no transaction log
+    INCOMPLETE = "incomplete"  # the server starts, but without transactions that it once had
+    DAMAGED = "damaged"  # the server does not start
+    MISSING = "missing"  # the directory is not in the recording
+    REPAIRED = "repaired"
+    RESTORED = "restored"
+    WIPED = "wiped"
+
+
+@dataclass(frozen=True)
+class ServerDisk:
+    """The data with which a server would start."""
+
+    server: int
+    kind: DiskKind
+    stays_down: bool
+    accepted_epoch: int
+    current_epoch: int
+    last_zxid: Hex | None
+    lacks: int
+    """The number of transactions that it lacks and another disk has."""
+    reason: str = ""
+    """The damage as found, in the form ``FILE: PROBLEM``."""
+    repair: tuple[str, ...] = ()
+    """The files that a repair moves aside."""
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether the server would vote without any transaction."""
+        return self.last_zxid is None and self.kind not in (DiskKind.MISSING, DiskKind.DAMAGED)
+
+
+@dataclass(frozen=True)
+class ZxidRange:
+    """Transactions that follow each other, and that the same servers have. It can span several epochs."""
+
+    first: Hex
+    last: Hex
+    count: int
+    """Omits the transactions of epochs that no file names."""
+    holders: tuple[int, ...]
+    may_be_committed: bool
+
+
+@dataclass(frozen=True)
+class StartOrder:
+    """Everything that happens in some run in which ``first`` start first, and the others one at a time."""
+
+    first: tuple[int, ...]
+    leaders: tuple[int, ...]
+    dropped: tuple[ZxidRange, ...] = ()
+    """The transactions that some disk has, and a leader lacks."""
+    diverged: tuple[int, ...] = ()
+    """The servers that serve another tree than their leader."""
+    stranded: tuple[int, ...] = ()
+    """The servers that cannot join, because they have accepted a later epoch than the leader's."""
+    is_certain: bool = True
+    """Whether all runs end with the same ``dropped``, ``diverged`` and ``stranded``."""
+
+    @property
+    def lost(self) -> tuple[ZxidRange, ...]:
+        """The dropped transactions that may be committed."""
+        return tuple(each for each in self.dropped if each.may_be_committed)
+
+    @property
+    def is_harmful(self) -> bool:
+        return bool(self.lost or self.diverged or self.stranded)
+
+
+class DoubtKind(StrEnum):
+    """A reason why a restart cannot pass. The values appear in JSON reports."""
+
+    # These prevent the search.
+    UNREADABLE = "unreadable input"
+    SERVER_LISTS = "differing server lists"
+    ORACLE = "oracle quorum"
+    MISSING_DIRECTORY = "missing directory"
+    DIFFERENT_DATA = "different data"
+    NO_DATA = "no data"
+    NO_QUORUM = "no quorum"
+    # With these, harm that the search finds still counts.
+    UNFINISHED = "unfinished search"
+    UNKNOWN_VOTERS = "unknown voters"
+    CANNOT_START = "cannot start"
+    UNSEEN_COMMITS = "unseen commits"
+
+
+@dataclass(frozen=True)
+class Doubt:
+    """A `DoubtKind`, with the servers that it concerns."""
+
+    kind: DoubtKind
+    servers: tuple[int, ...] = ()
+    detail: str = ""
+
+
+@dataclass(frozen=True)
+class RestartResult:
+    """The disks of a stopped ensemble, and the result of each start order."""
+
+    disks: tuple[ServerDisk, ...] = ()
+    orders: tuple[StartOrder, ...] = ()
+    """The best first."""
+    limitations: tuple[Doubt, ...] = ()
+    uncompared: tuple[int, ...] = ()
+    """The servers whose trees could not be compared with the others'."""
+    is_release_assumed: bool = False
+
+    @property
+    def is_harmful(self) -> bool:
+        """Whether some order does harm."""
+        return any(order.is_harmful for order in self.orders)
+
+    @property
+    def doubts(self) -> tuple[Doubt, ...]:
+        """The reasons why the result is inconclusive; empty if it is not."""
+        return () if self.is_harmful else self.limitations
+
+    @property
+    def recommended(self) -> StartOrder | None:
+        """The best order of a complete search. It does harm only if every order does."""
+        is_complete = all(doubt.kind is not DoubtKind.UNFINISHED for doubt in self.limitations)
+        return self.orders[0] if self.orders and is_complete else None
+
+
+@dataclass(frozen=True)
+class RestartCheck(CheckResult):
+    """The result of `zabcheck.check` for the model ``restart``."""
+
+    restart: RestartResult = field(default_factory=RestartResult)
