@@ -14,12 +14,9 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
-from zabcheck.traces.diagnosis.advice import add_advice
-from zabcheck.traces.diagnosis.resync import add_resync_advice
-from zabcheck.traces.diagnosis.root_cause import add_finding_events
+from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
@@ -191,15 +188,14 @@ class LiveValidator:
         """Close the logs and return the final outcome."""
         for log in self._logs.values():
             self._validator.feed(redact_stream(self.recording, log.close()))
-        outcome = add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
         for groups in self.recording.files.logs.values():
             for file in chain.from_iterable(groups.values()):
                 if file.scan:
                     file.scan.clear()
-        return run_within_limits(lambda: add_resync_advice(outcome, self.recording), lambda _: outcome)
+        return add_ingest_remarks(self.recording, self.compute_outcome(is_final=True))
 
-    def compute_outcome(self) -> Outcome:
-        """Return the outcome as if the logs ended now.
+    def compute_outcome(self, *, is_final: bool = False) -> Outcome:
+        """Return the outcome as if the logs ended now. Only a final one may need to read the logs again.
 
         The incident's followers are corrected from the leader's log: lost learners are removed, and connected
         learners whose own state is unknown are added.
@@ -209,13 +205,12 @@ class LiveValidator:
         outcome = (
             copy.build_stopped_outcome(UNREAD_BACKLOG) if self._is_reading_backlog else copy.build_outcome()
         )
-        outcome = add_advice(
-            outcome.add_problems(*list_ingest_problems(self.recording)), self.recording.conflict_kind
-        )
-        incident = outcome.incident
-        if incident is None or incident.leader is None:
-            return outcome
-        leader = copy.context.histories.get(incident.leader)
-        joined = leader.find_learners(LearnerCame).keys() - (self.recording.files.logs.keys() & incident.out)
-        followers = (joined | {*incident.followers}) - leader.find_learners(LearnerLost).keys()
-        return replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))
+        outcome = outcome.add_problems(*list_ingest_problems(self.recording))
+        if (incident := outcome.incident) and incident.leader is not None:
+            leader = copy.context.histories.get(incident.leader)
+            joined = leader.find_learners(LearnerCame).keys() - (
+                self.recording.files.logs.keys() & incident.out
+            )
+            followers = (joined | {*incident.followers}) - leader.find_learners(LearnerLost).keys()
+            outcome = replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))
+        return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)

@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports.json_keys import REPORTED_ERROR, JsonKey, serialize
-from zabcheck.reports.text.advice import format_advice
+from zabcheck.reports.text.advice import describe_premise, format_advice
 from zabcheck.reports.text.causes import describe_cause
-from zabcheck.traces.results.advice import READ_ONLY_ADVICE
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.advice import Advice
@@ -45,14 +44,14 @@ CAUSE_KEYS = (
     JsonKey("errors", REPORTED_ERROR),
     JsonKey("hearing", ("server", "hears", "misses")),
 )
-ACTION_KEYS = ("server", "peers", "addresses", "ports")
+ACTION_KEYS = ("changes_server", "server", "peers", "addresses", "ports", "files")
 
 
 def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
     """Build the top-level keys for the next step, the disruptions, and the errors outside them."""
     incident = outcome.incident
     return {
-        "action": _build_action_document(incident.advice) if incident and incident.advice else None,
+        "action": outcome.advice and _build_action_document(outcome.advice),
         "disruptions": [
             serialize(disruption, DISRUPTION_KEYS)
             | {
@@ -76,7 +75,7 @@ def _build_action_document(advice: Advice) -> dict[str, Any]:
     return {
         "kind": advice.kind.name.lower(),
         "text": format_advice(advice),
-        "changes_server": advice.kind not in READ_ONLY_ADVICE,
+        "assumes": describe_premise(advice),
     } | serialize(advice, ACTION_KEYS)
 
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.text.advice import format_servers, list_action_fields
+from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.traces.event import Operation
-from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.finding import Fate
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import SECOND_GUARANTEE, STATEMENT_BY_GUARANTEE
@@ -85,17 +84,6 @@ def _format_ranges(ranges: Iterable[tuple[int, int]]) -> str:
 def shorten_path(file: str, names: Sequence[str]) -> str:
     """Return a path relative to the only input. With several inputs, that could make two paths equal."""
     return file.removeprefix(names[0].rstrip("/") + "/") if len(names) == 1 else file
-
-
-def list_rescue_fields(outcome: Outcome) -> list[tuple[str, str]]:
-    """Return the action after a loss. If a commit was lost, that is to save its copies or else all disks."""
-    lost, backup = outcome.lost, Advice(AdviceKind.COPY_DATA_DIRECTORIES)
-    advice = (outcome.incident and outcome.incident.advice) or backup
-    if advice.kind is backup.kind and lost and lost.ranges and not lost.uncopied:
-        is_one_file = len({copy.file for copy in lost.copies}) == 1
-        subject = "that file now, before it is" if is_one_file else "those files now, before they are"
-        return [("Action", f"copy {subject} purged or truncated")]
-    return list_action_fields(advice)
 
 
 def list_guarantee_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Status
 
 if TYPE_CHECKING:
@@ -61,11 +60,3 @@ def _describe_doubt(recovery: Recovery) -> str:
     if recovery.snapshot:
         return "it runs 3.9.3 or later (see `--release`)"
     return "its snapshots were left out of the copy"
-
-
-def find_disk_advice(outcome: Outcome) -> Advice | None:
-    """Return the next step for damaged directories, for use if no incident has one."""
-    if not any(problem.kind in RECOVERY_PROBLEM_KINDS for problem in outcome.problems):
-        return None
-    repairs = (recovery.advice for recovery in outcome.recoveries if recovery.advice)
-    return next(repairs, Advice(AdviceKind.BACK_UP_BEFORE_REPAIR))

@@ -14,7 +14,7 @@ from tests.traces.rules.test_rules import VIOLATIONS
 from tests.traces.story import legal
 from zabcheck import validate
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.traces import validate as stages
+from zabcheck.traces.diagnosis import explain as stages
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.rule_engine import Validator
 
@@ -85,7 +85,17 @@ def test_order_of_rules_changes_no_decision_on_a_recording(name, random):
 
 
 @pytest.mark.parametrize(
-    "step", ["shrink_findings", "add_lost_transactions", "add_root_cause", "add_resync_advice"]
+    "step",
+    [
+        *(
+            "_has_lost_disk",
+            "add_finding_events",
+            "add_disruptions",
+            "shrink_findings",
+            "add_lost_transactions",
+        ),
+        *("add_root_cause", "find_safe_repair", "find_safe_reset"),
+    ],
 )
 @pytest.mark.parametrize(("name", "status"), STATUS_BY_RECORDING.items())
 def test_stopping_the_explanation_changes_no_decision(name, status, step):

@@ -3,8 +3,9 @@
 `shrink` minimizes the events of each finding. `happens_before` orders events across tracks, and `timeline` merges all
 tracks into one order. `lifecycle` follows the *subject* of a finding (a transaction or a lock) along that timeline,
 and `root_cause` selects the first faulty step. `copies` finds the files that still have a lost transaction.
-`advice` recommends the next step for an incident, and `resync` decides whether a server can be reset safely.
+`repair` and `resync` decide whether a server can be repaired or reset safely. `explain` runs these steps, and then
+`advice`, which alone chooses the operator's action.
 
-May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results` and
+May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results`, `disruptions` and
 `rule_engine`.
 """

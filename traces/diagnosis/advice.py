@@ -1,81 +1,155 @@
-"""Recommends the operator's next step for an incident.
+"""Chooses the operator's action. The other explanations supply facts, and `reports` only words the result.
 
-If data is at risk, the step is a backup: after a loss, a split brain or a divergence, even a restart can truncate
-the only copy. Otherwise it is that of the most important cause. `resync` looks for the evidence that allows a reset.
+If data is at risk, the action is a backup: after a loss, a split brain or a divergence, even a restart can truncate
+the only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
-from zabcheck.traces.results.status import ProblemKind, Status
+from zabcheck.traces.results.status import POSSIBLE_LOSSES, RECOVERY_PROBLEM_KINDS, ProblemKind, Status
 
 if TYPE_CHECKING:
+    from zabcheck.traces.diagnosis.repair import Repair
+    from zabcheck.traces.diagnosis.resync import Reset
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
 
 
-def add_advice(outcome: Outcome, conflict_kind: ConflictKind | None) -> Outcome:
-    """Return the outcome with its incident, if any, completed by the kind of membership conflict and by advice."""
-    if outcome.incident is None:
-        return outcome
-    incident = replace(outcome.incident, conflict_kind=conflict_kind)
-    if outcome.status is not Status.OUTAGE or outcome.problems:
-        incident = replace(incident, disruptions=tuple(map(_withdraw_election, incident.disruptions)))
-    advice = (None if incident.loss else _recommend_backup(outcome)) or recommend_next_step(incident)
-    return replace(outcome, incident=replace(incident, advice=advice))
+@dataclass
+class RecoveryFacts:
+    """The facts besides the outcome on which the action depends. A limit may leave the safe steps unknown."""
+
+    has_lost_disk: bool = False  # and its server has not caught up since
+    repair: Repair | None = None
+    reset: Reset | None = None
 
 
-def _withdraw_election(disruption: Disruption) -> Disruption:
-    """Replace the advice to force an election, which is known to be safe only if nothing else is wrong."""
-    if disruption.advice.kind is not AdviceKind.FORCE_ELECTION:
-        return disruption
-    return replace(
-        disruption, advice=Advice(AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH, disruption.advice.server)
+def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
+    """Return the first step that applies. ``remedy`` is the step for the cause of a disruption, if there is one."""
+    is_damage = remedy is None or remedy.kind is AdviceKind.BACK_UP_BEFORE_REPAIR
+    advice = (
+        _rescue_lost_data(outcome)
+        or _preserve_both_histories(outcome)
+        or (_repair_files(facts) if is_damage else None)
+        or (_reset_server(facts) if is_damage or outcome.status is Status.DIVERGED else None)
+        or (Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None)
+        or remedy
+        or _preserve_damaged_files(outcome)
     )
+    return _make_start_safe(advice, outcome, facts)
 
 
-def _recommend_backup(outcome: Outcome) -> Advice | None:
-    """Return a backup if the servers' data may conflict, since a restart can then truncate the only copy."""
-    for problem in outcome.problems:
-        if problem.kind is ProblemKind.ONLY_COPY:
-            return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=problem.servers)
-        if problem.kind is ProblemKind.WEAK_QUORUM:
-            return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=problem.servers)
-    kinds = {problem.kind for problem in outcome.problems}
-    if ProblemKind.STANDALONE_BESIDE_ENSEMBLE in kinds:
-        return Advice(AdviceKind.CHECK_STANDALONE_SERVER)
-    reports = outcome.server_reports
-    if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
-        return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
-    if outcome.status is Status.DATA_LOSS or outcome.probably_lost:
-        return Advice(AdviceKind.COPY_DATA_DIRECTORIES)
-    return Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None
+def add_advice(
+    outcome: Outcome, conflict_kind: ConflictKind | None, facts: RecoveryFacts | None = None
+) -> Outcome:
+    """Return the outcome with its action, which the incident and the repaired directory repeat."""
+    known = facts or RecoveryFacts()
+    incident = outcome.incident and replace(outcome.incident, conflict_kind=conflict_kind)
+    advice = choose_action(outcome, known, incident and recommend_next_step(incident))
+
+    def advise(item: Disruption) -> Disruption:
+        # The repair of another server does not end this disruption.
+        own = (
+            replace(known, repair=None, reset=None)
+            if advice and advice.server not in (None, *item.servers)
+            else known
+        )
+        return replace(item, advice=choose_action(outcome, own, item.advice) or item.advice)
+
+    if incident:
+        disruptions = tuple(advise(item) if item.is_ongoing else item for item in incident.disruptions)
+        incident = replace(incident, advice=advice, disruptions=disruptions)
+    repaired = known.repair if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE else None
+    recoveries = (
+        replace(each, advice=advice) if repaired and each is repaired.recovery else each
+        for each in outcome.recoveries
+    )
+    return replace(outcome, advice=advice, incident=incident, recoveries=tuple(recoveries))
 
 
 def recommend_next_step(incident: Incident) -> Advice | None:
-    """Return the next safe step, or ``None`` if none is needed."""
-    if incident.conflict_kind is ConflictKind.DUPLICATE_ID:
-        return None  # The description of the conflict already includes the fix.
-    if incident.loss and incident.loss.still_on:
-        return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=incident.loss.still_on)
-    if incident.loss:
-        return Advice(AdviceKind.PRESERVE_ALL_VOLUMES)
+    """Return the incident's action or, before that is chosen, the remedy for its most important cause."""
+    # The description of a duplicate id already includes the fix.
+    if incident.advice or incident.conflict_kind is ConflictKind.DUPLICATE_ID:
+        return incident.advice
     if any(damage.server in incident.out for damage in incident.damages):
         return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR)
-    ongoing = [item for item in incident.disruptions if item.is_ongoing]
-    if ongoing:
+    if ongoing := [item for item in incident.disruptions if item.is_ongoing]:
         return min(
             ongoing, key=lambda item: (set(item.servers).isdisjoint(incident.out), not item.causes)
         ).advice
-    # An incident that a program has built has only its complaints.
+    # An incident has only its complaints if a program has built it, or a limit stopped the explanation.
     errors = [error for group in incident.group_root_errors() for error in group]
     for remedy in REMEDIES:
         if matching := list(filter(remedy.matches, errors)):
             return build_advice(remedy.advice, matching)
     return None
+
+
+def _rescue_lost_data(outcome: Outcome) -> Advice | None:
+    """Return the backup that saves the remaining copies, if data was or may be lost."""
+    incident, lost = outcome.incident, outcome.lost
+    if incident and incident.leader is not None and lost:
+        holders = {copy.server or 0 for copy in lost.copies}
+        if absent := holders - {incident.leader, *incident.followers, *incident.out}:
+            return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=tuple(sorted(absent)))
+    if incident and incident.loss and incident.loss.still_on:
+        return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=incident.loss.still_on)
+    if incident and incident.loss:
+        return Advice(AdviceKind.PRESERVE_ALL_VOLUMES)
+    for problem in outcome.problems:
+        if problem.kind is ProblemKind.ONLY_COPY:
+            return Advice(AdviceKind.RESCUE_LOST_WRITES, peers=problem.servers)
+        if problem.kind is ProblemKind.WEAK_QUORUM:
+            return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=problem.servers)
+    return None
+
+
+def _preserve_both_histories(outcome: Outcome) -> Advice | None:
+    """Return a backup if two groups of servers accept writes, or an epoch omits a commit."""
+    kinds, reports, lost = {each.kind for each in outcome.problems}, outcome.server_reports, outcome.lost
+    if ProblemKind.STANDALONE_BESIDE_ENSEMBLE in kinds:
+        return Advice(AdviceKind.CHECK_STANDALONE_SERVER)
+    if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
+        return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
+    if outcome.status is not Status.DATA_LOSS and not outcome.probably_lost:
+        return None
+    copies = lost.copies if lost and lost.ranges and not lost.uncopied else ()
+    return Advice(AdviceKind.COPY_DATA_DIRECTORIES, files=tuple(dict.fromkeys(copy.file for copy in copies)))
+
+
+def _repair_files(facts: RecoveryFacts) -> Advice | None:
+    if facts.repair is None:
+        return None
+    recovery, server, peers = facts.repair
+    return Advice(AdviceKind.MOVE_FILES_ASIDE, server, peers, files=recovery.repair)
+
+
+def _reset_server(facts: RecoveryFacts) -> Advice | None:
+    return facts.reset and Advice(AdviceKind.RESYNC_FROM_LEADER, facts.reset.server, facts.reset.healthy)
+
+
+def _preserve_damaged_files(outcome: Outcome) -> Advice | None:
+    is_damaged = any(problem.kind in RECOVERY_PROBLEM_KINDS for problem in outcome.problems)
+    return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR) if is_damaged else None
+
+
+def _make_start_safe(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
+    """Return the advice with a backup first, if it starts a server while a disk may have the only copy of a commit."""
+    if advice is None or not advice.changes_server:
+        return advice
+    if facts.has_lost_disk and not outcome.is_serving:
+        # The server without its data may decide the election, and no order is known to prevent that.
+        return Advice(AdviceKind.BACK_UP_BEFORE_START)
+    replicas = outcome.replicas.replicas if outcome.replicas else ()
+    is_at_risk = any(each.has_discarded_tail for each in replicas) or any(
+        problem.kind in POSSIBLE_LOSSES for problem in outcome.problems
+    )
+    return replace(advice, needs_backup=is_at_risk)

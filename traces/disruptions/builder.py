@@ -19,26 +19,29 @@ from zabcheck.traces.history.server import ServerHistory
 from zabcheck.traces.incidents.timeline import LOOKBACK_SECONDS
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.disruption import Cause, CauseKind, Disruption, DisruptionScope
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.inventory import ServerInventory
+    from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.timeline import LeaderlessInterval
 
 
 def add_disruptions(
-    incident: Incident,
+    outcome: Outcome,
     histories: Mapping[int, ServerHistory],
     journals: Mapping[int, Journal],
     intervals: Sequence[LeaderlessInterval],
     members: RecordedEnsemble,
     inventory: ServerInventory,
     disk_zxids: Mapping[int, int],
-) -> Incident:
-    """Return the incident with its disruptions, and with the errors that belong to none."""
+) -> Outcome:
+    """Return the outcome with its incident's disruptions, each with the remedy for its cause, and the other errors."""
+    if (incident := outcome.incident) is None:
+        return outcome
 
     def read_last_sign(sid: int) -> float | None:
         history = histories.get(sid) or ServerHistory(sid)
@@ -65,7 +68,8 @@ def add_disruptions(
         for sid, server in servers.items()
     }
     ensemble = EnsembleEvidence(servers, absences, members.voters)
-    advisor = Advisor(incident, histories, members, inventory.ports, disk_zxids)
+    is_only_outage = outcome.status is Status.OUTAGE and not outcome.problems
+    advisor = Advisor(incident, histories, members, inventory.ports, disk_zxids, is_only_outage)
     finder = _DisruptionFinder(
         ensemble, advisor, [interval for interval in intervals if not interval.is_ongoing]
     )
@@ -77,7 +81,7 @@ def add_disruptions(
     listed = {error.identity for disruption in disruptions for error in disruption.errors}
     errors = (error for server in servers.values() for error in server.list_errors(-math.inf, math.inf))
     other_errors = tuple(error for error in errors if error.identity not in listed)
-    return replace(incident, disruptions=disruptions, other_errors=other_errors)
+    return replace(outcome, incident=replace(incident, disruptions=disruptions, other_errors=other_errors))
 
 
 def _build_duplicate_id(sid: int) -> Disruption:

@@ -1,4 +1,4 @@
-"""Chooses the next step for the most important cause of a disruption."""
+"""Finds the remedy for the most important cause of a disruption. `diagnosis.advice` chooses the action."""
 
 from __future__ import annotations
 
@@ -32,6 +32,7 @@ class Advisor:
     members: RecordedEnsemble
     ports: Mapping[int, tuple[int, int]]
     disk_zxids: Mapping[int, int]
+    is_only_outage: bool  # the status is an outage, and nothing else is wrong
 
     def advise(self, clues: Sequence[Clue], *, is_ongoing: bool) -> Advice:
         """Return the next step for the clues of one cause. The placeholder id of an anonymous server is omitted."""
@@ -63,7 +64,7 @@ class Advisor:
         """
         incident, zxids = self.incident, self.disk_zxids
         leader = None if incident.leader is None else self.histories.get(incident.leader)
-        if leader is None or incident.replaced or incident.loss or incident.damages:
+        if leader is None or not self.is_only_outage or incident.replaced or incident.damages:
             return False
         epoch, elected_with = leader.current.epoch, leader.current.election_zxid
         remaining = frozenset({*incident.followers, *stranded}) & frozenset(self.members.voters)

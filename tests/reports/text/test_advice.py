@@ -149,7 +149,7 @@ def test_every_kind_of_advice_has_harmless_text(kind, golden):
             peers=(2, 3),
             addresses=("zk-2:3888", "zk-3:3888"),
             length=3000088,
-            files=("log.1",),
+            files=("log.1",) * (kind is AdviceKind.MOVE_FILES_ASIDE),
             at="s1/zookeeper.log:7",
         )
     )

@@ -133,7 +133,7 @@ def test_finds_the_copy_in_exported_events(lost_write, tmp_path):
 
 
 def test_a_stopped_search_leaves_the_status(lost_write, monkeypatch, capsys):
-    monkeypatch.setattr("zabcheck.traces.validate.add_lost_transactions", lambda outcome, _: outcome)
+    monkeypatch.setattr("zabcheck.traces.diagnosis.explain.add_lost_transactions", lambda outcome, _: outcome)
     text = print_validation(capsys, lost_write)
     assert "data loss" in text
     assert "Copy:" not in text

@@ -205,7 +205,7 @@ def test_omits_missing_or_out_of_range_times(wall: float | None, tmp_path: Path)
 
 @pytest.mark.parametrize(("name", "status"), [("returned-write", "diverged"), ("lost-write", "data loss")])
 def test_a_lost_write_and_a_kept_proposal_differ_without_the_analysis(name, status, monkeypatch) -> None:
-    monkeypatch.setattr("zabcheck.traces.validate.add_root_cause", lambda outcome, _: outcome)
+    monkeypatch.setattr("zabcheck.traces.diagnosis.explain.add_root_cause", lambda outcome, _: outcome)
     outcome = validate_recording(open_recording([f"{RECORDINGS}/{name}.zip"]))
     assert (outcome.followed, outcome.violates("P1s"), outcome.status) == (None, True, status)
 

@@ -1,0 +1,96 @@
+"""The stage "Explain": adds the explanations to an outcome whose status is final, and then the action."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
+from zabcheck.formats.zxids import make_zxid
+from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice
+from zabcheck.traces.diagnosis.copies import add_lost_transactions
+from zabcheck.traces.diagnosis.repair import find_safe_repair
+from zabcheck.traces.diagnosis.resync import find_safe_reset
+from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
+from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.disruptions.builder import add_disruptions
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from zabcheck.checker.diagnostics import StopReason
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.rule_engine import Validator
+
+# After a limit has stopped the validation, this suffices for the explanations that read nothing.
+MIN_SECONDS = 0.25
+
+
+class View(NamedTuple):
+    """The validator that has read one view of a recording, and its own outcome."""
+
+    validator: Validator
+    outcome: Outcome
+
+
+def explain(
+    outcome: Outcome,
+    recording: OpenRecording,
+    views: Sequence[View],
+    *,
+    may_read: bool = True,
+    is_live: bool = False,
+) -> Outcome:
+    """Add the explanations that the limits leave time for. None of them changes the status.
+
+    Args:
+        outcome: the decided outcome, whose incident is that of one of the ``views``.
+        recording: the recording that was validated.
+        views: the views that were read.
+        may_read: false to omit the explanations that read the recording again.
+        is_live: whether only the logs were validated, as they grew.
+    """
+    facts = RecoveryFacts()
+
+    def add_explanations() -> Outcome:
+        nonlocal outcome
+        validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
+        facts.has_lost_disk = _has_lost_disk(outcome, validator)
+        outcome = add_finding_events(outcome)
+        outcome = add_disruptions(
+            outcome,
+            validator.final_histories,
+            validator.context.histories.journals,
+            own.timeline.intervals if own.timeline else (),
+            validator.members,
+            validator.inventory,
+            {sid: disk.last_zxid for sid, disk in validator.final_disks.items()},
+        )
+        if may_read and not is_live:
+            for index, view in enumerate(views):
+                outcome = shrink_findings(view.validator, outcome, index)
+            outcome = add_lost_transactions(outcome, recording)
+            outcome = add_root_cause(outcome, recording)
+            facts.repair = find_safe_repair(outcome, recording.members)
+        if may_read:
+            facts.reset = find_safe_reset(outcome, recording)
+        return outcome
+
+    def on_stop(reason: StopReason) -> Outcome:
+        return replace(outcome, remarks=(*outcome.remarks, f"the diagnosis is incomplete: {reason}"))
+
+    explained = run_within_limits(add_explanations, on_stop, grace=RESULT_GRACE, min_seconds=MIN_SECONDS)
+    return add_advice(explained, recording.conflict_kind, facts)
+
+
+def _has_lost_disk(outcome: Outcome, validator: Validator) -> bool:
+    """Return whether a server has an empty directory beside data, or has not regained what it had before a restart."""
+    disks, logged = validator.final_disks, validator.final_histories
+    zxids = {sid: history.disk.last_zxid for sid, history in logged.items()}
+    zxids |= {sid: max(disk.last_zxid, zxids.get(sid, 0)) for sid, disk in disks.items()}
+    is_empty = any(not (disk.directory.logs or disk.directory.snapshots) for disk in disks.values())
+    replaced = outcome.incident.replaced if outcome.incident else ()
+    return (is_empty and max(zxids.values()) > make_zxid(1)) or any(
+        zxids.get(disk.server, 0) < disk.had for disk in replaced
+    )
