@@ -9,14 +9,14 @@
 # Copies the configuration without its passwords and comments, the logs and the data directories to OUT/sN, where N is
 # the server's id, and saves the result of a `srvr` probe. With SECONDS, first captures the quorum and election ports for
 # that long, which requires tcpdump and root. For a remote server, ZOO_CFG and LOG_DIR are paths there, and an empty
-# ZOO_CFG is searched for. A container's log is its output, unless LOG_DIR is given.
+# ZOO_CFG is searched for. A container's log is its output, unless LOG_DIR is given. OUT holds all znode values.
 #
 # OUT has no zabcheck-archive.json, so it is read as format 1. A new layout must write that file with a higher version.
 #
 # `zabcheck collect` runs this script once per member. It takes each warning for something that is missing, and sets
 #   COLLECT_SSH_CONFIG  the file for `ssh -F`;
-#   COLLECT_PAUSE       to make the script print ZOO_CFG and wait for the end of its input before the probe.
-# shellcheck disable=SC2016
+#   COLLECT_PAUSE       to make the script print ZOO_CFG, and wait for the other members in `synchronize`.
+# shellcheck disable=SC2012,SC2016,SC2317
 set -eu
 
 # These programs run on the server. Everything that comes from a server reaches them only as arguments.
@@ -53,12 +53,29 @@ for path in "$folder/../logs" "$folder/logs" /var/log/$usual "$home" "$folder"; 
 done
 printf "%s\n" "$found" "$home" "${logs:-/var/log/$usual}"'
 
-# Arguments: a directory, and a subdirectory that need not exist. Prints the names of the regular files in the latter.
+# Arguments: a directory, and a subdirectory that need not exist. Prints INODE/NAME for the regular files in the latter.
 LIST='
 cd -- "$1" || exit
 [ -e "$2" ] || exit 0
 cd "./$2" && ls >/dev/null || exit
-for file in *; do [ ! -f "$file" ] || printf "%s\n" "$file"; done'
+for file in *; do
+    case $file in *[[:cntrl:]]*) [ "$(printf "%s." "$file" | wc -l)" -eq 0 ] || continue ;; esac
+    [ ! -f "$file" ] || ls -iL "./$file" 2>/dev/null | { read -r inode rest && printf "%s/%s\n" "$inode" "$file"; } || true
+done'
+
+# Arguments: a file, and "optional" if it need not exist. Prints the file, then in 20 columns the size that it had before.
+COPY='
+[ -e "$1" ] || [ "$2" != optional ] || { printf %20s 0; exit; }
+entry=$(ls -lnL -- "$1") && cat -- "$1" || exit
+set -- $entry
+printf %20s "$5"'
+
+# Argument: dataDir. Prints the epochs, which every election changes on a quorum.
+EPOCHS='
+cd -- "$1" || exit
+for file in acceptedEpoch currentEpoch; do
+    printf "%s %s " $file "$(cat version-2/$file 2>/dev/null || echo none)"
+done'
 
 # Arguments: host, port and the address to show. Prints srvr.txt. Only a refusal or silence shows that the server is down.
 # A TLS port would wait in silence for the fifth byte of a record header, which the newline supplies.
@@ -84,6 +101,11 @@ nc:) echo "# unknown: nc received no response" ;;
 *) echo "# unknown: the response is not from ZooKeeper, or is encrypted" ;;
 esac'
 
+# Follows the output of every command on the server. A transport may lose the end of an output and still succeed.
+END_MARK=collect-recording-end
+# The status of a reader whose output is incomplete.
+CUT_SHORT=75
+
 # Prints its argument as one line, without the remarks that kubectl adds to an error.
 flatten() {
     printf '%s\n' "$1" | sed '/^Defaulted container /d; /^command terminated with /d' | tr -d '\r' | paste -sd ' ' -
@@ -100,6 +122,7 @@ fail() {
 }
 
 clean_up() {
+    trap '' HUP INT TERM
     [ ! -S "$control/ssh" ] || call_ssh -O exit -- "$name" 2>/dev/null || true
     rm -rf "$control" "$staging"
 }
@@ -122,7 +145,8 @@ run() {
     --ssh)
         # The quoted words go to sh on its input, because the login shell may have other rules for quoting.
         for word; do
-            printf "'%s' " "$(printf '%s\n' "$word" | sed "s/'/'\\\\''/g")"
+            case $word in *\'*) word=$(printf '%s\n' "$word" | sed "s/'/'\\\\''/g") ;; esac
+            printf "'%s' " "$word"
         done | call_ssh -- "$name" sh
         ;;
     --docker) docker exec "$name" "$@" ;;
@@ -131,11 +155,68 @@ run() {
     esac </dev/null
 }
 
-# Writes the output of a command to the file $1, completely or not at all. Sets $error.
+# The functions named read_* write $staging/file, and return $CUT_SHORT unless they can show that it is complete.
+
+report_cut() {
+    echo "$1" >&2
+    return "$CUT_SHORT"
+}
+
+# Truncates the file $1 to $2 bytes, or extends it with zeros.
+resize() {
+    dd if=/dev/null of="$1" bs=1 seek="$2" 2>/dev/null
+}
+
+# Moves the last $1 bytes of $staging/file to $trailer. Sets $size to the number of the remaining bytes.
+remove_trailer() {
+    size=$(($(wc -c <"$staging/file") - $1))
+    trailer=$(tail -c "$1" "$staging/file" | LC_ALL=C tr -dc 'a-z0-9-')
+    [ "$size" -ge 0 ] && resize "$staging/file" "$size"
+}
+
+read_output() {
+    run sh -c "\"\$@\" && printf $END_MARK" sh "$@" >"$staging/file" || return
+    { remove_trailer ${#END_MARK} && [ "$trailer" = "$END_MARK" ]; } || report_cut "the output was cut short"
+}
+
+read_file() {
+    read_output sh -c "$COPY" sh "$1" "${2:-}" || return
+    { remove_trailer 20 && [ "$size" -ge "$trailer" ]; } 2>/dev/null ||
+        report_cut "the copy has only $size of $trailer bytes"
+}
+
+print_container_log() {
+    if [ "$mode" = --docker ]; then docker logs "$@" "$name" 2>&1; else call_kubectl logs "$@"; fi </dev/null
+}
+
+# A container's output has no size, so it must contain the lines that were its last ones before. The very last line is
+# short enough to arrive whole, but it may be a frame of a stack trace that occurs earlier too.
+read_container_log() {
+    { print_container_log "$@" --tail=1 && echo && print_container_log "$@" --tail=50; } >"$staging/tail" || return
+    print_container_log "$@" >"$staging/file" || return
+    if grep -q . "$staging/tail"; then has_lines "$staging/file" "$staging/tail"; else [ ! -s "$staging/file" ]; fi ||
+        report_cut "the output was cut short"
+}
+
+# Returns whether the file $1 contains every line of the file $2 that is not empty.
+has_lines() {
+    wanted=$2 LC_ALL=C awk <"$1" '
+        BEGIN { while ((getline line <ENVIRON["wanted"]) > 0) lines[line] = 1 }
+        { delete lines[$0] }
+        END { for (line in lines) if (line != "") exit 1 }'
+}
+
+# Saves the result of a reader as the file $1, completely or not at all. Sets $error.
+# An incomplete result is read again, because the transport may recover, or the file may have shrunk meanwhile.
 save() {
     destination=$1
     shift
-    error=$("$@" 2>&1 >"$staging/file") && mv "$staging/file" "$destination"
+    for _ in 1 2 3; do
+        error=$("$@" 2>&1) && { mv "$staging/file" "$destination"; return; }
+        status=$?
+        [ $status -eq $CUT_SHORT ] || break
+    done
+    return "$status"
 }
 
 # Sets $output and $error.
@@ -143,27 +224,43 @@ capture() {
     save "$staging/output" "$@" && output=$(cat "$staging/output")
 }
 
-copy_file() {
-    save "$2" run cat -- "$1" && return
-    # Autopurge or log rotation may delete a file after it was listed.
-    [ "$(run sh -c '[ -e "$1" ] || echo deleted' sh "$1" 2>/dev/null)" != deleted ] || return 0
-    warn "cannot copy '$1': $error"
+# Writes to the file $1 the entries of the subdirectory $3 of $2 that match the regular expression $4, but not $5.
+list_files() {
+    if ! capture read_output sh -c "$LIST" sh "$2" "$3"; then
+        warn "cannot read '$2': $error"
+        return 1
+    fi
+    LC_ALL=C grep -Ex '[0-9]+/[^/]+' "$staging/output" | LC_ALL=C grep -E "$4" | LC_ALL=C grep -Ev "${5:-//}" >"$1" || true
+}
+
+# Copies to the directory $1 the files that `list_files` selects with the other arguments. Fails if one is missing.
+# Autopurge and log rotation delete and rename files, which would leave a gap or a duplicate, so the copy is repeated.
+copy_files() {
+    folder=$1
+    shift
+    for _ in 1 2 3; do
+        rm -rf "$staging/files" && mkdir "$staging/files" && list_files "$staging/listed" "$@" || return
+        failures=0
+        while IFS=/ read -r _ file; do
+            save "$staging/files/$file" read_file "$1/$2/$file" && continue
+            warn "cannot copy '$1/$2/$file': $error"
+            failures=$((failures + 1))
+        done <"$staging/listed" 2>"$staging/failures"
+        list_files "$staging/remaining" "$@" || return
+        if has_lines "$staging/remaining" "$staging/listed"; then
+            cat "$staging/failures" >&2
+            move_files "$staging/files" "$folder" && [ $failures -eq 0 ]
+            return
+        fi
+    done
+    warn "files in '$1' were deleted or renamed during each of three copies"
+    move_files "$staging/files" "$folder"
     return 1
 }
 
-# Copies to $4 the files in the subdirectory $2 of $1 whose names match the regular expression $3, but not $5.
-copy_files() {
-    if ! capture run sh -c "$LIST" sh "$1" "$2"; then
-        warn "cannot read '$1': $error"
-        return 1
-    fi
-    printf '%s\n' "$output" | grep -E "$3" | grep -Ev "/|${5:-/}" | {
-        status=0
-        while IFS= read -r file; do
-            copy_file "$1/$2/$file" "$4/$file" || status=1
-        done
-        exit $status
-    }
+move_files() {
+    mkdir -p "$2" || return
+    for file in "$1"/*; do [ ! -f "$file" ] || mv "$file" "$2/" || return; done
 }
 
 # Prints the values of the keys that match the regular expression $1.
@@ -189,19 +286,15 @@ remove_secrets() {
         -e 's/^([[:space:]]*[^=:[:space:]]*).*/\1=REMOVED/'
 }
 
-print_docker_log() {
-    docker logs "$name" 2>&1
-}
-
+# Saves the container's output in the directory $1.
 save_container_log() {
-    if [ "$mode" = --docker ]; then
-        save "$target/zookeeper.log" print_docker_log
-        return
-    fi
     # The previous container's log is named like a rotated file. In a crash loop, both logs may be the same.
-    save "$target/zookeeper.log.1" call_kubectl logs --previous || true
-    save "$target/zookeeper.log" call_kubectl logs || return
-    ! cmp -s "$target/zookeeper.log" "$target/zookeeper.log.1" || rm "$target/zookeeper.log.1"
+    if [ "$mode" = --kubectl ]; then
+        save "$1/zookeeper.log.1" read_container_log --previous || [ $? -ne $CUT_SHORT ] ||
+            warn "cannot read the previous log of '$name': $error"
+    fi
+    save "$1/zookeeper.log" read_container_log || return
+    ! cmp -s "$1/zookeeper.log" "$1/zookeeper.log.1" || rm "$1/zookeeper.log.1"
 }
 
 query_pod() {
@@ -263,11 +356,79 @@ save_srvr() {
     if [ "${port:-0}" = 0 ] || [ "$port" = "$secure_port" ]; then
         save_missing_probe "the server has no plaintext client port"
     else
-        save "$target/srvr.txt" run sh -c "$PROBE" sh "$host" "$port" "$address" || save_missing_probe "$error"
+        save "$target/srvr.txt" read_output sh -c "$PROBE" sh "$host" "$port" "$address" || save_missing_probe "$error"
     fi
     # A failed probe is evidence, not a gap in it.
     sed -n 's/^# failed:/collect-recording: note: no response to srvr:/p' "$target/srvr.txt" >&2
     sed -n 's/^# unknown:/collect-recording: warning: cannot probe the server:/p' "$target/srvr.txt" >&2
+}
+
+# ZooKeeper fills its newest transaction log with zeros in advance. If it overtakes the copy, records follow a run of
+# zeros, which looks like damage. A second copy has data there, so the first is zeroed from where the two differ.
+trim_newest_log() {
+    file=$(ls "$1" | awk '/^log\.[0-9a-f]+$/ { print length($0), $0 }' | LC_ALL=C sort -n | sed -n '$s/.* //p')
+    [ -n "$file" ] || return 0
+    if ! save "$staging/again" read_file "${data_log:-$data}/version-2/$file"; then
+        warn "cannot copy '${data_log:-$data}/version-2/$file': $error"
+        return 1
+    fi
+    position=$(cmp -l "$1/$file" "$staging/again" 2>/dev/null | awk '{ print $1; exit }') size=$(($(wc -c <"$1/$file")))
+    rm "$staging/again"
+    [ -z "$position" ] || { resize "$1/$file" $((position - 1)) && resize "$1/$file" $size; }
+}
+
+# Transaction logs come first, so that no record is newer than the copied snapshots and epoch files allow.
+copy_data() {
+    copy_files "$1" "${data_log:-$data}" version-2 '/log\.' && trim_newest_log "$1" &&
+        copy_files "$1" "$data" version-2 '/snapshot\.' &&
+        copy_files "$1" "$data" version-2 '/(acceptedEpoch|currentEpoch|currentEpoch\.tmp|updatingEpoch)$'
+}
+
+copy_logs() {
+    if [ -z "$logs" ]; then
+        save_container_log "$1" || warn "cannot read the log of '$name': $error"
+    elif [ "$mode" = local ]; then
+        copy_files "$1" "$logs" . . '\.(cfg|properties)$|/(myid|srvr\.txt)$' || true
+    # A directory that was searched for may also hold heap dumps, key stores and the logs of a Kafka broker.
+    elif copy_files "$1" "$logs" . '\.(log|out)([._-].*)?$' 'gc\.log|/(controller|state-change|log-cleaner|kafka)'; then
+        [ -n "$(ls "$1")" ] || warn "no log is in '$logs'; give the log directory"
+    fi
+}
+
+# Sets $epochs, which is empty if they cannot be read.
+get_epochs() {
+    epochs=''
+    if capture read_output sh -c "$EPOCHS" sh "$data"; then epochs=${output% }; else warn "cannot read the epochs: $error"; fi
+}
+
+# Waits until the scripts of all members are here. Sets $agreed to "changed" if any of them passed that as $1.
+synchronize() {
+    agreed=${1:-ready}
+    [ -n "${COLLECT_PAUSE:-}" ] || return 0
+    printf 'collect-recording: paused %s\n' "$agreed"
+    read -r agreed || exit 2
+}
+
+# Probes the server and copies its files to $staging/copy. Sets $agreed to "changed" if an election may have intervened.
+# Next to files from after an election, a data directory from before it would seem to have lost transactions. The
+# epochs are therefore read again only when all members have been copied.
+copy_server() {
+    rm -rf "$staging/copy"
+    mkdir "$staging/copy"
+    save_srvr
+    get_epochs
+    first_epochs=$epochs is_whole=''
+    if [ -n "$epochs" ] && copy_data "$staging/copy/version-2"; then is_whole=yes; fi
+    copy_logs "$staging/copy"
+    synchronize
+    [ -z "$first_epochs" ] || get_epochs
+    if [ "$epochs" = "$first_epochs" ]; then
+        synchronize
+    else
+        is_whole=''
+        [ -z "$epochs" ] || warn "the epochs changed during the repeated copy, from $first_epochs to $epochs"
+        synchronize changed
+    fi
 }
 
 # Sets $target. A standalone server needs no id, and a digit in its directory's name would be taken for one.
@@ -299,7 +460,7 @@ finish() {
 give_up() {
     case $mode in --docker | --kubectl) ;; *) fail "$@" ;; esac
     create_target
-    if ! save_container_log && [ ! -e "$target/zookeeper.log.1" ]; then
+    if ! save_container_log "$target" && [ ! -e "$target/zookeeper.log.1" ]; then
         rmdir "$target"
         fail "$@"
     fi
@@ -334,37 +495,37 @@ staging=$(mktemp -d "$out/.staging.XXXXXX")
 if [ "$mode" = --ssh ]; then
     # All commands share one connection: the user's, if that is configured. A socket's path must be short.
     call_ssh -G -- "$name" 2>/dev/null | grep -q '^controlpath ' || control=$(mktemp -d /tmp/collect.XXXXXX)
-    capture run true || fail "$error" "check that \`ssh $name true\` works without a prompt"
+    capture read_output true || fail "$error" "check that \`ssh $name true\` works without a prompt"
     [ -z "$output" ] || fail "the login shell prints text, which would corrupt the copies"
 fi
 if [ "$mode" != local ]; then
-    capture run sh -c "$LOCATE" sh "$configuration" || give_up "$error" "give the path of zoo.cfg"
+    capture read_output sh -c "$LOCATE" sh "$configuration" || give_up "$error" "give the path of zoo.cfg"
     { read -r configuration && read -r home && read -r found_logs; } <"$staging/output" || give_up "cannot find zoo.cfg"
     [ "$mode" != --ssh ] || logs=${logs:-$found_logs}
 fi
-capture run cat -- "$configuration" || give_up "cannot read '$configuration': $error"
+capture read_file "$configuration" || give_up "cannot read '$configuration': $error"
 settings=$output
 [ -n "$(get_setting dataDir)" ] || give_up "'$configuration' does not set dataDir"
 if [ "$mode" != local ] && [ -z "$home" ]; then
     # The server does not run, or belongs to another user.
     for home in . "$(dirname -- "$configuration")/.." "$(dirname -- "$configuration")"; do
-        ! run test -d "$(get_path dataDir)" 2>/dev/null || break
+        ! capture read_output test -d "$(get_path dataDir)" || break
     done
 fi
 data=$(get_path dataDir) data_log=$(get_path dataLogDir) dynamic=$(get_path dynamicConfigFile)
 [ "$mode" != local ] || [ -d "$data" ] ||
     fail "'$data' is not a directory" "if dataDir is relative, run the script in the server's working directory"
-number=$(run cat "$data/myid" 2>/dev/null | tr -dc 0-9 | cut -c 1-19)
+! capture read_file "$data/myid" || number=$(tr -dc 0-9 <"$staging/output" | cut -c 1-19)
 create_target
 if [ -n "$number" ]; then
     echo "$number" >"$target/myid"
 else
-    [ -z "$dynamic$(list_values 'server\.[0-9]*')" ] || warn "cannot read '$data/myid'"
+    [ -z "$dynamic$(list_values 'server\.[0-9]*')" ] || warn "cannot read '$data/myid'${error:+: $error}"
 fi
 
 printf '%s\n' "$settings" | remove_secrets >"$target/zoo.cfg"
 if [ -n "$dynamic" ]; then
-    if capture run cat "$dynamic"; then
+    if capture read_file "$dynamic"; then
         printf '%s\n' "$output" | remove_secrets >"$target/${dynamic##*/}"
         settings=$(printf '%s\n' "$settings" "$output")
     else
@@ -372,35 +533,26 @@ if [ -n "$dynamic" ]; then
     fi
 fi
 # This file exists while a reconfiguration is pending.
-if save "$target/zoo.cfg.dynamic.next" run cat -- "$configuration.dynamic.next"; then
-    settings=$(printf '%s\n' "$settings" && cat "$target/zoo.cfg.dynamic.next")
+if ! capture read_file "$configuration.dynamic.next" optional; then
+    warn "cannot copy '$configuration.dynamic.next': $error"
+elif [ -n "$output" ]; then
+    mv "$staging/output" "$target/zoo.cfg.dynamic.next"
+    settings=$(printf '%s\n' "$settings" "$output")
 fi
 
 [ "$seconds" -eq 0 ] || capture_traffic
-if [ -n "${COLLECT_PAUSE:-}" ]; then
-    printf 'collect-recording: read %s\n' "$configuration"
-    cat >/dev/null
-fi
-save_srvr
-
-# The server may write during the copy. Copying transaction logs first and epoch files last ensures that no copied
-# record is newer than the copied epoch files. An incomplete copy would look like lost data, so it is discarded.
-mkdir "$staging/version-2"
-if copy_files "${data_log:-$data}" version-2 '^log\.' "$staging/version-2" &&
-    copy_files "$data" version-2 '^snapshot\.' "$staging/version-2" &&
-    copy_files "$data" version-2 '^(acceptedEpoch|currentEpoch|currentEpoch\.tmp|updatingEpoch)$' "$staging/version-2"; then
-    mkdir -p "$target/version-2"
-    for file in "$staging"/version-2/*; do [ ! -f "$file" ] || mv "$file" "$target/version-2/"; done
+[ -z "${COLLECT_PAUSE:-}" ] || printf 'collect-recording: read %s\n' "$configuration"
+synchronize
+for _ in 1 2; do
+    copy_server 2>"$staging/warnings"
+    [ "$agreed" = changed ] || break
+done
+cat "$staging/warnings" >&2
+move_files "$staging/copy" "$target"
+# An incomplete data directory would look like lost data.
+if [ -n "$is_whole" ]; then
+    move_files "$staging/copy/version-2" "$target/version-2"
 else
     warn "the data directory is left out"
-fi
-
-if [ -z "$logs" ]; then
-    save_container_log || warn "cannot read the log of '$name': $error"
-elif [ "$mode" = local ]; then
-    copy_files "$logs" . . "$target" '\.(cfg|properties)$|^(myid|srvr\.txt)$' || true
-# A directory that was searched for may also hold heap dumps, key stores and the logs of a Kafka broker.
-elif copy_files "$logs" . '\.(log|out)([._-].*)?$' "$target" 'gc\.log|^(controller|state-change|log-cleaner|kafka)'; then
-    ls "$target" | grep -Eq '\.(log|out)' || warn "no log is in '$logs'; give the log directory"
 fi
 finish

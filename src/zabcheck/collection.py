@@ -1,7 +1,10 @@
 """Collects a recording by running ``collect-recording.sh`` for all members of an ensemble at once.
 
-The script runs on this machine, and decides what is copied. This module finds the members, starts their probes
-together, stops a script whose transport hangs, and packs the results.
+The script runs on this machine, and decides what is copied. This module finds the members, keeps their scripts in
+step, stops a script whose transport hangs, and packs the results.
+
+Each script has its own session, so a signal to zabcheck does not reach it. Watchers wait for the end of a pipe that
+only zabcheck can write to, and clean up even after SIGKILL.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.format_versions import ARCHIVE, ARCHIVE_MARKER
+from zabcheck.format_versions import ARCHIVE, ARCHIVE_GAPS_KEY, ARCHIVE_MARKER
 from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import parse_server_line
 
@@ -35,15 +38,24 @@ POLL_SECONDS = 0.05
 # The script waits this long for a response to `srvr`.
 PROBE_SECONDS = 10
 # The time for a stopped script to close its ssh connection.
-CLEANUP_SECONDS = 1
+CLEANUP_SECONDS = 2
+MAX_GAPS_PER_MEMBER = 4
+# A message may quote any amount of a transport's output, but the size of the marker is limited.
+MAX_GAP_LENGTH = 1000
+# Runs its arguments beside a watcher in the same process group. The pipe arrives as standard error, because sh can name
+# only the descriptors 0 to 9.
+_WATCH_GROUP = f"""
+(trap '' TERM; read -r _; kill -s TERM 0; sleep {CLEANUP_SECONDS}; kill -s KILL 0) <&2 2>&1 &
+exec "$@" 2>&1"""
+_WATCH_FOLDER = f'read -r _; sleep {CLEANUP_SECONDS + 1}; rm -rf -- "$1"'
 # A host from a server's configuration reaches ssh, and perhaps the shell of a ProxyCommand.
 _HOST = re.compile(r"[A-Za-z0-9:][A-Za-z0-9._:-]*")
 _WILDCARD_HOST = re.compile(r"[0.:]+")
-_SCRIPT_MESSAGE = re.compile(r"^collect-recording: (read|warning:|error:) (.*)", re.MULTILINE)
+_SCRIPT_MESSAGE = re.compile(r"^collect-recording: (read|paused|warning:|error:) (.*)", re.MULTILINE)
 
 
 class Member:
-    """The run of the script for one host, pod or container. It pauses before the probe until `resume` is called."""
+    """The run of the script for one host, pod or container. It pauses between steps until `resume` is called."""
 
     def __init__(self, name: str, process: subprocess.Popen[bytes], folder: Path) -> None:
         self.name = name
@@ -51,10 +63,17 @@ class Member:
         self._process, self._folder = process, folder
         self._active_at = time.monotonic()
         self._stop_reasons: list[str] = []
+        self._resume_count = 0
+        self._is_stopped = False
 
     @property
     def is_running(self) -> bool:
         return self._process.poll() is None
+
+    @property
+    def pause_state(self) -> str | None:
+        """``changed`` if the script has paused because the server's epochs changed, ``ready`` at any other pause."""
+        return next(iter(self._read_messages("paused")[self._resume_count :]), None)
 
     @property
     def config_path(self) -> str | None:
@@ -63,9 +82,13 @@ class Member:
 
     @property
     def gaps(self) -> list[str]:
-        """The reasons why the collection is incomplete."""
+        """The reasons why the collection is incomplete, or the first ones and the last."""
         gaps = self._read_messages("warning:", "error:") + self._stop_reasons
-        return gaps or ([f"the script exited with {code}"] if (code := self._process.returncode) else [])
+        if len(gaps) > MAX_GAPS_PER_MEMBER:
+            gaps[MAX_GAPS_PER_MEMBER - 1 : -1] = [f"{len(gaps) - MAX_GAPS_PER_MEMBER} more problems"]
+        if (code := self._process.returncode) and not self._read_messages("error:") + self._stop_reasons:
+            gaps.append(f"the script exited with {code}")
+        return gaps
 
     @property
     def files(self) -> Path | None:
@@ -101,9 +124,12 @@ class Member:
         match = re.search(r"^Mode: (.*)", text, re.MULTILINE) or re.search(r"\n(?:# )?(.*)", text)
         return match[1] if match else ""
 
-    def resume(self) -> None:
+    def resume(self, state: str) -> None:
+        """Continue the script, and tell it the state of the whole ensemble."""
         if self._process.stdin:
-            self._process.stdin.close()
+            with suppress(BrokenPipeError):  # the script has ended
+                os.write(self._process.stdin.fileno(), f"{state}\n".encode())
+        self._resume_count += 1
         self._active_at = time.monotonic() + PROBE_SECONDS
 
     def check_progress(self, timeout: float) -> None:
@@ -120,23 +146,30 @@ class Member:
             self.stop()
 
     def stop(self) -> None:
-        """End the script and the transport's processes."""
-        if self.is_running:
-            os.killpg(self._process.pid, signal.SIGTERM)
-            with suppress(subprocess.TimeoutExpired):
-                self._process.wait(CLEANUP_SECONDS)
-            with suppress(ProcessLookupError):
-                os.killpg(self._process.pid, signal.SIGKILL)
-            self._process.wait()
-        self.resume()
+        """End the script, its watcher and the transport's processes."""
+        if self._is_stopped:  # the id of the process group may have been reused
+            return
+        self._signal_group(signal.SIGTERM)
+        with suppress(subprocess.TimeoutExpired):
+            self._process.wait(CLEANUP_SECONDS)
+        self._signal_group(signal.SIGKILL)
+        self._is_stopped = True
+        self._process.communicate()
+
+    def _signal_group(self, signum: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):  # macOS refuses if only zombies are left
+            os.killpg(self._process.pid, signum)
 
 
 class Collection:
     """The members of one ensemble, with their files in a temporary directory."""
 
-    def __init__(self, folder: Path, transport: Transport, logs: str, ssh_config: str) -> None:
+    def __init__(
+        self, folder: Path, transport: Transport, logs: str, ssh_config: str, watched_pipe: int
+    ) -> None:
         self.members: list[Member] = []
         self._folder, self._transport, self._logs = folder, transport, logs
+        self._watched_pipe = watched_pipe
         self._environment = os.environ | {"COLLECT_PAUSE": "1", "COLLECT_SSH_CONFIG": ssh_config}
 
     def run(
@@ -147,8 +180,8 @@ class Collection:
         An empty path is searched for. ``on_progress`` is called often, with the current activity.
         """
 
-        def wait_for(is_busy: Callable[[Member], bool], activity: str) -> None:
-            while busy := [member for member in self.members if member.is_running and is_busy(member)]:
+        def wait_for_pause(activity: str) -> None:
+            while busy := [member for member in self.members if member.is_running and not member.pause_state]:
                 on_progress(f"{activity} {', '.join(member.name for member in busy)}")
                 time.sleep(POLL_SECONDS)
                 for member in busy:
@@ -156,24 +189,30 @@ class Collection:
 
         for name, config in targets:
             self._start(name, config)
-        wait_for(lambda member: member.config_path is None, "connecting to")
+        wait_for_pause("connecting to")
         if self._transport == "ssh" and len(targets) == 1:
             for name in _list_peers(self.members[0]):
                 self._start(name, targets[0][1])
-            wait_for(lambda member: member.config_path is None, "connecting to")
-        for member in self.members:
-            member.resume()
-        wait_for(lambda _: True, "probing and copying")
+            wait_for_pause("connecting to")
+        activity = "probing and copying"
+        while paused := [member for member in self.members if member.is_running]:
+            has_changed = any(member.pause_state == "changed" for member in paused)
+            for member in paused:
+                member.resume("changed" if has_changed else "ready")
+            if has_changed:
+                activity = "the epochs changed; repeating the copy of"
+            wait_for_pause(activity)
 
     def _start(self, name: str, config: str) -> None:
         folder = self._folder / str(len(self.members))
         folder.mkdir()
+        command = ["/bin/sh", SCRIPT, f"--{self._transport}", name, config, folder / "out", self._logs]
         with (folder / "output").open("wb") as output:
             process = subprocess.Popen(  # noqa: S603 - the script takes its arguments as data
-                ["/bin/sh", SCRIPT, f"--{self._transport}", name, config, folder / "out", self._logs],
+                ["/bin/sh", "-c", _WATCH_GROUP, "sh", *map(str, command)],
                 stdin=subprocess.PIPE,
                 stdout=output,
-                stderr=output,
+                stderr=self._watched_pipe,
                 env=self._environment,
                 start_new_session=True,
             )
@@ -185,6 +224,16 @@ class Collection:
         for member in self.members:
             hosts |= member.read_server_hosts()
         return {sid: hosts[sid] for sid in sorted(hosts.keys() - {member.sid for member in self.members})}
+
+    def list_gaps(self) -> list[str]:
+        """Return the reasons why the archive is incomplete."""
+        gaps = [
+            f"{member.name}{'' if member.files else ' was not collected'}: {gap[:MAX_GAP_LENGTH]}"
+            for member in self.members
+            for gap in member.gaps
+        ]
+        missing = self.find_missing_servers().items()
+        return gaps + [f"server {sid} ({host}) is configured but missing" for sid, host in missing]
 
     def write_archive(self, stream: BinaryIO) -> None:
         """Write a gzipped tar archive with one directory per server, including the servers that are missing."""
@@ -200,7 +249,8 @@ class Collection:
             folders[-1].mkdir()
             _write_unknown_probe(folders[-1], "; ".join(errors.get(host, ["the server was not collected"])))
         marker = self._folder / ARCHIVE_MARKER
-        marker.write_text(f"{json.dumps(ARCHIVE.fields)}\n", encoding="utf-8")
+        fields = {**ARCHIVE.fields, **({ARCHIVE_GAPS_KEY: gaps} if (gaps := self.list_gaps()) else {})}
+        marker.write_text(f"{json.dumps(fields)}\n", encoding="utf-8")
         # Most of a transaction log is zeros, which the fastest level compresses well.
         with tarfile.open(name="", fileobj=stream, mode="w:gz", compresslevel=1) as archive:
             # The marker comes first, so that a truncated copy still has it.
@@ -215,13 +265,27 @@ class Collection:
 @contextmanager
 def open_collection(transport: Transport, logs: str = "", ssh_config: str = "") -> Iterator[Collection]:
     """Yield an empty collection. Afterwards, stop its scripts and delete its files."""
-    with tempfile.TemporaryDirectory(prefix="zabcheck-collect-") as folder:
-        collection = Collection(Path(folder), transport, logs, ssh_config)
-        try:
-            yield collection
-        finally:
-            for member in collection.members:
-                member.stop()
+    folder = tempfile.TemporaryDirectory(prefix="zabcheck-collect-")
+    watched_pipe, write_end = os.pipe()
+    watcher = subprocess.Popen(  # noqa: S603 - the path is an argument
+        ["/bin/sh", "-c", _WATCH_FOLDER, "sh", folder.name],
+        stdin=watched_pipe,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        start_new_session=True,
+    )
+    collection = Collection(Path(folder.name), transport, logs, ssh_config, watched_pipe)
+    try:
+        yield collection
+    finally:
+        # If a second signal interrupts these steps, the watchers complete them.
+        for member in collection.members:
+            member.stop()
+        folder.cleanup()
+        watcher.kill()
+        watcher.wait()
+        os.close(watched_pipe)
+        os.close(write_end)
 
 
 def _list_peers(member: Member) -> list[str]:

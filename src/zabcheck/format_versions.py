@@ -59,6 +59,8 @@ EVIDENCE_FOLDER = FileFormat("evidence directory", 1)
 # The output of `zabcheck collect`. The marker is a JSON file beside the servers' directories, so it survives unpacking.
 ARCHIVE = FileFormat("archive", 1)
 ARCHIVE_MARKER = "zabcheck-archive.json"
+# In the marker of an incomplete archive: a list of the reasons.
+ARCHIVE_GAPS_KEY = "incomplete"
 # Tests of version 1 state no version, use the fixture `check` and do not request a search.
 GENERATED_TEST = FileFormat("generated test", 2)
 # Reports and diagrams in third-party formats. The version covers the way zabcheck uses the format.

@@ -14,14 +14,15 @@ import pytest
 
 SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
 # The script's PATH has only these tools and the mocks, so that it can never run a real docker or kubectl.
-TOOLS = """sh bash cat cmp cp cut date dirname grep head ls mkdir mktemp mv paste rm rmdir sed sort tail test timeout tr
-    true"""
+TOOLS = """sh awk bash cat cmp cp cut date dd dirname grep head ls mkdir mktemp mv paste rm rmdir sed sort tail test
+    timeout tr true wc"""
 DATA_FILES = {"log.1": b"\0\xff\r\n", "snapshot.0": b"\x01", "acceptedEpoch": b"1", "currentEpoch": b"1"}
 RESPONSE = "Zookeeper version: 3.9.5\nMode: follower\n"
 MOCKS = {
     "tcpdump": 'for last; do :; done; echo "$last" >filter',
     "docker": """
         [ "$1 ${6:-}" != "inspect zk" ] || exec cat stopped
+        case $2 in --tail=*) set -- "$1" "$3" ;; esac
         [ "$2" = zk ] || exit 1
         case $1 in
         exec) [ ! -e stopped ] && shift 2 && cd container && exec "$@" ;;
@@ -33,7 +34,7 @@ MOCKS = {
         case "$1 ${7:-}" in
         "exec --") [ ! -e stopped ] && shift 7 && cd container && exec "$@" ;;
         "logs --previous") cat previous ;;
-        "logs ") echo "[myid:2] out"; ;;
+        "logs " | "logs --tail="*) echo "[myid:2] out"; ;;
         esac""",
 }
 CONTAINERS = [("--docker", "zk"), ("--kubectl", "prod/zk:main")]
@@ -191,6 +192,91 @@ def test_leaves_out_a_data_directory_unless_its_missing_file_was_purged(tmp_path
     assert (done.stderr == "") is is_kept
     assert (tmp_path / "out/s2/version-2/log.1").exists() is is_kept
     assert (tmp_path / "out/s2/zookeeper.log").exists()
+
+
+def collect_during(folder, name, action, times=1):
+    """Collect a server, and run ``action`` instead of the first ``times`` reads of the file ``name``."""
+    cat = f"""
+        real={shutil.which("cat")}
+        case $* in *{name}) echo >>reads; [ $(wc -l <reads) -gt {times} ] || {{ {action}; exit; }} ;; esac
+        exec $real "$@"
+    """
+    return collect(folder, "zoo.cfg", "logs", "out", mocks={"cat": cat})
+
+
+@pytest.mark.parametrize(
+    ("name", "action"),
+    [
+        ("log.1", 'printf more >>"$2"; $real "$2"'),
+        ("log.1", 'printf x >"$2"; $real "$2"'),
+        ("log.1", 'head -c 3 "$2"'),
+        ("snapshot.0", 'echo new >data/version-2/snapshot.5; rm "$2"; $real "$2"'),
+        ("log.1", '$real "$2"; echo new >"${2%1}9"; rm "$2"'),
+        ("zookeeper.log", ': >"$2"'),
+        ("zookeeper.log", '$real "$2"; mv "$2" "$2.1"; echo new >"$2"'),
+        (
+            "snapshot.0",
+            '$real "$2"; printf 2 >data/version-2/acceptedEpoch; echo more >>"txn log/version-2/log.1"',
+        ),
+        ("zookeeper.log", '$real "$2"; printf 2 >data/version-2/currentEpoch'),
+    ],
+    ids=[
+        "grows",
+        "shrinks",
+        "short",
+        "purged",
+        "purged-later",
+        "emptied",
+        "rotated",
+        "election",
+        "late-election",
+    ],
+)
+def test_copies_the_final_state_of_a_server_that_changes_once(tmp_path, name, action):
+    create_server(tmp_path)
+    done = collect_during(tmp_path, name, action)
+    assert (done.returncode, done.stderr) == (0, "")
+    target = tmp_path / "out/s2"
+    assert read_data_files(target) == read_data_files(tmp_path / "data") | read_data_files(
+        tmp_path / "txn log"
+    )
+    assert {log.name: log.read_text() for log in target.glob("zookeeper.log*")} == {
+        log.name: log.read_text() for log in (tmp_path / "logs").iterdir()
+    }
+
+
+@pytest.mark.parametrize(
+    ("action", "reason"),
+    [
+        ("true", "the copy has only 0 of 1 bytes"),
+        ('$real "$2"; cp "$2" new; mv new "$2"', "deleted or renamed during each of three copies"),
+        (
+            '$real "$2"; printf 0 >>data/version-2/acceptedEpoch',
+            "from acceptedEpoch 10 currentEpoch 1 to acceptedEpoch 100 currentEpoch 1",
+        ),
+    ],
+    ids=["short", "replaced", "elections"],
+)
+def test_leaves_out_a_data_directory_that_is_never_whole(tmp_path, action, reason):
+    create_server(tmp_path)
+    first, last = collect_during(tmp_path, "snapshot.0", action, times=9).stderr.splitlines()
+    assert first.endswith(reason)
+    assert last.endswith("warning: the data directory is left out")
+    assert sorted(path.name for path in (tmp_path / "out").rglob("*")) == [
+        "myid",
+        "s2",
+        "zoo.cfg",
+        "zookeeper.log",
+    ]
+
+
+def test_keeps_no_record_after_zeros_that_the_server_has_since_overwritten(tmp_path):
+    create_server(tmp_path)
+    for name in ("log.f", "log.10"):
+        (tmp_path / "txn log/version-2" / name).write_bytes(b"a\0bcdef\0")
+    assert collect_during(tmp_path, "log.10", r"printf 'a\0b\0\0ef\0'").stderr == ""
+    files = read_data_files(tmp_path / "out/s2")
+    assert (files["log.f"], files["log.10"]) == (b"a\0bcdef\0", b"a\0b\0\0\0\0\0")
 
 
 def test_standalone_server_needs_no_id(tmp_path):

@@ -2,12 +2,16 @@
 
 import json
 import os
+import shutil
 import signal
 import socket
 import subprocess
+import sys
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from kazoo.client import KazooClient
 
 from tests.cli.validation.test_collect import read_archive, read_probes
 from tests.real.ensemble import Ensemble, is_installed
@@ -133,3 +137,75 @@ def test_collects_healthy_unreachable_frozen_and_killed_servers(ensemble, ssh_co
     for path in (*ensemble.folder.glob("s?/data/version-2/*"), *ensemble.folder.glob("s?/zookeeper.log")):
         assert files[str(path.relative_to(ensemble.folder)).replace("/data", "")] == path.read_bytes()
     assert not any(b"hunter2" in content for content in files.values())
+
+
+@pytest.fixture
+def held_collection(ensemble, ssh_config, tmp_path):
+    """A running ``collect`` whose copies of snapshots wait for the file `release`. All transaction logs are copied."""
+    ssh = tmp_path / "bin/ssh"
+    ssh.parent.mkdir()
+    ssh.write_text(f"""#!/bin/sh
+        case $* in *' sh') words=$(cat) ;; *) words= ;; esac
+        case $words in *snapshot.*) echo >>{tmp_path}/held; until [ -e {tmp_path}/release ]; do sleep 0.1; done ;; esac
+        printf %s "$words" | {shutil.which("ssh")} "$@"
+    """)
+    ssh.chmod(0o755)
+    (tmp_path / "held").touch()
+    (tmp_path / "tmp").mkdir()
+    write_znodes(ensemble, "before")
+    options = ["--ssh-config", ssh_config, "--zoo-cfg", "zoo.cfg", "--log-dir", ".", "--timeout", "300"]
+    with subprocess.Popen(
+        [sys.executable, "-m", "zabcheck", "collect", "127.0.0.1", *options, "-o", tmp_path / "out.tar.gz"],
+        env=os.environ | {"PATH": f"{ssh.parent}:{os.environ['PATH']}", "TMPDIR": str(tmp_path / "tmp")},
+    ) as process:
+        try:
+            wait_until(lambda: (tmp_path / "held").read_text().count("\n") == len(SIDS), "the copies wait")
+            yield process
+        finally:
+            process.kill()
+
+
+def write_znodes(ensemble, prefix):
+    client = KazooClient(f"127.0.0.1:{ensemble.clients[ensemble.leader()]}")
+    client.start(timeout=60)
+    try:
+        for number in range(20):
+            client.create(f"/{prefix}-{number}")
+    finally:
+        client.stop()
+        client.close()
+
+
+def test_repeats_the_copy_after_an_election(ensemble, held_collection, tmp_path, capsys):
+    write_znodes(ensemble, "during")
+    leader = ensemble.leader()
+    ensemble.kill(leader)
+    ensemble.leader()
+    ensemble.start(leader)
+    ensemble.leader()
+    (tmp_path / "release").touch()
+    assert held_collection.wait(120) == 0
+    files = read_archive(tmp_path / "out.tar.gz")
+    assert all(b"/during-19" in files[f"s{sid}/version-2/log.100000001"] for sid in SIDS)
+    main(["validate", str(tmp_path / "out.tar.gz"), "--json", "-"])
+    assert json.loads(capsys.readouterr().out)["status"] == "healthy"
+
+
+def test_no_ssh_connection_outlives_a_killed_command(held_collection, tmp_path):
+    def list_masters():
+        """Return the sockets of the shared connections, whose processes leave the script's session."""
+        sockets = []
+        for process in Path("/proc").glob("[0-9]*"):
+            with suppress(OSError):
+                words = (process / "cmdline").read_bytes().split(b"\0")
+                if b"-S" in words and bytes(tmp_path / "ssh_config") in words:
+                    sockets.append(Path(os.fsdecode(words[words.index(b"-S") + 1])))
+        return sockets
+
+    sockets = set(list_masters())
+    assert [path.is_socket() for path in sockets] == [True] * len(SIDS)
+    held_collection.kill()
+    wait_until(lambda: not any((tmp_path / "tmp").iterdir()), "the temporary files are deleted")
+    assert not list_masters()
+    assert not any(path.parent.exists() for path in sockets)
+    assert (tmp_path / "sshd.log").read_text().count("Disconnected from user") == len(SIDS)

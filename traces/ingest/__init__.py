@@ -1,6 +1,6 @@
 """Turns the paths that a user gives into one recording.
 
-`inputs` expands folders, archives and pipes to files, and `archive_marker` checks the format version of a collected
+`inputs` expands folders, archives and pipes to files, and `archive_marker` reads the marker of a collected
 archive. `discovery` classifies the files and assigns them to servers, `duplicate_ids` detects servers that share an
 id, and `deduplication` selects one source for each track. `config_files`, `server_lists` and `member_inference`
 determine the ensemble, and `log_events` parses a rotated log. `recording` combines these into an `OpenRecording`, and

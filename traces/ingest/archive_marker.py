@@ -1,13 +1,13 @@
-"""Checks the format version of an archive that ``zabcheck collect`` wrote, whether it is packed or not."""
+"""Reads the marker in a packed or unpacked archive of ``zabcheck collect``: its format version and what it lacks."""
 
 from __future__ import annotations
 
 import json
 from typing import TYPE_CHECKING
 
-from zabcheck.format_versions import ARCHIVE, ARCHIVE_MARKER, FormatVersionError
+from zabcheck.format_versions import ARCHIVE, ARCHIVE_GAPS_KEY, ARCHIVE_MARKER, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import read_whole
+from zabcheck.formats.streams.source import escape_unprintable, read_whole
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
@@ -18,18 +18,25 @@ if TYPE_CHECKING:
 DAMAGE_HINT = "copy the archive again, or unpack it and delete this file to read the rest as format 1"
 
 
-def check_and_drop_markers(sources: Iterable[Source]) -> Iterator[Source]:
-    """Yield the files other than markers. Raise `UnreadableError` for a damaged marker or a newer format."""
+def check_and_drop_markers(sources: Iterable[Source], notes: list[str]) -> Iterator[Source]:
+    """Yield the files other than markers, and append to ``notes`` why an archive is incomplete.
+
+    That is no read error: ``collect`` leaves out what it cannot copy whole, and an absent file is evidence of nothing.
+
+    Raises:
+        UnreadableError: a marker is damaged, or of a newer format.
+    """
     for source in sources:
-        if source.basename.removesuffix(".gz") == ARCHIVE_MARKER:
-            _require_supported(source)
-        else:
+        if source.basename.removesuffix(".gz") != ARCHIVE_MARKER:
             yield source
+        elif gaps := _read_gaps(source):
+            notes.append(f"the archive is incomplete: {escape_unprintable('; '.join(gaps))}")
 
 
-def _require_supported(marker: Source) -> None:
+def _read_gaps(marker: Source) -> list[str]:
     try:
-        version = json.loads(read_whole(marker, CONFIG_FILE_SIZE))[ARCHIVE.key]
+        fields = json.loads(read_whole(marker, CONFIG_FILE_SIZE))
+        version = fields[ARCHIVE.key]
     except (ValueError, LookupError, TypeError, RecursionError):
         version = None
     if version is None:
@@ -39,3 +46,8 @@ def _require_supported(marker: Source) -> None:
         ARCHIVE.require_supported(version)
     except FormatVersionError as error:
         raise UnreadableError(marker.name, None, error.message, hint=error.hint or DAMAGE_HINT) from None
+    gaps = fields.get(ARCHIVE_GAPS_KEY, [])
+    if not (isinstance(gaps, list) and all(isinstance(gap, str) for gap in gaps)):
+        reason = f"expected a list of strings for the key {ARCHIVE_GAPS_KEY}"
+        raise UnreadableError(marker.name, None, reason, hint=DAMAGE_HINT)
+    return gaps

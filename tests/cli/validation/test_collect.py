@@ -6,6 +6,8 @@ import shutil
 import signal
 import socket
 import tarfile
+from contextlib import suppress
+from itertools import cycle
 from pathlib import Path
 
 import pytest
@@ -27,10 +29,18 @@ cd "$HOSTS/$name" 2>/dev/null || { echo "cannot reach $name" >&2; exit 255; }
 enter() {
     [ ! -e stopped ] || { echo "not running" >&2; exit 1; }
     rebase="s:([ -])/(proc|conf|opt|etc|usr|var)/:\\1$PWD/\\2/:g"
-    case $* in *QuorumPeerMain*) set -- sh -c "$(printf %s "$3" | sed -E "$rebase")" sh "$5" ;; esac
+    case $* in *QuorumPeerMain*) set -- sh -c "$3" sh sh -c "$(printf %s "$7" | sed -E "$rebase")" sh "$9" ;; esac
     printf '%s\n' "$name $(printf %s "$*" | tr '\n' ' ')" >>"$HOSTS/commands"
-    exec "$@"
+    send "$@"
 }
+# The file `filter` may define another function that delivers the output of a command.
+send() { exec "$@"; }
+[ ! -e filter ] || . ./filter
+print_log() {
+    for word; do case $word in --tail=*) send tail -n "${word#*=}" "$log"; exit ;; esac; done
+    send cat "$log"
+}
+log=logs/zookeeper.log
 """
 MOCKS = {
     "ssh": f"""
@@ -40,17 +50,18 @@ MOCKS = {
         eval "enter $(cat)"
     """,
     "docker": f"""
-        name=${{6:-}}
-        [ "$1" = inspect ] || name=$2
+        for name; do :; done
+        [ "$1" != exec ] || name=$2
         {ENTER}
-        case $1 in exec) shift 2; enter "$@" ;; logs) cat logs/zookeeper.log ;; inspect) cat stopped ;; esac
+        case $1 in exec) shift 2; enter "$@" ;; logs) print_log "$@" ;; inspect) cat stopped ;; esac
     """,
     "kubectl": f"""
         name=$2
         [ "$1" != get ] || name=$3
         {ENTER}
         case "$1 ${{3:-}}" in
-        "exec --") shift 3; enter "$@" ;; "logs ") cat logs/zookeeper.log ;; get*) cat stopped ;; *) exit 1 ;;
+        "exec --") shift 3; enter "$@" ;; get*) cat stopped ;;
+        "logs --previous") log=previous; print_log "$@" ;; logs*) print_log "$@" ;;
         esac
     """,
 }
@@ -109,6 +120,7 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
     assert outcome.status == 0, outcome
     assert outcome.out.startswith("collected: 3 of 3 members in out.tar.gz")
     assert outcome.out.endswith(" zabcheck validate out.tar.gz\n")
+    assert "all znode values" in outcome.out
     assert "connecting to zk1, zk2, zk3" in outcome.err
     files = read_archive()
     assert next(iter(files)) == MARKER
@@ -191,6 +203,158 @@ def test_interruption_leaves_no_file_and_no_process(start, hosts, signum):
     assert sorted(os.listdir()) == ["bin", "hosts", "tmp"]  # noqa: PTH208 - only the names
     assert not any(Path("tmp").iterdir())
     assert not Path("/proc", hung.read_text().strip(), "cwd").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "signum", [signal.SIGKILL, signal.SIGHUP, signal.SIGTERM], ids=lambda signum: signum.name
+)
+def test_no_descendant_and_no_file_outlives_a_killed_command(start, hosts, signum):
+    """The transport of zk2 and its child ignore SIGTERM, while the other members wait for it."""
+    hung = hosts / "hung"
+    hang = f"trap '' TERM; sleep 600 & echo $$ $! >{hung}; wait"
+    (hosts / "zk2/hook").write_text(f"case $* in *snapshot.0*) {hang} ;; esac")
+
+    def list_processes():
+        """Return the processes that have inherited this test's environment."""
+        found = []
+        for path in Path("/proc").glob("[0-9]*/environ"):
+            with suppress(OSError):
+                found += [path.parent.name] * (f"HOSTS={hosts}\0".encode() in path.read_bytes())
+        return found
+
+    with start("collect", "--docker", *MEMBERS, *OPTIONS, start_new_session=True) as process:
+        wait_until(lambda: hung.exists() and hung.read_text(), "the copy hangs")
+        assert set(hung.read_text().split()) < set(list_processes())
+        os.killpg(process.pid, signum)
+        process.communicate(timeout=TIMEOUT)
+    wait_until(lambda: not list_processes(), "all processes have ended")
+    assert sorted(os.listdir()) == ["bin", "hosts", "tmp"]  # noqa: PTH208 - only the names
+    assert not any(Path("tmp").iterdir())
+
+
+def cut_outputs(home, pattern, keep, *, once=False):
+    """Make the transport deliver only ``keep`` of the ``size`` bytes of each matching command, and succeed."""
+    (home / "filter").write_text(f"""send() {{
+        case $* in {pattern}) ;; *) exec "$@" ;; esac
+        "$@" >output || exit
+        size=$(wc -c <output)
+        head -c $(({keep})) output
+        {"rm filter" if once else ""}
+    }}""")
+
+
+def read_gaps():
+    return json.loads(read_archive()[MARKER]).get("incomplete", [])
+
+
+def validate(zabcheck):
+    return json.loads(zabcheck("validate", "out.tar.gz", "--json", "-").out)
+
+
+# A pattern for each command, with the transport and the part of the server's directory that needs its output.
+OUTPUTS = {
+    "search": ("kubectl", "*QuorumPeerMain*", "zoo.cfg"),
+    "config": ("docker", "*' zoo.cfg '", "zoo.cfg"),
+    "id": ("ssh", "*/myid*", "myid"),
+    "next-config": ("kubectl", "*dynamic.next*", "zoo.cfg.dynamic.next"),
+    "epochs": ("docker", "*'acceptedEpoch currentEpoch'*", "version-2"),
+    "listing": ("ssh", "*inode*version-2", "version-2"),
+    "transactions": ("kubectl", "*version-2/log.1*", "version-2"),
+    "snapshot": ("ssh", "*snapshot.0*", "version-2"),
+    "epoch-file": ("kubectl", "*version-2/currentEpoch*", "version-2"),
+    "log-listing": ("ssh", "*inode*logs*", "zookeeper.log"),
+    "log": ("ssh", "*/zookeeper.log*", "zookeeper.log"),
+    "docker-log": ("docker", "'cat logs/'*", "zookeeper.log"),
+    "pod-log-and-tail": ("kubectl", "*logs/zookeeper.log", "zookeeper.log"),
+    "previous-log": ("kubectl", "'cat previous'", "zookeeper.log.1"),
+}
+
+
+@pytest.mark.parametrize(
+    ("output", "keep"), [*zip(OUTPUTS, cycle(["size - 1", "size / 2", "0"]), strict=False)]
+)
+def test_an_output_that_is_cut_short_is_left_out_and_reported(zabcheck, hosts, output, keep):
+    transport, pattern, lost = OUTPUTS[output]
+    home = hosts / "zk2"
+    (home / "zoo.cfg").write_text("dataDir=data\ndataLogDir=txn log\nserver.2=zk2:2888:3888\n")
+    (home / "previous").write_text("an earlier\nprocess\n")
+    (home / "zoo.cfg.dynamic.next").write_text("server.2=zk2:2888:3888\n")
+    cut_outputs(home, pattern, keep if transport == "ssh" or "log" not in output else "size / 2")
+    outcome = zabcheck("collect", *TRANSPORTS[transport], "zk2", *OPTIONS)
+    assert (outcome.status, outcome.out[:11]) == (3, "incomplete:")
+    assert "cut short" in " ".join(outcome.out.split())
+    assert lost not in {name.split("/")[1] for name in read_archive() if name.startswith("s2/")}
+    gaps = read_gaps()
+    assert gaps[0].startswith("zk2: ")
+    assert gaps[0].endswith("the output was cut short")
+
+
+def test_a_probe_that_is_cut_short_proves_nothing(zabcheck, hosts):
+    cut_outputs(hosts / "zk2", "*/dev/tcp*", "size - 5")
+    assert zabcheck("collect", "--kubectl", "zk2", *OPTIONS).status == 3
+    assert read_probes()["s2"] == "# unknown: the output was cut short\n"
+
+
+@pytest.mark.parametrize("pattern", ["*version-2/log.1*", "'cat logs/'*"])
+def test_an_output_that_is_cut_short_once_is_read_again(zabcheck, hosts, pattern):
+    cut_outputs(hosts / "zk2", pattern, "size / 2", once=True)
+    assert zabcheck("collect", "--kubectl", *MEMBERS, *OPTIONS).status == 0
+    assert not (hosts / "zk2/filter").exists()
+    files = read_archive()
+    assert files["s2/version-2/log.1"] == DATA_FILES["log.1"]
+    assert files["s2/zookeeper.log"] == (hosts / "zk2/logs/zookeeper.log").read_bytes()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("keep", ["size > 800 ? size * 9 / 10 : size", "size > 20000 ? 20000 : size"])
+def test_a_lossy_transport_does_not_make_sound_servers_look_damaged(zabcheck, monkeypatch, keep):
+    assert zabcheck("demo", "discarded-write", "--quiet").status == 0
+    hosts = install_mocks(monkeypatch)
+    for sid in (1, 2, 3):
+        home = Path(f"discarded-write/s{sid}").rename(hosts / f"zk{sid}")
+        # Without a client port, nothing is probed.
+        (home / "zoo.cfg").write_text(f"dataDir=.\n{SERVER_LINES}")
+        (home / "logs").mkdir()
+        (home / "zookeeper.log").rename(home / "logs/zookeeper.log")
+        cut_outputs(home, "*version-2*", keep)
+    (hosts / "zk2/version-2/snapshot.0").unlink()
+    for log in hosts.glob("*/version-2/log.*"):
+        os.truncate(log, 1 << 16)
+    assert zabcheck("collect", "--kubectl", *MEMBERS, *OPTIONS).status == 3
+    outcome = zabcheck("validate", "out.tar.gz")
+    assert outcome.status == 0, outcome
+    assert "the archive is incomplete: zk1: cannot copy" in " ".join(outcome.out.split())
+
+
+@pytest.mark.parametrize("elections", [1, 2])
+def test_an_election_after_one_member_is_copied_repeats_the_copy_of_all(zabcheck, hosts, elections):
+    """The election comes when zk1 and zk2 are copied. Only zk1 takes part, but all three have new transactions."""
+    (hosts / "zk3/hook").write_text(f"""case $* in *snapshot.0*)
+        echo >>copies
+        copies=$(wc -l <copies)
+        until [ "$(cat ../zk[12]/copied 2>/dev/null | wc -l)" -ge $((copies * 2)) ]; do sleep 0.01; done
+        if [ $copies -le {elections} ]; then
+            printf 0 >>../zk1/data/version-2/currentEpoch
+            for log in ../zk?/txn*/version-2/log.1; do echo more >>"$log"; done
+        fi ;;
+    esac""")
+    for name in ("zk1", "zk2"):
+        (hosts / name / "hook").write_text('[ "$*" != "logs $name" ] || echo >>copied')
+    outcome = zabcheck("collect", "--docker", *MEMBERS, *OPTIONS)
+    assert (hosts / "zk3/copies").read_text() == "\n\n"
+    logs = {name[:2]: data for name, data in read_archive().items() if name.endswith("/log.1")}
+    if elections == 1:
+        assert (outcome.status, read_gaps()) == (0, [])
+        assert logs == dict.fromkeys(("s1", "s2", "s3"), DATA_FILES["log.1"] + b"more\n")
+    else:
+        assert (outcome.status, set(logs)) == (3, {"s2", "s3"})
+        assert "zk1: the epochs changed during the repeated copy" in outcome.out
+        assert "zk1: the epochs changed during the repeated copy" in " ".join(validate(zabcheck)["remarks"])
+
+
+def test_help_says_that_the_archive_holds_all_values(zabcheck):
+    assert "holds all znode values" in " ".join(zabcheck("collect", "--help").out.split())
 
 
 @pytest.mark.parametrize(

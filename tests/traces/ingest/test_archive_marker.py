@@ -1,4 +1,4 @@
-"""The format version of an archive of ``zabcheck collect``."""
+"""The marker in an archive of ``zabcheck collect``."""
 
 import gzip
 import json
@@ -64,6 +64,33 @@ def test_a_marker_that_was_saved_again_is_read(capsys, suffix, content):
     unmarked = validate(capsys, "recording")
     Path(f"{MARKER}{suffix}").write_bytes(content)
     assert validate(capsys, "recording") == unmarked
+
+
+@pytest.mark.parametrize("path", ["recording", "recording.tar.gz"])
+def test_an_incomplete_archive_says_why_and_keeps_its_status(capsys, path):
+    unmarked = validate(capsys, path)
+    MARKER.write_text(json.dumps({"format_version": 1, "incomplete": ["zk1: one", "zk2: \x1b[2J\ud800"]}))
+    marked = validate(capsys, path)
+    assert marked["remarks"].pop().startswith("the archive is incomplete: zk1: one; zk2: ")
+    assert marked == unmarked
+    main(["validate", path])
+    text = capsys.readouterr().out
+    assert "the archive is incomplete: zk1: one" in text
+    assert "\x1b" not in text
+
+
+def test_redaction_hides_why_an_archive_is_incomplete(capsys):
+    MARKER.write_text('{"format_version": 1, "incomplete": ["alice@billing: cannot copy /srv/payroll"]}')
+    text = json.dumps(validate(capsys, "recording", "--redact"))
+    assert "the archive is incomplete" in text
+    assert not any(word in text for word in ("alice", "billing", "payroll"))
+
+
+@pytest.mark.parametrize("gaps", ["null", '"text"', "[1]", "{}"])
+def test_damaged_reasons_are_an_input_error(gaps):
+    MARKER.write_text(f'{{"format_version": 1, "incomplete": {gaps}}}')
+    with pytest.raises(UsageError, match=f"{MARKER}: .*list of strings"):
+        zabcheck.validate("recording")
 
 
 def test_each_does_not_take_the_marker_for_a_recording(capsys):

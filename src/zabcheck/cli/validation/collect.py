@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 DESCRIPTION = """\
 Collect the configuration, logs, data directories and a `srvr` probe from the members of an ensemble,
 and write one archive for `zabcheck validate`. Nothing on the servers is changed. Given a single ssh
-host, also collect the other hosts in its server.N lines. Passwords in zoo.cfg are left out.
+host, also collect the other hosts in its server.N lines. The archive holds all znode values and ACLs;
+only the passwords and comments in zoo.cfg are left out.
 
 examples:
   zabcheck collect admin@zk1.example.com
@@ -45,7 +46,6 @@ HINTS = {
     "docker": "check the names with `docker ps --all`",
     "kubectl": "check the names with `kubectl get pods`, and write them as NAMESPACE/POD",
 }
-MAX_GAPS_PER_MEMBER = 4
 
 
 def build_parser() -> CommandParser:
@@ -153,18 +153,15 @@ def _summarize(collection: Collection, output: str) -> Summary:
 
     collected = [member for member in collection.members if member.files]
     missing = collection.find_missing_servers()
-    details, warnings = [], []
+    details, warnings = [], collection.list_gaps()
     for member in sorted(collected, key=lambda member: member.sid or 0):
         probe = member.read_probe()
         facts = filter(None, (member.name, member.config_path, probe and f"srvr: {sanitize_name(probe)}"))
         label = "Server" if member.sid is None else f"Server {member.sid}"
         details.append(Field(label, sanitize_line(", ".join(facts))))
-    for member in collection.members:
-        gaps = member.gaps
-        if len(gaps) > MAX_GAPS_PER_MEMBER:
-            gaps[MAX_GAPS_PER_MEMBER - 1 : -1] = [f"{len(gaps) - MAX_GAPS_PER_MEMBER} more problems"]
-        warnings += [f"{member.name}{'' if member.files else ' was not collected'}: {gap}" for gap in gaps]
-    warnings += [f"server {sid} ({host}) is configured but missing" for sid, host in missing.items()]
+    details.append(
+        Field("Contains", "all znode values and ACLs in the copied data directories; share it with care")
+    )
     total = max(len(collection.members), sum(member.sid is not None for member in collected) + len(missing))
     size = format_bytes(Path(output).stat().st_size)
     argument = f"./{output}" if output.startswith("-") else output
