@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.dsl.values import Id
 
-# A set that outgrows its parts gets this many times as many parts, up to the maximum.
+# A set that outgrows its parts gets this many times as many parts, once or repeatedly, up to the maximum.
 GROWTH_FACTOR, MAX_PARTS = 4, 256
 
 
@@ -69,13 +69,25 @@ class PartitionedSchema(StateSchema):
         part must have had more than ``affordable`` values, and more than an eighth of those that a full part can have.
         """
         needed = {
-            representative: len(self._part_sizes[representative]) * GROWTH_FACTOR
+            representative: self._count_needed_parts(representative)
             for index, representative in self._representative.items()
             if representative in self._overfull_sets
             and len(values[self.slots[index][-1]]) > max(affordable, 2 ** self.fields[index].cell.room // 8)
         }
         feasible = {representative: count for representative, count in needed.items() if count <= MAX_PARTS}
         return {**self.parts, **feasible} if feasible else {}
+
+    def _count_needed_parts(self, representative: int) -> int:
+        """Return a larger part count, with room for twice the known members if `MAX_PARTS` allows that.
+
+        A set gains members while it is overfull. Parts that these fill at once would lead to another restart, which
+        discards the evaluations that read the set.
+        """
+        sizes, room = self._part_sizes[representative], self.fields[representative].cell.room
+        count = len(sizes) * GROWTH_FACTOR
+        while count * room < 2 * sum(sizes) and count * GROWTH_FACTOR <= MAX_PARTS:
+            count *= GROWTH_FACTOR
+        return count
 
     def slot_of(self, index: int, member: Any) -> int:
         """Return the field that holds ``member`` whenever it is in set ``index``, assigning a part on first use."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from hypothesis import HealthCheck, given, settings
 
+from tests.checker import random_invariants as messages
 from tests.checker.agreement import CONFIGURATIONS, bounded, facts, interpreted, native, needs_core
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import (
@@ -22,6 +23,7 @@ from zabcheck.checker import (
     require,
     simulate,
 )
+from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -151,6 +153,14 @@ def test_a_set_with_one_value_for_each_member_does_not_restart_the_search(
     # Both sets have twelve members, which one speaker says in a fixed order.
     assert not has_restart(talk.scope(ids=1, words=12))
     assert has_restart(talk.scope(ids=2, words=6))
+
+
+def test_a_restart_leaves_room_for_more_members(monkeypatch: pytest.MonkeyPatch) -> None:
+    plans, plan_parts = [], PartitionedSchema.plan_parts
+    monkeypatch.setattr(PartitionedSchema, "plan_parts", lambda *a: plans.append(plan_parts(*a)) or plans[-1])
+    # The set is first split when 21 members are known. Four parts would be full at once.
+    native(messages.build(lambda _: True), messages.Scope(5), symmetry=True)
+    assert [list(plan.values()) for plan in plans if plan] == [[16]]
 
 
 def test_simulation_is_the_same_in_both_engines(monkeypatch: pytest.MonkeyPatch) -> None:
