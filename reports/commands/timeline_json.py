@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports.json_keys import REPORTED_ERROR, JsonKey, serialize
-from zabcheck.reports.text.advice import describe_premise, format_advice
+from zabcheck.reports.text.advice import describe_condition, describe_premise, format_advice
 from zabcheck.reports.text.causes import describe_cause
+from zabcheck.reports.text.recovery import describe_restart_harm
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.advice import Advice
@@ -44,7 +45,7 @@ CAUSE_KEYS = (
     JsonKey("errors", REPORTED_ERROR),
     JsonKey("hearing", ("server", "hears", "misses")),
 )
-ACTION_KEYS = ("changes_server", "server", "peers", "addresses", "ports", "files")
+ACTION_KEYS = ("changes_server", "server", "peers", "addresses", "ports", "files", "start_order")
 
 
 def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
@@ -52,6 +53,7 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
     incident = outcome.incident
     return {
         "action": outcome.advice and _build_action_document(outcome.advice),
+        "restart_warning": outcome.restart and describe_restart_harm(outcome.restart),
         "disruptions": [
             serialize(disruption, DISRUPTION_KEYS)
             | {
@@ -75,6 +77,7 @@ def _build_action_document(advice: Advice) -> dict[str, Any]:
     return {
         "kind": advice.kind.name.lower(),
         "text": format_advice(advice),
+        "requires": describe_condition(advice),
         "assumes": describe_premise(advice),
     } | serialize(advice, ACTION_KEYS)
 

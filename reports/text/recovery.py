@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.reports.text.advice import format_servers
+from zabcheck.reports.text.humanize import format_count
+from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Status
 
 if TYPE_CHECKING:
@@ -11,6 +14,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.recovery import Recovery
+    from zabcheck.traces.results.restart import RestartResult
 
 
 def is_lone_server(outcome: Outcome) -> bool:
@@ -40,6 +44,37 @@ def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
                 "Warning",
                 f"{server} can start{source}, at zxid {recovery.zxid}, despite damage to {first}{more}",
             )
+
+
+def list_restart_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
+    """Yield a warning if some start order does harm, and the setting that keeps an empty server from voting."""
+    restart, advice = outcome.restart, outcome.advice
+    if restart and (warning := describe_restart_harm(restart)):
+        yield "Warning", warning
+    setting = "zookeeper.db.autocreate=false (since 3.6) prevents that"
+    if restart and restart.orders:
+        if empty := [disk.server for disk in restart.disks if disk.is_empty]:
+            yield "Note", f"{format_servers(empty)} would vote without any data; {setting}"
+    elif advice and advice.kind is AdviceKind.BACK_UP_BEFORE_START and not advice.peers:
+        yield "Note", f"a server with an empty data directory votes; {setting}"
+
+
+def describe_restart_harm(restart: RestartResult) -> str | None:
+    """Describe the worst start order, if it does harm."""
+    if not restart.is_harmful:
+        return None
+    order = next(each for each in reversed(restart.orders) if each.is_harmful)
+    if lost := order.lost:
+        count = format_count(sum(each.count for each in lost), "transaction")
+        span = " to ".join(dict.fromkeys(map(str, (lost[0].first, lost[-1].last))))
+        harm = f"lose {count} that may be committed, {span}"
+    elif order.diverged:
+        harm = f"leave {format_servers(order.diverged)} with another data tree than the leader"
+    else:
+        harm = f"leave {format_servers(order.stranded)} unable to join"
+    others = "; every order does harm" if restart.recommended and restart.recommended.is_harmful else ""
+    verb = "would" if order.is_certain else "can"
+    return f"starting {format_servers(order.first)} first {verb} {harm}{others}"
 
 
 def _describe_fault(recovery: Recovery) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 
 import pytest
 
@@ -76,6 +77,7 @@ def apply_repair(ensemble):
         (path,) = home.glob(f"*/version-2/{name}")
         path.rename(home / f"moved-{name}")
     ensemble.start(advice.server)
+    return advice
 
 
 @pytest.fixture
@@ -102,6 +104,27 @@ def test_moving_files_aside_restores_the_complete_tree(damage, ensemble):
     ensemble.start_and_fail(sid)
     ensemble.write(3)
     apply_repair(ensemble)
+    ensemble.write(3)
+    ensemble.assert_trees_complete()
+
+
+def test_advised_start_order_keeps_the_only_copy(ensemble):
+    lagging = ensemble.start_and_fill()
+    ensemble.kill(lagging)
+    ensemble.write(3)
+    wiped, damaged = sorted(ensemble.processes)
+    ensemble.kill(wiped)
+    ensemble.kill(damaged)
+    for folder in list(ensemble.get_home(wiped).glob("*/version-2")):
+        shutil.rmtree(folder)
+    add_headerless_log(ensemble, damaged)
+    ensemble.start_and_fail(damaged)
+    ensemble.start(lagging)
+    ensemble.wait_for_outage(lagging)
+    first, later = apply_repair(ensemble).start_order
+    assert ({*first}, later) == ({lagging, damaged}, (wiped,))
+    ensemble.leader()
+    ensemble.start(wiped)
     ensemble.write(3)
     ensemble.assert_trees_complete()
 

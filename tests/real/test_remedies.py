@@ -208,8 +208,10 @@ def repair_max_buffer(ensemble):
     ensemble.start_and_fail(sid)
     advice = ensemble.request_advice(AdviceKind.RAISE_MAX_BUFFER)
     assert 3_000_000 <= advice.length < 4_000_000
-    ensemble.options[advice.server] = [LARGE_BUFFER]
-    ensemble.restart(advice.server)
+    for server, options in ensemble.options.items():
+        if LARGE_BUFFER not in options:
+            options.append(LARGE_BUFFER)
+            ensemble.restart(server)
 
 
 def repair_swapped_directories(ensemble):

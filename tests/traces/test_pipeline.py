@@ -1,5 +1,6 @@
 """The status is decided once: neither the order of the rules nor the explanation changes it."""
 
+import time
 from contextlib import contextmanager
 from functools import cache
 from importlib.resources import files
@@ -12,7 +13,7 @@ from hypothesis import strategies as st
 
 from tests.traces.rules.test_rules import VIOLATIONS
 from tests.traces.story import legal
-from zabcheck import validate
+from zabcheck import Limits, validate
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.traces.diagnosis import explain as stages
 from zabcheck.traces.results.status import Status
@@ -105,6 +106,19 @@ def test_stopping_the_explanation_changes_no_decision(name, status, step):
     assert any("time limit" in remark for remark in outcome.remarks)
     assert outcome.status is status
     assert get_decision(outcome) == decide_bundled(name)
+
+
+@pytest.mark.slow
+def test_preempting_the_explanation_changes_no_decision():
+    def never_return(*_):
+        while True:
+            time.sleep(0.01)
+
+    with mock.patch.object(stages, "add_disruptions", never_return):
+        outcome = validate(find_bundled_recording("emptied"), limits=Limits(seconds=3))
+    assert any("the diagnosis is incomplete" in remark for remark in outcome.remarks)
+    assert get_decision(outcome) == decide_bundled("emptied")
+    assert not outcome.advice.changes_server
 
 
 def test_a_capture_alone_shows_the_loss_without_the_explanation(tmp_path):

@@ -3,9 +3,9 @@
 `shrink` minimizes the events of each finding. `happens_before` orders events across tracks, and `timeline` merges all
 tracks into one order. `lifecycle` follows the *subject* of a finding (a transaction or a lock) along that timeline,
 and `root_cause` selects the first faulty step. `copies` finds the files that still have a lost transaction.
-`repair` and `resync` decide whether a server can be repaired or reset safely. `explain` runs these steps, and then
-`advice`, which alone chooses the operator's action.
+`repair` and `resync` decide whether a server can be repaired or reset safely, and `start_order` in which order
+stopped servers should start. `explain` runs these steps, and then `advice`, which alone chooses the operator's action.
 
-May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results`, `disruptions` and
-`rule_engine`.
+May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results`, `disruptions`,
+`restart` and `rule_engine`.
 """

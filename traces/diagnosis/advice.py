@@ -1,7 +1,8 @@
 """Chooses the operator's action. The other explanations supply facts, and `reports` only words the result.
 
 If data is at risk, the action is a backup: after a loss, a split brain or a divergence, even a restart can truncate
-the only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause.
+the only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause. A step that starts
+a server of a stopped ensemble has the order that the search found.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.diagnosis.start_order import is_order_free
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.results.restart import RestartResult, StartOrder
 
 
 @dataclass
@@ -29,21 +32,26 @@ class RecoveryFacts:
     has_lost_disk: bool = False  # and its server has not caught up since
     repair: Repair | None = None
     reset: Reset | None = None
+    order: StartOrder | None = None
 
 
 def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
     """Return the first step that applies. ``remedy`` is the step for the cause of a disruption, if there is one."""
     is_damage = remedy is None or remedy.kind is AdviceKind.BACK_UP_BEFORE_REPAIR
+    # A server with a damaged file cannot simply be started.
+    needs_repair = (remedy and remedy.kind is AdviceKind.START_PEER) or _starts_damaged(facts.order, outcome)
     advice = (
         _rescue_lost_data(outcome)
         or _preserve_both_histories(outcome)
-        or (_repair_files(facts) if is_damage else None)
+        or (_repair_files(facts) if is_damage or needs_repair else None)
         or (_reset_server(facts) if is_damage or outcome.status is Status.DIVERGED else None)
         or (Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None)
         or remedy
         or _preserve_damaged_files(outcome)
     )
-    return _make_start_safe(advice, outcome, facts)
+    if outcome.restart and facts.order:
+        return _add_start_order(advice, outcome, outcome.restart, facts.order)
+    return _add_backup(advice, outcome, facts)
 
 
 def add_advice(
@@ -52,7 +60,7 @@ def add_advice(
     """Return the outcome with its action, which the incident and the repaired directory repeat."""
     known = facts or RecoveryFacts()
     incident = outcome.incident and replace(outcome.incident, conflict_kind=conflict_kind)
-    advice = choose_action(outcome, known, incident and recommend_next_step(incident))
+    advice = choose_action(outcome, known, recommend_next_step(incident) if incident else None)
 
     def advise(item: Disruption) -> Disruption:
         # The repair of another server does not end this disruption.
@@ -128,8 +136,9 @@ def _preserve_both_histories(outcome: Outcome) -> Advice | None:
 def _repair_files(facts: RecoveryFacts) -> Advice | None:
     if facts.repair is None:
         return None
-    recovery, server, peers = facts.repair
-    return Advice(AdviceKind.MOVE_FILES_ASIDE, server, peers, files=recovery.repair)
+    recovery, server, peers, others = facts.repair
+    further = tuple((each.server, each.repair) for each in others)
+    return Advice(AdviceKind.MOVE_FILES_ASIDE, server, peers, files=recovery.repair, further_repairs=further)
 
 
 def _reset_server(facts: RecoveryFacts) -> Advice | None:
@@ -141,15 +150,52 @@ def _preserve_damaged_files(outcome: Outcome) -> Advice | None:
     return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR) if is_damaged else None
 
 
-def _make_start_safe(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
-    """Return the advice with a backup first, if it starts a server while a disk may have the only copy of a commit."""
-    if advice is None or not advice.changes_server:
+def _starts_damaged(order: StartOrder | None, outcome: Outcome) -> bool:
+    """Return whether the first quorum of an order includes a server that needs a repair."""
+    return order is not None and any(
+        each.repair and each.server in order.first for each in outcome.recoveries
+    )
+
+
+def _add_start_order(
+    advice: Advice | None, outcome: Outcome, restart: RestartResult, order: StartOrder
+) -> Advice | None:
+    """Return the advice with the searched order, if it starts a server or some order does harm."""
+    if not (restart.is_harmful or (advice and advice.changes_server)):
         return advice
-    if facts.has_lost_disk and not outcome.is_serving:
-        # The server without its data may decide the election, and no order is known to prevent that.
+    advice = advice or Advice(AdviceKind.BACK_UP_BEFORE_START)
+    if order.is_harmful or (
+        _starts_damaged(order, outcome) and advice.kind is not AdviceKind.MOVE_FILES_ASIDE
+    ):
+        # No order is safe, or the order needs a repair that is not.
+        return Advice(AdviceKind.BACK_UP_BEFORE_START) if advice.changes_server else advice
+    later = tuple(disk.server for disk in restart.disks if disk.server not in order.first)
+    is_free = is_order_free(restart) and not any(each.reason for each in outcome.recoveries)
+    return replace(
+        advice,
+        peers=tuple(sorted(advice.peers, key=later.__contains__)),
+        start_order=(order.first + later,) if is_free or not later else (order.first, later),
+        is_confirmed=not (order.dropped or restart.limitations),
+        needs_backup=restart.is_harmful
+        or any(each.dropped for each in restart.orders)
+        or _is_at_risk(outcome),
+    )
+
+
+def _add_backup(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
+    """Return the advice with a backup first, if it starts a server while a disk may have the only copy of a commit."""
+    is_harmful = outcome.restart is not None and outcome.restart.is_harmful  # in an unfinished search
+    if advice is None:
+        return Advice(AdviceKind.BACK_UP_BEFORE_START) if is_harmful else None
+    if advice.changes_server and (is_harmful or (facts.has_lost_disk and not outcome.is_serving)):
+        # The premise is false, and no order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
+    return replace(advice, needs_backup=advice.changes_server and _is_at_risk(outcome))
+
+
+def _is_at_risk(outcome: Outcome) -> bool:
+    """Return whether some server may have commits that the last leader lacks."""
     replicas = outcome.replicas.replicas if outcome.replicas else ()
-    is_at_risk = any(each.has_discarded_tail for each in replicas) or any(
+    return any(each.has_discarded_tail for each in replicas) or any(
         problem.kind in POSSIBLE_LOSSES for problem in outcome.problems
     )
-    return replace(advice, needs_backup=is_at_risk)

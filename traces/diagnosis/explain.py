@@ -6,13 +6,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
-from zabcheck.formats.zxids import make_zxid
 from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice
 from zabcheck.traces.diagnosis.copies import add_lost_transactions
-from zabcheck.traces.diagnosis.repair import find_safe_repair
+from zabcheck.traces.diagnosis.repair import find_safe_repair, list_repairable
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.diagnosis.start_order import needs_search, search_restart, select_order
 from zabcheck.traces.disruptions.builder import add_disruptions
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def explain(
     def add_explanations() -> Outcome:
         nonlocal outcome
         validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
-        facts.has_lost_disk = _has_lost_disk(outcome, validator)
+        facts.has_lost_disk = _has_lost_disk(outcome, recording, validator)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,
@@ -67,14 +67,20 @@ def explain(
             validator.inventory,
             {sid: disk.last_zxid for sid, disk in validator.final_disks.items()},
         )
-        if may_read and not is_live:
+        if not may_read:
+            return outcome
+        if not is_live:
             for index, view in enumerate(views):
                 outcome = shrink_findings(view.validator, outcome, index)
             outcome = add_lost_transactions(outcome, recording)
             outcome = add_root_cause(outcome, recording)
-            facts.repair = find_safe_repair(outcome, recording.members)
-        if may_read:
-            facts.reset = find_safe_reset(outcome, recording)
+        facts.reset = find_safe_reset(outcome, recording)
+        if not is_live and needs_search(outcome, recording, validator.final_disks):
+            repaired = [each.server for each in list_repairable(outcome)]
+            down = [facts.reset.server] if facts.reset and not repaired else []
+            outcome = replace(outcome, restart=search_restart(recording, repaired, down))
+        order = select_order(outcome)
+        facts.order, facts.repair = order, find_safe_repair(outcome, recording.members, order)
         return outcome
 
     def on_stop(reason: StopReason) -> Outcome:
@@ -84,13 +90,10 @@ def explain(
     return add_advice(explained, recording.conflict_kind, facts)
 
 
-def _has_lost_disk(outcome: Outcome, validator: Validator) -> bool:
-    """Return whether a server has an empty directory beside data, or has not regained what it had before a restart."""
-    disks, logged = validator.final_disks, validator.final_histories
-    zxids = {sid: history.disk.last_zxid for sid, history in logged.items()}
-    zxids |= {sid: max(disk.last_zxid, zxids.get(sid, 0)) for sid, disk in disks.items()}
-    is_empty = any(not (disk.directory.logs or disk.directory.snapshots) for disk in disks.values())
-    replaced = outcome.incident.replaced if outcome.incident else ()
-    return (is_empty and max(zxids.values()) > make_zxid(1)) or any(
-        zxids.get(disk.server, 0) < disk.had for disk in replaced
-    )
+def _has_lost_disk(outcome: Outcome, recording: OpenRecording, validator: Validator) -> bool:
+    """Return whether a server has only a ``myid`` beside others' data, or has not regained what it once had."""
+    zxids = {sid: history.disk.last_zxid for sid, history in validator.final_histories.items()}
+    zxids |= {sid: max(disk.last_zxid, zxids.get(sid, 0)) for sid, disk in validator.final_disks.items()}
+    files, replaced = recording.files, outcome.incident.replaced if outcome.incident else ()
+    is_empty = files.disks and files.myids.intersection(recording.members.voters) - files.disks.keys()
+    return bool(is_empty) or any(zxids.get(disk.server, 0) < disk.had for disk in replaced)

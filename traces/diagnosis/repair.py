@@ -5,8 +5,8 @@ acknowledged transactions, and a default epoch may be lower than the lost one. N
 an established leader, because that leader's quorum intersects the quorum of every commit. So the advice requires the
 other servers to be running first.
 
-If those are no quorum, the server takes part in the election. That is advised only for the broken server with the
-longest history, if every voter's directory is known and the server keeps its epoch files.
+If no quorum serves, the search of start orders may show that the server must take part in the election. That is
+advised only if every broken server can be repaired, and those in the first quorum keep their epoch files.
 """
 
 from __future__ import annotations
@@ -21,32 +21,41 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.recovery import Recovery
+    from zabcheck.traces.results.restart import StartOrder
 
 
 class Repair(NamedTuple):
-    """A directory from which files can be moved aside, and the servers that must be running first."""
+    """A directory from which files can be moved aside, and the other servers that must start first."""
 
     recovery: Recovery
     server: int | None  # unless the directory names no id
     peers: tuple[int, ...]
+    others: tuple[Recovery, ...] = ()  # the further repairs that the start order assumes
 
 
-def find_safe_repair(outcome: Outcome, members: RecordedEnsemble) -> Repair | None:
-    """Return the repair of a server by moving files aside, if there is one and nothing contradicts it."""
-    recoveries = outcome.recoveries
-    repairable = [recovery for recovery in recoveries if recovery.repair]
-    if not repairable or _has_other_fault(outcome):
+def list_repairable(outcome: Outcome) -> list[Recovery]:
+    """Return the directories that moving files aside repairs, unless something else is wrong."""
+    return [] if _has_other_fault(outcome) else [each for each in outcome.recoveries if each.repair]
+
+
+def find_safe_repair(outcome: Outcome, members: RecordedEnsemble, order: StartOrder | None) -> Repair | None:
+    """Return the repair to make first, if it is safe in the searched ``order`` or, without one, beside a quorum."""
+    if not (repairable := list_repairable(outcome)):
         return None
-    target = max(repairable, key=lambda recovery: recovery.repaired_zxid)
-    broken = {recovery.server for recovery in recoveries if recovery.reason}
-    others = frozenset(members.voters) - broken
-    is_complete = {recovery.server for recovery in recoveries}.issuperset(members.voters)
-    if not members.is_quorum(others) and not (
-        is_complete and len(repairable) == len(broken) and EPOCH_FILES.isdisjoint(target.repair)
-    ):
+    broken = {each.server for each in outcome.recoveries if each.reason}
+    if order is None:
+        target, others = repairable[0], frozenset(members.voters) - broken
+        is_alone = len(members.voters) < 2 and EPOCH_FILES.isdisjoint(target.repair)
+        server = None if len(members.sids) < 2 and not target.server else target.server
+        return (
+            Repair(target, server, tuple(sorted(others))) if is_alone or members.is_quorum(others) else None
+        )
+    electors = [each for each in repairable if each.server in order.first]
+    if electors and (len(repairable) < len(broken) or any(EPOCH_FILES & {*each.repair} for each in electors)):
         return None
-    server = None if len(members.sids) < 2 and not target.server else target.server
-    return Repair(target, server, tuple(sorted(others)))
+    target = (electors or repairable)[0]
+    peers = tuple(sid for sid in order.first if sid != target.server)
+    return Repair(target, target.server, peers, tuple(each for each in repairable if each is not target))
 
 
 def _has_other_fault(outcome: Outcome) -> bool:

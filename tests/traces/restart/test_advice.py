@@ -1,0 +1,184 @@
+"""Advice for a stopped ensemble keeps every acknowledged write, and `validate` warns of a harmful start order.
+
+The oracle does not use the search. It reads the epochs and zxids from the files, and lets the best vote win.
+"""
+
+import shutil
+import struct
+from itertools import product
+from unittest import mock
+
+import pytest
+
+from tests.traces.diagnosis.test_advice import run_validate
+from zabcheck import validate
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.traces.diagnosis import explain
+from zabcheck.traces.results.advice import AdviceKind
+
+EMPTY_LOG = "log.2000000ff"
+DAMAGES = ("intact", "wiped", "backup-epoch-1", "backup-epoch-2", "full-disk")
+# Server 1 of `lagging` was down while the others committed.
+REPAIRS = [damage for damage in product(DAMAGES, repeat=3) if "full-disk" in damage]
+QUICK = [
+    ("intact", "backup-epoch-2", "full-disk"),
+    ("full-disk", "full-disk", "full-disk"),
+    ("backup-epoch-1", "full-disk", "backup-epoch-2"),
+]
+
+
+def damage_copy(ensembles, folder, damage):
+    root = shutil.copytree(ensembles / "lagging", folder / "copy")
+    for sid, kind in enumerate(damage, 1):
+        data = root / f"s{sid}/version-2"
+        if kind == "full-disk":
+            (data / EMPTY_LOG).touch()
+        elif kind != "intact":
+            shutil.rmtree(data)
+            if kind != "wiped":
+                shutil.copytree(ensembles / kind / f"s{sid}/version-2", data)
+    return root
+
+
+def read_zxids(data):
+    """Return the zxids in the transaction logs of a directory."""
+    zxids = set()
+    for content in (log.read_bytes() for log in data.glob("log.*")):
+        offset = 16
+        while len(content) > offset + 32 and (length := struct.unpack_from(">i", content, offset + 8)[0]):
+            zxids.add(struct.unpack_from(">q", content, offset + 24)[0])
+            offset += 13 + length
+    return zxids
+
+
+def list_lost(root, first):
+    """Return the zxids that some disk has, and that the winner of an election among ``first`` lacks."""
+    folders = {int(home.name[1:]): home / "version-2" for home in root.glob("s?")}
+    zxids = {sid: read_zxids(data) for sid, data in folders.items()}
+
+    def vote(sid):
+        epoch = folders[sid] / "currentEpoch"
+        return int(epoch.read_text()) if epoch.exists() else 0, max(zxids[sid], default=0), sid
+
+    assert 2 * len(set(first)) > len(folders), "no quorum"
+    return sorted(set().union(*zxids.values()) - zxids[max(first, key=vote)])
+
+
+def test_oracle_finds_the_loss_that_real_servers_had(ensembles):
+    lost = list_lost(ensembles / "one-wiped", (1, 2))
+    assert (lost[0], lost[-1], len(lost)) == (0x200000014, 0x200000029, 22)
+    assert list_lost(ensembles / "one-wiped", (1, 3)) == []
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [pytest.param(damage, marks=() if damage in QUICK else pytest.mark.slow) for damage in REPAIRS],
+    ids=",".join,
+)
+def test_advised_repair_loses_no_write(damage, ensembles, tmp_path):
+    root = damage_copy(ensembles, tmp_path, damage)
+    advice = validate(root, "3.8.0").advice
+    assert advice.kind is AdviceKind.MOVE_FILES_ASIDE
+    for server, files in ((advice.server, advice.files), *advice.further_repairs):
+        for name in files:
+            (root / f"s{server}/version-2/{name}").unlink()
+    assert list(root.rglob(EMPTY_LOG)) == []
+    first = advice.start_order[0]
+    assert list_lost(root, first) == []
+    assert set(advice.peers) <= set(first)
+
+
+def run(folder, capsys):
+    return run_validate(folder, capsys, "--release", "3.8.0")
+
+
+# By ensemble: the exit code, the action, the servers that must start first, and a phrase of the warning.
+ANSWERS = {
+    "outage-full-disk": (4, "move_files_aside", {1, 3}, "servers 1 and 2 first would lose 22"),
+    "full-disk-one-wiped": (4, "move_files_aside", {3}, "servers 1 and 2 first would lose 22"),
+    "full-disk-restored": (4, "move_files_aside", {3}, None),
+    "full-disk-two-wiped": (4, "move_files_aside", {3}, "servers 1 and 2 first would lose 73"),
+    "outage-one-wiped": (4, "start_peer", {1, 3}, "servers 1 and 2 first would lose 22"),
+    "one-wiped": (0, "back_up_before_start", {3}, "servers 1 and 2 first would lose 22"),
+    "two-wiped": (0, "back_up_before_start", {3}, "servers 1 and 2 first would lose 73"),
+    "one-to-three": (0, "back_up_before_start", {1}, "servers 2 and 3 first would lose 32"),
+    "five-one-wiped": (0, "back_up_before_start", {5}, "servers 1, 2 and 3 first would lose 12"),
+    "gap-restored": (0, "back_up_before_start", {3}, "servers 1 and 2 first can leave server 1 with another"),
+    "full-disk": (4, "move_files_aside", {1, 2}, None),
+}
+
+
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=() if name == "outage-one-wiped" else pytest.mark.slow) for name in ANSWERS],
+)
+def test_names_a_safe_order_after_a_backup(name, ensembles, capsys):
+    exit_code, kind, needed, warning = ANSWERS[name]
+    status, text, document = run(ensembles / name, capsys)
+    action = document["action"]
+    first, _ = action["start_order"]
+    assert (status, action["kind"], action["assumes"]) == (exit_code, kind, None)
+    assert action["text"].startswith("back up all data directories")
+    assert needed <= set(first)
+    assert list_lost(ensembles / name, first) == []
+    if warning:
+        assert warning in document["restart_warning"]
+        assert f"Warning: {document['restart_warning']}" in text
+    else:
+        assert (document["restart_warning"], "Warning:" in text) == (None, False)
+    assert ("zookeeper.db.autocreate=false" in text) == (
+        "wiped" in name or name in ("one-to-three", "outage-full-disk")
+    )
+    assert all(item["action"] == action for item in document["disruptions"] if item["is_ongoing"])
+
+
+def test_a_lagging_server_needs_no_action(ensembles, capsys):
+    status, text, document = run(ensembles / "lagging", capsys)
+    assert (status, document["action"], document["restart_warning"]) == (0, None, None)
+    assert "Warning" not in text
+
+
+def test_equal_disks_need_no_search(ensembles):
+    assert validate(ensembles / "backup-epoch-1", "3.8.0").restart is None
+
+
+def test_a_serving_ensemble_needs_no_search(ensembles, tmp_path):
+    root = shutil.copytree(ensembles / "one-wiped", tmp_path / "copy")
+    (root / "s3/srvr.txt").write_text(
+        "Zookeeper version: 3.8.0\nZxid: 0x200000029\nMode: leader\nNode count: 70\n"
+    )
+    outcome = validate(root, "3.8.0")
+    assert (outcome.is_serving, outcome.restart, outcome.advice) == (True, None, None)
+
+
+def test_without_a_directory_the_repair_states_its_premise(ensembles, tmp_path, capsys):
+    root = shutil.copytree(ensembles / "full-disk", tmp_path / "copy")
+    shutil.rmtree(root / "s2")
+    *_, document = run(root, capsys)
+    assert (document["action"]["kind"], document["action"]["start_order"]) == ("move_files_aside", [])
+    assert document["action"]["assumes"].startswith("no disk was lost")
+
+
+@pytest.mark.parametrize("name", ["outage-one-wiped", "outage-full-disk"])
+def test_after_a_lost_disk_no_server_is_started_without_a_search(name, ensembles, capsys):
+    with mock.patch.object(explain, "search_restart", side_effect=StopSearch("time limit")):
+        status, text, document = run(ensembles / name, capsys)
+    assert (status, document["action"]["changes_server"]) == (4, False)
+    assert document["action"]["text"].startswith("back up all data directories")
+    assert "the diagnosis is incomplete: time limit" in text
+    assert not any(item["action"]["changes_server"] for item in document["disruptions"] if item["is_ongoing"])
+
+
+@pytest.mark.slow
+def test_no_server_is_started_if_the_only_copy_needs_an_unsafe_repair(ensembles, tmp_path, capsys):
+    root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
+    (root / "s3/version-2/acceptedEpoch").write_text("unreadable")
+    (root / "s3/version-2/currentEpoch").write_text("unreadable")
+    *_, document = run(root, capsys)
+    assert (document["action"]["changes_server"], document["action"]["start_order"]) == (False, [])
+    assert document["action"]["text"].startswith("back up all data directories")
+
+
+def test_equal_zxids_with_different_data_get_no_order(ensembles):
+    advice = validate(ensembles / "reused-epoch-purged", "3.8.0").advice
+    assert (advice.kind, advice.start_order) == (AdviceKind.PRESERVE_DIVERGED_REPLICAS, ())
