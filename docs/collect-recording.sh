@@ -83,7 +83,7 @@ PROBE='
 export LC_ALL=C
 printf "# srvr %s at %s\n" "$3" "$(date "+%Y-%m-%d %H:%M:%S %z")"
 if command -v bash >/dev/null && command -v timeout >/dev/null; then
-    response=$(timeout 10 bash -c "exec 3<>\"/dev/tcp/\$1/\$2\" && echo srvr >&3 && cat <&3 2>/dev/null" bash "$1" "$2" 2>&1)
+    response=$(timeout 10 bash -c "exec 3<>\"/dev/tcp/\$1/\$2\" && echo srvr >&3 && exec cat <&3 2>/dev/null" bash "$1" "$2" 2>&1)
     status=$?
 elif command -v nc >/dev/null; then
     response=$(echo srvr | nc -w 10 -- "$1" "$2" 2>/dev/null) status=nc
