@@ -39,6 +39,8 @@ class Client(threading.Thread):
         super().__init__(daemon=True)
         self.server = server
         self.applied: dict[str, float] = {}
+        self.acknowledged: dict[str, int] = {}
+        """the zxid in the response to each create"""
         self.voters_at_start: list[list[int]] = []
         self.mode: str | None = None
         """``None`` unless the server serves, and its state has been read"""
@@ -52,6 +54,7 @@ class Client(threading.Thread):
         self._is_bursty = is_bursty
         self._session = NO_SESSION
         self._serials = count(1)
+        self._last_zxid = 0
         self._epochs: dict[int, Epoch] = {}
 
     def list_epochs(self) -> list[Epoch]:
@@ -115,6 +118,7 @@ class Client(threading.Thread):
         for path in paths:
             self._read_reply()
             self.applied.setdefault(path, time.time())
+            self.acknowledged[path] = self._last_zxid
             if epoch:
                 epoch.last_acknowledged = began
 
@@ -144,6 +148,7 @@ class Client(threading.Thread):
         header, offset = ReplyHeader.deserialize(reply, 0)
         if header.err:
             raise ConnectionError(f"error {header.err}")
+        self._last_zxid = header.zxid
         return reply[offset:]
 
     def _send(self, message: bytes) -> None:

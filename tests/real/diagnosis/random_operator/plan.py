@@ -81,8 +81,11 @@ class Operator:
         self.members = set(ALL_IDS[:size])
         self.running: set[int] = set()
         self.actions: list[Action] = []
+        self.weights = WEIGHTS
+        self.restart_chance = 0.7
+        """of the servers whose disks have just been changed"""
         self._rng = rng
-        self._scope_weights = rng.choice(SCOPE_WEIGHTS)
+        self.scope_weights = rng.choice(SCOPE_WEIGHTS)
         self.add(Kind.START, self.members)
 
     def add(self, kind: Kind, servers: Collection[int], **details) -> None:
@@ -99,14 +102,14 @@ class Operator:
         """Return one, several or all of the candidates."""
         total = len(candidates)
         several = self._rng.randint(2, max(2, total - 1))
-        [count] = self._rng.choices((1, several, total), self._scope_weights)
+        [count] = self._rng.choices((1, several, total), self.scope_weights)
         return set(self._rng.sample(sorted(candidates), min(count, total)))
 
     def halt(self, servers: set[int]) -> None:
         self.add(self._rng.choice((Kind.STOP, Kind.KILL)), servers & self.running)
 
     def act(self) -> None:
-        [kind] = self._rng.choices(list(WEIGHTS), list(WEIGHTS.values()))
+        [kind] = self._rng.choices(list(self.weights), list(self.weights.values()))
         if kind in (Kind.STOP, Kind.KILL):
             self.add(kind, self.choose(self.running))
         elif kind is Kind.START:
@@ -123,7 +126,7 @@ class Operator:
     def _change_disks(self, kind: Kind, servers: set[int], **details) -> None:
         self.halt(servers)
         self.add(kind, servers, **details)
-        if self._rng.random() < 0.7:
+        if self._rng.random() < self.restart_chance:
             self.add(Kind.START, servers)
 
     def _restore(self) -> None:
