@@ -202,6 +202,25 @@ INCIDENT: Keys = (
     *("down", "missing_voters", "tolerated_failures", "as_of", "as_of_source"),
 )
 
+# traces/results/restart.py
+
+ZXID_RANGE: Keys = (
+    *(JsonKey("first", is_text=True), JsonKey("last", is_text=True), "count", "holders", "may_be_committed"),
+)
+SERVER_DISK: Keys = (
+    *("server", "kind", "stays_down", "accepted_epoch", "current_epoch", JsonKey("last_zxid", is_text=True)),
+    *("lacks", "reason", "repair"),
+)
+START_ORDER: Keys = (
+    *("first", "leaders", "is_harmful", JsonKey("dropped", ZXID_RANGE), "diverged", "stranded", "is_certain"),
+)
+RESTART: Keys = (
+    JsonKey("disks", SERVER_DISK),
+    JsonKey("orders", START_ORDER),
+    JsonKey("limitations", ("kind", "servers", "detail")),
+    "notes",
+)
+
 # model/zookeeper/catalog/bugs.py
 
 BUG: Keys = (

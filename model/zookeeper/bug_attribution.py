@@ -111,15 +111,15 @@ def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Itera
     for bug in (
         [bug for bug in sufficient if bug.name in violated.variants]
         or sufficient
-        or [bug for bug in release_bugs if not violated.reproduces_in(_fix_bug(scope, bug))]
+        or [bug for bug in release_bugs if is_necessary(bug, scope, violated)]
     ):
         yield KnownBug(bug.name, bug.history, bug.url)
 
 
-def _fix_bug(scope: Scope, bug: Bug) -> Scope:
-    """Return ``scope`` with the switches of ``bug`` reset to their fixed values."""
+def is_necessary(bug: Bug, scope: Scope, violated: ViolationContext[Any]) -> bool:
+    """Return whether a counterexample is impossible if the switches of ``bug`` have their fixed values."""
     fixed = tuple((switch, getattr(RELEASE_SWITCHES[FIXED], switch)) for switch in bug.switches)
-    return replace(scope, changed=(*fixed, *scope.changed))
+    return not violated.reproduces_in(replace(scope, changed=(*fixed, *scope.changed)))
 
 
 def _format_hidden_bugs(release: str, hidden: list[str]) -> str:

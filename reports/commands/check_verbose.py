@@ -204,7 +204,7 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
         print_truncated(console, Text().join(cells[row::rows]))
     if unfired := [name for name, coverage in result.transitions.items() if not coverage.fired]:
         label = "not fired so far" if result.verdict == "incomplete" else "never fired within the bounds"
-        if result.counterexample:
+        if result.counterexample and not result.is_exhaustive:
             label = "not fired before the search stopped"
         print_wrapped(console, Text(f"{label}: ", style="yellow").append(", ".join(unfired)), hanging=2)
     for name, coverage in result.transitions.items():

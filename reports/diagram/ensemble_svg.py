@@ -33,7 +33,7 @@ WIDE_CARD, NARROW_CARD, CARD_GAP, PADDING = 296, 239, 10, 7
 MIN_WIDTH = 3 * NARROW_CARD
 LINE_HEIGHT = 18
 TEXT_HEIGHT = 88  # of a card, above its buttons and its log
-CELL_WIDTH, CELL_HEIGHT, CELL_PITCH, ROW_PITCH = 54, 36, 57, 44
+MIN_CELL_WIDTH, CELL_HEIGHT, CELL_GAP, ROW_PITCH = 54, 36, 3, 44
 BUTTON_HEIGHT, MESSAGE_PITCH = 22, 24
 LEVEL_PITCH, RISER_PITCH = (
     25,
@@ -66,7 +66,9 @@ class EnsemblePicture:
         self._is_interactive = controls is not None
         count = len(self._names)
         self._card_width = NARROW_CARD if is_narrow or count > 4 else WIDE_CARD
-        self._columns = (self._card_width - 2 * PADDING + CELL_PITCH - CELL_WIDTH) // CELL_PITCH
+        labels = (f"{entry.zxid} ✓" for view in views for server in view.servers for entry in server.log)
+        self._cell_width = max(MIN_CELL_WIDTH, round(max(map(len, labels), default=0) * CHAR_WIDTH))
+        self._columns = (self._card_width - 2 * PADDING + CELL_GAP) // (self._cell_width + CELL_GAP)
         self.width = max(count * (self._card_width + CARD_GAP) - CARD_GAP, MIN_WIDTH)
         lines = max(len(self._list_guarantee_lines(view)) for view in views)
         cells = max(
@@ -201,12 +203,16 @@ class EnsemblePicture:
             render_text(PADDING, 63, server.activity, "activity small"),
             render_text(PADDING, 79, server.vote, "vote small"),
         ]
-        cells = [_render_elided(server.log[:elided])] if elided else []
-        cells += map(_render_entry, server.log[elided:])
-        cells += (_render_entry(entry, is_removed=True) for entry in server.removed)
+        cells = [_render_elided(server.log[:elided], self._cell_width)] if elided else []
+        cells += (_render_entry(entry, self._cell_width) for entry in server.log[elided:])
+        cells += (_render_entry(entry, self._cell_width, is_removed=True) for entry in server.removed)
         for index, cell in enumerate(cells):
             row, column = divmod(index, self._columns)
-            parts.append(_translate(PADDING + CELL_PITCH * column, self._log_top + ROW_PITCH * row, cell))
+            parts.append(
+                _translate(
+                    PADDING + (self._cell_width + CELL_GAP) * column, self._log_top + ROW_PITCH * row, cell
+                )
+            )
         if not cells:
             parts.append(render_text(PADDING, self._log_top + 22, "empty log", "small soft"))
         x = PADDING
@@ -291,7 +297,7 @@ def _list_incoming(view: EnsembleView, name: str) -> list[tuple[MessageView, boo
     ]
 
 
-def _render_entry(entry: EntryView, *, is_removed: bool = False) -> str:
+def _render_entry(entry: EntryView, width: int, *, is_removed: bool = False) -> str:
     if is_removed:
         place = "truncated" if entry.is_on_disk else "dropped"
     else:
@@ -301,25 +307,28 @@ def _render_entry(entry: EntryView, *, is_removed: bool = False) -> str:
     parts = [
         f"<title>{escape_text(tooltip)}</title>",
         *_render_cell(
-            entry.zxid + " ✓" * entry.is_committed, place, is_delivered=entry.is_delivered and not is_removed
+            entry.zxid + " ✓" * entry.is_committed,
+            place,
+            width,
+            is_delivered=entry.is_delivered and not is_removed,
         ),
     ]
     return _render_group(f"entry {css_class}{' committed' * entry.is_committed}", parts)
 
 
-def _render_elided(entries: Sequence[EntryView]) -> str:
+def _render_elided(entries: Sequence[EntryView], width: int) -> str:
     parts = _render_cell(
-        f"{len(entries)} ✓", "earlier", is_delivered=all(entry.is_delivered for entry in entries)
+        f"{len(entries)} ✓", "earlier", width, is_delivered=all(entry.is_delivered for entry in entries)
     )
     return _render_group("elided disk committed", parts)
 
 
-def _render_cell(text: str, note: str, *, is_delivered: bool) -> Iterator[str]:
-    yield render_element("rect", "", width=CELL_WIDTH, height=CELL_HEIGHT, rx=3)
-    yield render_text(CELL_WIDTH / 2, 16, text, "zxid" if len(text) < 7 else "zxid tiny", anchor="middle")
-    yield render_text(CELL_WIDTH / 2, 30, note, "place tiny", anchor="middle")
+def _render_cell(text: str, note: str, width: int, *, is_delivered: bool) -> Iterator[str]:
+    yield render_element("rect", "", width=width, height=CELL_HEIGHT, rx=3)
+    yield render_text(width / 2, 16, text, "zxid" if len(text) < 7 else "zxid tiny", anchor="middle")
+    yield render_text(width / 2, 30, note, "place tiny", anchor="middle")
     if is_delivered:
-        yield render_element("path", "delivered", d=f"M0,{CELL_HEIGHT + 4} H{CELL_WIDTH}")
+        yield render_element("path", "delivered", d=f"M0,{CELL_HEIGHT + 4} H{width}")
 
 
 def _measure(label: str) -> int:

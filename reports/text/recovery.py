@@ -70,6 +70,7 @@ def describe_restart_harm(restart: RestartResult) -> str | None:
         harm = f"lose {count} that may be committed, {span}"
     elif order.diverged:
         harm = f"leave {format_servers(order.diverged)} with another data tree than the leader"
+        harm += f" ({', '.join(restart.known_bugs)})" if restart.known_bugs else ""
     else:
         harm = f"leave {format_servers(order.stranded)} unable to join"
     others = "; every order does harm" if restart.recommended and restart.recommended.is_harmful else ""

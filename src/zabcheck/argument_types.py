@@ -40,3 +40,10 @@ def parse_memory(text: str) -> int:
     if match and 0 < (number := int(float(match[1]) * _MEMORY_UNITS[match[2].upper()])) <= MAX_INTEGER:
         return number
     raise ArgumentTypeError(f"expected a memory size, such as 512M or 4G, got {text!r}")
+
+
+def parse_server_ids(text: str) -> str:
+    """Check a server id or a list such as ``1,2``, and return it unchanged."""
+    if re.fullmatch(r"[0-9]{1,19}(, ?[0-9]{1,19})*", text):
+        return text
+    raise ArgumentTypeError(f"expected a server id or a list such as 1,2, got {text!r}")

@@ -78,7 +78,7 @@ def explain(
         if not is_live and needs_search(outcome, recording, validator.final_disks):
             repaired = [each.server for each in list_repairable(outcome)]
             down = [facts.reset.server] if facts.reset and not repaired else []
-            outcome = replace(outcome, restart=search_restart(recording, repaired, down))
+            outcome = replace(outcome, restart=search_restart(outcome, recording, repaired, down))
         order = select_order(outcome)
         facts.order, facts.repair = order, find_safe_repair(outcome, recording.members, order)
         return outcome

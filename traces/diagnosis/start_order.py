@@ -24,17 +24,20 @@ def needs_search(outcome: Outcome, recording: OpenRecording, disks: Mapping[int,
     return len(ends) > 1 or not disks.keys() >= {*voters}
 
 
-def search_restart(recording: OpenRecording, repair: Sequence[int], down: Sequence[int]) -> RestartResult:
+def search_restart(
+    outcome: Outcome, recording: OpenRecording, repair: Sequence[int], down: Sequence[int]
+) -> RestartResult:
     """Search the start orders after the servers ``repair`` are repaired, and without the servers ``down``."""
     from zabcheck.traces.restart.search import WhatIf, search_start_orders  # noqa: PLC0415 - slow to import
 
-    members = recording.members
+    members, trees = recording.members, outcome.replicas
     return search_start_orders(
         recording,
         WhatIf(
             down=tuple(sid for sid in down if sid in members.voters),
             repair=tuple(sid for sid in repair if sid in members.sids),
         ),
+        trees if trees and not trees.is_diverged else None,
     )
 
 

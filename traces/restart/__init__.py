@@ -6,4 +6,6 @@
 `doubts`   the reasons why the files do not allow a search, or a pass
 `search`   the scope of the model ``restart``, and the start orders in its outcomes
 =========  ================================================================================
+
+May import `rules` and the layers below it, the model, and the checker.
 """

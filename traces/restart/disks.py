@@ -29,6 +29,9 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.disks.replay_plan import Link
 
 
+FINGERPRINT_SIZE = 8
+
+
 @dataclass(frozen=True)
 class WhatIf:
     """The changes that the operator makes before the restart, by server id."""
@@ -54,6 +57,8 @@ class Disk:
     covered_zxid: int = 0  # of the last transaction in that snapshot, if known; otherwise `snapshot_zxid`
     runs: Sequence[LogRun] = ()
     links: Sequence[Link] = ()
+    # For each run of consecutive records: its first zxid, and the `Record.body` of each in `FINGERPRINT_SIZE` bytes.
+    fingerprints: Sequence[tuple[int, bytearray]] = ()
     reconfigurations: Sequence[Configured] = ()  # in the logs
     reason: str = ""
     repair: tuple[str, ...] = ()
@@ -80,12 +85,19 @@ def read_disks(recording: OpenRecording) -> dict[int, Disk]:
 def read_disk(server: int, files: Sequence[Source], recording: OpenRecording) -> Disk:
     """Return what a server of the recording's release would recover from ``files``."""
     directory, reconfigurations = DataDirectory(), []
+    fingerprints: list[tuple[int, bytearray]] = []
     scan_snapshots(files, recording.snapshot_scans)
     for event in read_data_dir(files, Track("disk", server), has_runs=True, scans=recording.snapshot_scans):
         if isinstance(event, FILE_EVENTS):
             directory.add_file_event(event)
         elif isinstance(event, Record | RecordRun):
-            directory.add_record(event.zxid, event.length if isinstance(event, RecordRun) else 1)
+            bodies = (
+                event.fingerprints if isinstance(event, RecordRun) else event.body.to_bytes(FINGERPRINT_SIZE)
+            )
+            directory.add_record(event.zxid, len(bodies) // FINGERPRINT_SIZE)
+            if directory.logs[-1].runs[-1][0] == event.zxid:
+                fingerprints.append((event.zxid, bytearray()))
+            fingerprints[-1][1].extend(bodies)
         elif isinstance(event, Configured) and directory.logs:
             reconfigurations.append(event)
     recovery = predict_with_repair(server, directory, recording.members)
@@ -107,7 +119,7 @@ def read_disk(server: int, files: Sequence[Source], recording: OpenRecording) ->
         kind = DiskKind.INTACT if runs else DiskKind.NO_LOG if last or current else DiskKind.EMPTY
     return Disk(
         *(server, kind, files, accepted, current, named, covered, runs, tuple(links)),
-        *(reconfigurations, recovery.reason, recovery.repair),
+        *(fingerprints, reconfigurations, recovery.reason, recovery.repair),
     )
 
 

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from itertools import combinations
+from itertools import combinations, product
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.config_string import to_model_configuration
-from zabcheck.formats.transactions import fingerprint_txn
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.ingest.config_files import read_config_files
 from zabcheck.traces.membership.config_events import decode_configuration
-from zabcheck.traces.readers.disks.log_index import read_segments
-from zabcheck.traces.restart.ranges import is_logged
+from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
+from zabcheck.traces.results.replicas import ReplicaComparison
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
-from zabcheck.traces.rules.disks.replay_plan import find_segments
+from zabcheck.traces.rules.disks.replicas import compare_replicas
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -24,7 +23,6 @@ if TYPE_CHECKING:
     from zabcheck.model.configuration import Configuration
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
-    from zabcheck.traces.results.replicas import ReplicaComparison
 
 # Such a directory may lack transactions that the server's real disk has.
 PARTLY_SEEN = (DiskKind.MISSING, DiskKind.DAMAGED, DiskKind.NO_LOG)
@@ -73,33 +71,41 @@ def _select_newest_files(sources: Sequence[Source]) -> list[EnsembleConfig]:
     ]
 
 
-def compare_data(disks: Sequence[Disk], trees: ReplicaComparison) -> Doubt | None:
-    """Return a doubt if equal zxids have different data on two disks, as after an epoch was used twice."""
+def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
+    """Yield a doubt for each pair of logs in which a zxid has different records, as after an epoch was used twice."""
     for one, other in combinations(disks, 2):
-        if (zxid := _find_different_record(one, other)) is not None:
-            return Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
+        for run, other_run in product(one.fingerprints, other.fingerprints):
+            if (zxid := _find_difference(*sorted((run, other_run), key=lambda each: each[0]))) is not None:
+                yield Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
+                break
+
+
+def _find_difference(earlier: tuple[int, bytearray], later: tuple[int, bytearray]) -> int | None:
+    """Return the first zxid whose fingerprints differ in two runs of records."""
+    first, bodies = later
+    overlap = memoryview(earlier[1])[(first - earlier[0]) * FINGERPRINT_SIZE :]
+    if bodies.startswith(overlap[: len(bodies)]):
+        return None
+    offset = next(i for i, (a, b) in enumerate(zip(overlap, bodies, strict=False)) if a != b)
+    return first + offset // FINGERPRINT_SIZE
+
+
+def compare_trees(disks: Sequence[Disk]) -> ReplicaComparison:
+    """Compare the trees of disks whose logs agree. Those without a transaction in their snapshot need one replay."""
+    with_snapshot = [disk for disk in disks if disk.covered_zxid]
+    from_log = sorted((disk for disk in disks if not disk.covered_zxid), key=lambda disk: disk.last_zxid)
+    if not with_snapshot:
+        return ReplicaComparison()
+    return compare_replicas({disk.server: disk.files for disk in (*with_snapshot, *from_log[-1:])})
+
+
+def check_trees(trees: ReplicaComparison) -> Iterator[Doubt]:
+    """Yield a doubt unless the comparison has finished without a difference."""
     if trees.is_diverged:
-        servers = {replica.server for replica in trees.replicas} | {
-            each.server for each in trees.digest_mismatches
-        }
-        return Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted(servers)), f"the tree at {trees.zxid}")
-    return Doubt(DoubtKind.UNFINISHED, detail=trees.unfinished) if trees.unfinished else None
-
-
-def _find_different_record(one: Disk, other: Disk) -> int | None:
-    """Return the first zxid of a run at which both logs have a record, and the records differ."""
-    for zxid in sorted({run.first for run in (*one.runs, *other.runs)}):
-        if (
-            is_logged(one, zxid)
-            and is_logged(other, zxid)
-            and _read_record(one, zxid) != _read_record(other, zxid)
-        ):
-            return zxid
-    return None
-
-
-def _read_record(disk: Disk, zxid: int) -> int:
-    return fingerprint_txn(next(read_segments(find_segments(zxid, zxid, disk.runs) or ()))[1])
+        servers = {each.server for each in trees.replicas} | {each.server for each in trees.digest_mismatches}
+        yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted(servers)), f"the tree at {trees.zxid}")
+    elif trees.unfinished:
+        yield Doubt(DoubtKind.UNFINISHED, detail=trees.unfinished)
 
 
 def list_limitations(
@@ -113,7 +119,7 @@ def list_limitations(
     ):
         yield Doubt(DoubtKind.CANNOT_START, damaged)
     voters = recording.members.voters
-    unseen = tuple(sid for sid in voters if disks[sid].kind in PARTLY_SEEN)
+    unseen = tuple(sid for sid in voters if disks[sid].kind in PARTLY_SEEN and sid not in damaged)
     if unseen and recording.members.is_quorum(
         frozenset(s for s in voters if found[s].kind is not DiskKind.INTACT)
     ):

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxid
 from zabcheck.model.transaction import Txn
+from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.rules.disks.replay_plan import History, select_epoch_links
@@ -30,11 +31,8 @@ class Span(NamedTuple):
 
     @property
     def txn(self) -> Txn:
-        """The model's transaction. Its value names the range."""
-        return Txn(
-            unpack_zxid(self.last),
-            f"{self.first:#x} to {self.last:#x}" if self.length > 1 else hex(self.last),
-        )
+        """The model's transaction."""
+        return Txn(RecordedZxid(*unpack_zxid(self.last)), f"last of {self.length:,}")
 
 
 class Ranges:
@@ -63,7 +61,7 @@ class Ranges:
                 pending = None
 
     def _locate(self, zxid: int) -> list[tuple[bool, bool]]:
-        return [(self._is_in_snapshot(disk, zxid), is_logged(disk, zxid)) for disk in self._snapshots]
+        return [(self._is_in_snapshot(disk, zxid), _is_logged(disk, zxid)) for disk in self._snapshots]
 
     def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
         """Return whether the snapshot has a transaction. It has all of an epoch whose end no log shows."""
@@ -75,9 +73,11 @@ class Ranges:
         logged = (span for run in disk.runs for span in self.spans if run.first <= span.last <= run.last)
         in_snapshot = (span.txn for span in self.spans if self._is_in_snapshot(disk, span.last))
         records = (span.txn for span, _ in groupby(logged))
-        return Files(make_log(*records), make_log(*in_snapshot), unpack_zxid(disk.snapshot_zxid))
+        return Files(
+            make_log(*records), make_log(*in_snapshot), RecordedZxid(*unpack_zxid(disk.snapshot_zxid))
+        )
 
 
-def is_logged(disk: Disk, zxid: int) -> bool:
+def _is_logged(disk: Disk, zxid: int) -> bool:
     """Return whether a disk's log has a record with this zxid."""
     return any(run.first <= zxid <= run.last for run in disk.runs)

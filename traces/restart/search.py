@@ -15,7 +15,13 @@ from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.presets.restart import RestartScope, StoppedServer, model
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
-from zabcheck.traces.restart.doubts import check_recording, compare_data, list_limitations
+from zabcheck.traces.restart.doubts import (
+    check_recording,
+    check_trees,
+    compare_logs,
+    compare_trees,
+    list_limitations,
+)
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
@@ -27,7 +33,6 @@ from zabcheck.traces.results.restart import (
     StartOrder,
     ZxidRange,
 )
-from zabcheck.traces.rules.disks.replicas import compare_replicas
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -38,6 +43,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.restart.disks import Disk
+    from zabcheck.traces.results.replicas import ReplicaComparison
 
 __all__ = ["RestartProblem", "WhatIf", "prepare_restart", "search_start_orders"]
 
@@ -71,7 +77,10 @@ class RestartProblem:
                 detail = f"the servers never settle if {join_with_and(sorted(first))} start first"
                 unfinished.append(Doubt(DoubtKind.UNFINISHED, tuple(sorted(first)), detail))
         return replace(
-            self.result, orders=tuple(orders), limitations=(*unfinished[:1], *self.result.limitations)
+            self.result,
+            orders=tuple(orders),
+            known_bugs=tuple(bug.name for bug in search.known_bugs),
+            limitations=(*unfinished[:1], *self.result.limitations),
         )
 
     def _build_order(self, runs: Sequence[Outcome], everyone: frozenset[int]) -> StartOrder:
@@ -93,17 +102,28 @@ class RestartProblem:
         return lost, len(order.diverged), len(order.stranded), dropped, lacking, order.first
 
 
-def search_start_orders(recording: OpenRecording, what_if: WhatIf | None = None) -> RestartResult:
-    """Search all start orders within the default bounds, under the enclosing limits."""
-    problem = prepare_restart(recording, what_if or WhatIf())
+def search_start_orders(
+    recording: OpenRecording, what_if: WhatIf | None = None, trees: ReplicaComparison | None = None
+) -> RestartResult:
+    """Search all start orders within the default bounds and the enclosing limits. See `prepare_restart`."""
+    problem = prepare_restart(recording, what_if or WhatIf(), trees=trees)
     if not problem.can_search:
         return problem.result
     scope = RestartScope(**problem.bounds)
     return problem.summarize(scope, check(model, scope, Options(all_violations=True, cache=False)))
 
 
-def prepare_restart(recording: OpenRecording, what_if: WhatIf, first: Sequence[int] = ()) -> RestartProblem:
-    """Read the disks, and build the problem. With ``first``, only the order in which these start first is searched."""
+def prepare_restart(
+    recording: OpenRecording,
+    what_if: WhatIf,
+    first: Sequence[int] = (),
+    trees: ReplicaComparison | None = None,
+) -> RestartProblem:
+    """Read the disks, and build the problem.
+
+    With ``first``, only the order in which these servers start first is searched. ``trees`` saves the time for a
+    comparison, if the trees of all starting servers are known to agree.
+    """
     members, found = recording.members, read_disks(recording)
     disks = apply_what_if(found, what_if, recording)
     require_members({"first": first}, disks)
@@ -129,7 +149,7 @@ def prepare_restart(recording: OpenRecording, what_if: WhatIf, first: Sequence[i
         )
         for disk in disks.values()
     )
-    result = RestartResult(summaries, is_release_assumed=members.is_release_assumed)
+    result = RestartResult(summaries, notes=recording.notes, is_release_assumed=members.is_release_assumed)
     bounds = {"release": members.release}
     doubts = list(check_recording(recording, starting))
     if missing := [s for s in members.voters if disks[s].kind is DiskKind.MISSING and s not in what_if.down]:
@@ -145,9 +165,11 @@ def prepare_restart(recording: OpenRecording, what_if: WhatIf, first: Sequence[i
             f"--first {','.join(map(str, first))} is not a quorum of servers that can start",
             hint=f"these can start: {join_with_and(sorted(sids))}",
         )
-    kept = [disk for disk in disks.values() if disk.files]
-    trees = compare_replicas({disk.server: disk.files for disk in kept if disk in starting})
-    if conflict := compare_data(kept, trees):
+    # The disk of a server that stays down counts too, because that server may return.
+    if conflict := next(compare_logs(list(disks.values())), None):
+        return RestartProblem(replace(result, limitations=(conflict,)), bounds)
+    trees = trees or compare_trees(starting)
+    if conflict := next(check_trees(trees), None):
         return RestartProblem(replace(result, limitations=(conflict,)), bounds)
     result = replace(
         result,

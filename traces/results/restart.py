@@ -121,9 +121,13 @@ class RestartResult:
     orders: tuple[StartOrder, ...] = ()
     """The best first."""
     limitations: tuple[Doubt, ...] = ()
+    known_bugs: tuple[str, ...] = ()
+    """The bugs without which no tree would diverge."""
     uncompared: tuple[int, ...] = ()
     """The servers whose trees could not be compared with the others'."""
     is_release_assumed: bool = False
+    notes: tuple[str, ...] = ()
+    """Remarks on the recording, such as the files that were ignored."""
 
     @property
     def is_harmful(self) -> bool:

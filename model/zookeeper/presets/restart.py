@@ -15,13 +15,15 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import KnownBug, SetOf, UsageError, because, narrate, option, override_default, require
 from zabcheck.model.formatting import format_zxids
+from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
-from zabcheck.model.zookeeper.bug_attribution import attribute_known_bugs
+from zabcheck.model.zookeeper.bug_attribution import is_necessary
+from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE, list_release_bugs
+from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES, resolve_release
 from zabcheck.model.zookeeper.ensemble import State, boot, make_cold_disks
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.transitions import faults, replication
 
 if TYPE_CHECKING:
@@ -30,6 +32,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import ViolationContext
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.state.server import Server
+    from zabcheck.model.zookeeper.state.storage import Files
+
+
+class RecordedZxid(Zxid):
+    """A zxid from a real disk, which is printed as ZooKeeper prints it."""
+
+    def __str__(self) -> str:
+        return hex(self.epoch << 32 | self.counter)
 
 
 class StoppedServer(NamedTuple):
@@ -58,6 +68,12 @@ class RestartScope(Scope):
         "coarse",
         "election granularity: fine (one step per notification) or coarse (one step per election)",
         choices=("coarse", "fine"),
+    )
+    release: str = option(
+        DEFAULT_RELEASE,
+        "ZooKeeper release; otherwise the logs decide",
+        choices=RELEASE_NAMES,
+        known=resolve_release,
     )
     servers: int = _derived(3)
     observers: int = _derived(0)
@@ -137,7 +153,9 @@ model.outcome_field = "outcome"
 def build_stopped_ensemble(scope: RestartScope) -> RestartState:
     """Build the state in which all servers are down."""
     if not scope.stopped:
-        raise UsageError("the model 'restart' needs data directories", hint="pass a recording with --from")
+        raise UsageError(
+            "no restart can be searched from these files", hint="`zabcheck check restart` says why"
+        )
     state = RestartState(**vars(boot(scope, make_cold_disks(scope))))
     for sid in scope.sids:
         faults.halt(state, sid)
@@ -246,11 +264,27 @@ def can_all_join(state: RestartState) -> object:
 
 @model.remarks
 def name_known_bugs(scope: RestartScope, violated: ViolationContext[Any] | None) -> Iterator[KnownBug]:
-    """Yield the known bugs behind a violation. Those that need other initial states say nothing about these disks."""
-    return (remark for remark in attribute_known_bugs(scope, violated) if isinstance(remark, KnownBug))
+    """Yield the bugs behind diverging trees. Those in the handling of files can show without a further fault."""
+    if violated and violated.property == "SameTrees":
+        for bug in list_release_bugs(scope.release):
+            if bug.needs.get("storage") == "fine" and is_necessary(bug, scope, violated):
+                yield KnownBug(bug.name, bug.history, bug.url)
 
 
-@model.pass_remarks
-def omit_bounds(scope: RestartScope, selected: tuple[str, ...]) -> tuple[str, ...]:
-    """Return no remarks, because the report of a restart states its own assumptions."""
-    return ()
+model.pass_remarks(lambda _scope, _selected: ())  # the report states the assumptions of a restart
+if (_picture := model.ensemble_spec) and (_lifecycle := model.lifecycle_spec):
+    _claims = {name: prop.sentence.removesuffix(".") for name, prop in model.properties.items()}
+    # The explorer keeps the bounds, because the number of epochs follows from them.
+    _actions = {**_picture.actions, "restart": "start"}
+    model.ensemble_spec = replace(
+        _picture,
+        guarantees=_claims,
+        actions=_actions,
+        timeouts={**_picture.timeouts, "settle": "check"},
+        get_explorer_options=lambda _scope: {},
+    )
+    model.lifecycle_spec = replace(
+        _lifecycle,
+        explain_subject=lambda txn: f"the {txn.value} that the same disks have",
+        always_shown=frozenset({"restart"}),
+    )

@@ -13,8 +13,8 @@ import textwrap
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import accepts_zoo_cfg
-from zabcheck.argument_types import MAX_INTEGER, IntegerParser
+from zabcheck.api import accepts_zoo_cfg, reads_recording
+from zabcheck.argument_types import MAX_INTEGER, IntegerParser, parse_server_ids
 from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
@@ -40,6 +40,21 @@ MAX_LISTED_CHOICES = 10
 NO_BREAK_SPACE = "\xa0"  # textwrap does not break lines here
 # Bounds that the shipped models name differently. Spelling suggestions cannot find these.
 SYNONYMS = ({"--crashes", "--restarts"},)
+
+
+# The usage and help of each of `RESTART_INPUTS`.
+RESTART_OPTIONS = {
+    "recording": ("--from --recording PATH", "the directory or archive with every server's data directory"),
+    "down": ("--down N...", "what if this server stays down? (repeatable, or a list such as 1,2)"),
+    "wipe": ("--wipe N...", "what if this server starts with an empty data directory?"),
+    "restore": ("--restore N=DIR...", "what if this server starts from the backup in DIR?"),
+    "repair": (
+        "--repair N...",
+        "what if the files that stop this server are moved aside, as `validate` advises?",
+    ),
+    "first": ("--first N...", "check only the order in which these servers start first, and show its trace"),
+    "quorum": ("--quorum FILE", "the zoo.cfg with which all servers start (default: those in the recording)"),
+}
 
 
 def add_option(group: argparse._ActionsContainer, usage: str, help_text: str, **settings: Any) -> None:
@@ -238,12 +253,16 @@ class CommandParser(argparse.ArgumentParser):
         return self.parse(arguments)
 
     def add_scope_options(self, model: Model[Any]) -> None:
-        """Add one option for each field of the model's scope, and ``--quorum`` if the model supports it."""
+        """Add one option for each field of the model's scope, and those for the files that the model reads."""
         group = self._scope_group or self.add_argument_group("bounds")
         group.title = f"bounds of {model.name}"
         group.description = model.sentence
         minor_group = self.add_argument_group(f"less common bounds of {model.name}")
         self._model_name = model.name
+        if reads_recording(model):
+            for name, (usage, help_text) in RESTART_OPTIONS.items():
+                parse = parse_server_ids if usage.endswith(" N...") else str
+                add_option(group, usage, help_text, dest=SCOPE_PREFIX + name, type=parse)
         for field in list_options(model.scope):
             flag, metadata = format_flag(field.name), field.metadata
             settings: dict[str, Any] = {"metavar": "NAME" if metadata["choices"] else "N"}
@@ -264,7 +283,7 @@ class CommandParser(argparse.ArgumentParser):
                     f"scope field '{field.name}' of model '{model.name}' conflicts with the built-in option {flag}",
                     hint="rename the field",
                 ) from error
-        if accepts_zoo_cfg(model):
+        if accepts_zoo_cfg(model) and not reads_recording(model):
             quorum_help = (
                 "take the voters, observers, weights and groups from this zoo.cfg, "
                 "instead of --servers and --observers (default: majority quorums)"
@@ -301,5 +320,5 @@ def get_scope_overrides(args: argparse.Namespace) -> dict[str, int | str]:
     return {
         name.removeprefix(SCOPE_PREFIX): value
         for name, value in vars(args).items()
-        if name.startswith(SCOPE_PREFIX) and value is not None
+        if name.startswith(SCOPE_PREFIX) and value not in (None, [])
     }

@@ -83,6 +83,11 @@ REAL_RECORDING_DEMOS = {
         NEXT_VALIDATE,
         ExitStatus.HOLDS,
     ),
+    "lost-volume": CommandDemo(
+        "After a power failure, one ZooKeeper 3.8.0 server lags, one has lost its volume, and one has a full disk.",
+        "check restart --from lost-volume --repair 3",
+        ("Your disks", "zabcheck check restart --from DIRECTORY"),
+    ),
 }
 INCIDENTS = {
     "healthy": ("three servers elect a leader", ExitStatus.HOLDS),

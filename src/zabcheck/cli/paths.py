@@ -25,7 +25,17 @@ FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
     "--checkpoint": (FileKind.CHECKPOINT,),
 }
 FOLDER_OUTPUTS = ("--evidence", "--data", "--smtlib")
-INPUT_OPTIONS = ("--config", "--quorum", "--model", "--of", "--resume", "--jars", "--ssh-config")
+INPUT_OPTIONS = (
+    "--config",
+    "--quorum",
+    "--model",
+    "--of",
+    "--resume",
+    "--jars",
+    "--ssh-config",
+    "--from",
+    "--recording",
+)
 
 _COMMANDS_TAKING_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
 _COMMANDS_TAKING_NAMES = ("demo", "bugs", "releases", "collect")

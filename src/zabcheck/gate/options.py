@@ -7,7 +7,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.argument_types import MAX_INTEGER, MEMORY_PATTERN, IntegerParser, parse_memory, parse_seconds
+from zabcheck.argument_types import (
+    MAX_INTEGER,
+    MEMORY_PATTERN,
+    IntegerParser,
+    parse_memory,
+    parse_seconds,
+    parse_server_ids,
+)
 from zabcheck.cli.checking import check
 from zabcheck.cli.validation import validate
 from zabcheck.cli.validation.model_trace import parse_skew
@@ -73,6 +80,8 @@ def build_value_schema(option: argparse.Action) -> dict[str, Any]:
         return {"type": "integer", "minimum": option.type.minimum, **maximum}
     if option.type is parse_seconds:
         return {"type": "number", "exclusiveMinimum": 0}
+    if option.type is parse_server_ids:
+        return {"type": "integer", "minimum": 0}
     if option.type is parse_skew:
         return {"type": "number", "minimum": 0}
     if option.type is parse_memory:

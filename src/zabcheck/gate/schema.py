@@ -18,7 +18,7 @@ from zabcheck.gate.options import (
     collect_suite_options,
     is_repeatable,
 )
-from zabcheck.model import MODEL_NAMES, ZOOKEEPER_MODELS, models
+from zabcheck.model import MODEL_NAMES, RESTART, ZOOKEEPER_MODELS, models, shipped
 
 if TYPE_CHECKING:
     import argparse
@@ -86,7 +86,7 @@ def build_gate_schema() -> Schema:
             "bugs": _build_bugs_schema(),
             **{
                 name: definition
-                for model in models().values()
+                for model in (*models().values(), shipped(RESTART))
                 for name, definition in _build_model_definitions(model).items()
             },
         },
@@ -135,7 +135,10 @@ def _list_reserved_keys() -> list[str]:
 
 def _build_check_schema() -> Schema:
     """Return the schema of a ``[[check]]`` table, whose valid scope options depend on its model."""
-    model_schema = {"type": "string", "anyOf": [{"enum": list(MODEL_NAMES)}, {"pattern": MODEL_PATH_PATTERN}]}
+    model_schema = {
+        "type": "string",
+        "anyOf": [{"enum": [*MODEL_NAMES, RESTART]}, {"pattern": MODEL_PATH_PATTERN}],
+    }
     any_value = _allow_repeatable_matrix({"type": ["boolean", "number", "string"]})
     model_rules = [
         {
@@ -147,7 +150,7 @@ def _build_check_schema() -> Schema:
             },
             "then": {"$ref": f"#/definitions/{name}"},
         }
-        for name in ZOOKEEPER_MODELS
+        for name in (*ZOOKEEPER_MODELS, RESTART)
     ]
     suite_options = collect_suite_options()
     suite_rule = {

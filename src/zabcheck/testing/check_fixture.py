@@ -8,10 +8,11 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import prepare_query, run_and_explain
+from zabcheck.api import prepare_query, reads_recording, run_and_explain
 from zabcheck.checker.dsl.scope import format_title
 from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
+from zabcheck.model import RESTART_INPUTS
 from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
 from zabcheck.option_parsing import (
     REPORTING_OPTIONS,
@@ -57,6 +58,7 @@ class CheckFixture:
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
             loaded = load_model(self._folder / str(model) if is_file else model)
             bounds = {*(f.name for f in scope_options(loaded.scope)), "quorum"}
+            bounds.update(RESTART_INPUTS if reads_recording(loaded) else ())
             for name in REPORTING_OPTIONS & set(options):
                 raise UsageError(
                     f"the zabcheck fixture does not accept the option '{name}'",
@@ -64,8 +66,8 @@ class CheckFixture:
                 )
             require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
-            if "quorum" in scope:
-                scope["quorum"] = str(self._folder / scope["quorum"])
+            for name in {"quorum", *["recording"] * reads_recording(loaded)} & scope.keys():
+                scope[name] = str(self._folder / scope[name])
             model_argument = model if isinstance(model, str) else ""
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))

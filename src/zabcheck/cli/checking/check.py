@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.api import reads_recording
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.dsl.scope import format_flags
@@ -16,7 +17,8 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.arguments import CommandParser, add_option, format_command, get_scope_overrides
+from zabcheck.cli.bundled import announce_bundled
 from zabcheck.cli.checking.search_runner import (
     UNSTARTED_NOTE,
     add_output_options,
@@ -47,7 +49,10 @@ its properties. A safety counterexample is a shortest one. Ctrl-C stops the
 search and prints the partial result.
 
 Without a model, run the standard suite, which checks both guarantees of Zab in
-several scopes. Its only bound is --release (default: fixed)."""
+several scopes. Its only bound is --release (default: fixed).
+
+`zabcheck check restart --from RECORDING` checks every order in which stopped
+servers can start, from their real data directories."""
 
 EPILOG = """\
 A numeric bound also accepts a range or list, such as --servers 2..4 or
@@ -127,6 +132,8 @@ def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query
             run_phase("opening the checkpoint", lambda: Path(args.resume).open("rb").close())  # a pipe blocks
         except OSError as error:
             raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
+    if reads_recording(model) and (recording := get_scope_overrides(args).get("recording")):
+        announce_bundled([str(recording)])
     query = build_query(model, args)
     args.query_words = (*args.query_words, *format_flags(query.adopted).split())  # for the printed commands
     return args, query

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.diagnostics import INTERRUPTED
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.cli.arguments import format_command, get_scope_overrides
+from zabcheck.cli.arguments import RESTART_OPTIONS, format_command, get_scope_overrides
 from zabcheck.cli.checking.search_runner import search
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.limits import scan_limits
 from zabcheck.cli.options import build_query
 from zabcheck.cli.report_writer import ReportWriter
 from zabcheck.input_limits import SWEEP_CHECKS
+from zabcheck.model import RESTART
 
 if TYPE_CHECKING:
     import argparse
@@ -45,6 +46,8 @@ SINGLE_SEARCH_OPTIONS = (
 def expand_ranges(parser: CommandParser, arguments: Sequence[str]) -> list[list[str]]:
     """Return one command line per combination of the bounds given as ranges (``2..4``) or lists (``1,2``)."""
     command_options = {name for action in parser.option_actions for name in action.option_strings}
+    if parser.find_model_argument(arguments) == RESTART:  # its lists name servers
+        command_options.update(word for usage, _ in RESTART_OPTIONS.values() for word in usage.split())
     words = [part for word in arguments for part in (word.split("=", 1) if word.startswith("--") else [word])]
     choices = [
         _expand_range(previous, word)

@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.arguments import CommandParser, add_option
+from zabcheck.cli.bundled import announce_bundled
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_recording_options, prepare_redaction
 from zabcheck.cli.output import check_destination, open_stdout, open_stream
-from zabcheck.cli.validation.bundled import announce_bundled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -1,0 +1,142 @@
+"""``check restart``: builds the query from a recording, and adds the start orders to the result of its search."""
+
+from __future__ import annotations
+
+import os
+import re
+from argparse import ArgumentTypeError
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.argument_types import parse_server_ids
+from zabcheck.checker.diagnostics import StopCause, StopReason
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
+from zabcheck.checker.dsl.scope import list_options
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.early_stop import build_empty_result
+from zabcheck.checker.exploration.query import Query, build_query
+from zabcheck.checker.result import append_remarks
+from zabcheck.checker.run import run_query
+from zabcheck.model import RESTART_INPUTS
+from zabcheck.option_parsing import as_tuple, require_known_options
+from zabcheck.reports.text.restart import describe_action, describe_doubts, list_assumptions
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.restart.search import WhatIf, prepare_restart
+from zabcheck.traces.results.restart import RestartCheck
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.problem import Options
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.restart.search import RestartProblem
+
+
+@dataclass(frozen=True)
+class RestartQuery(Query):
+    """A query whose scope was read from a recording."""
+
+    problem: RestartProblem = field(kw_only=True)
+    inputs: Mapping[str, str] = field(kw_only=True)
+    """The options of `RESTART_INPUTS` that were given, in the form in which a result stores them."""
+
+    @property
+    def chosen(self) -> dict[str, Any]:
+        return {**self.inputs, **super().chosen}
+
+
+def prepare_restart_query(
+    model: Model[Any], scope: Mapping[str, Any], options: Options | None, variant: str | Sequence[str]
+) -> RestartQuery:
+    """Read the recording that ``scope`` names, and return the query. Raise `UsageError` for an invalid option."""
+    require_known_options(scope, (*RESTART_INPUTS, *(each.name for each in list_options(model.scope))))
+    bounds = {name: value for name, value in scope.items() if name not in RESTART_INPUTS}
+    files = {name: _parse_path(name, scope[name]) for name in ("recording", "quorum") if scope.get(name)}
+    if "recording" not in files:
+        raise UsageError(
+            "the model 'restart' needs a recording with the servers' data directories",
+            hint="use `zabcheck check restart --from RECORDING`; `--from lost-volume` is a bundled example",
+        )
+    sids = {name: _parse_servers(name, scope.get(name)) for name in ("down", "wipe", "repair", "first")}
+    backups = _parse_backups(scope.get("restore"))
+    build_query(model, bounds, options, variant)  # reports invalid options before any file is read
+    recording = open_recording(
+        [files["recording"]], bounds.get("release"), files.get("quorum"), allow_bundled=True
+    )
+    restored = {sid: _read_backup(sid, path) for sid, path in backups.items()}
+    problem = prepare_restart(
+        recording, WhatIf(sids["down"], sids["wipe"], restored, sids["repair"]), sids["first"]
+    )
+    query = build_query(model, {**bounds, **problem.bounds}, options, variant)
+    lists = {**sids, "restore": [f"{sid}={path}" for sid, path in backups.items()]}
+    inputs = {"recording": files["recording"]} | {
+        name: ",".join(map(str, v)) for name, v in lists.items() if v
+    }
+    return RestartQuery(
+        **vars(replace(query, files=files, given=frozenset(bounds))), problem=problem, inputs=inputs
+    )
+
+
+def _parse_path(name: str, value: object) -> str:
+    if not isinstance(value, str | os.PathLike):
+        raise UsageError(f"--{name}: expected one path, got {value!r}", hint="put all files in one directory")
+    return str(value)
+
+
+def _parse_servers(name: str, value: object) -> tuple[int, ...]:
+    """Convert an id, a text such as ``1,2``, or a list of these."""
+    try:
+        texts = [parse_server_ids(str(each)) for each in as_tuple(value)]
+    except ArgumentTypeError as error:
+        raise UsageError(f"--{name}: {error}") from None
+    return tuple(sorted({int(word) for text in texts for word in text.split(",")}))
+
+
+def _parse_backups(value: object) -> dict[int, str]:
+    """Convert a mapping from ids to paths, a text such as ``1=a,2=b``, or a list of such texts."""
+    texts = [f"{sid}={path}" for sid, path in value.items()] if isinstance(value, dict) else as_tuple(value)
+    backups: dict[int, str] = {}
+    for word in (word for text in texts for word in re.split(r",(?=[0-9]+=)", str(text))):
+        if not (match := re.fullmatch(r"([0-9]{1,19})=(.+)", word, re.DOTALL)):
+            raise UsageError(
+                f"--restore: expected N=DIR, got {word!r}", hint="for example, --restore 2=backup/zk2"
+            )
+        if backups.setdefault(int(match[1]), match[2]) != match[2]:
+            raise UsageError(f"--restore names server {match[1]} twice", hint="omit one of the backups")
+    return backups
+
+
+def _read_backup(sid: int, path: str) -> Sequence[Source]:
+    """Return the files of the only data directory at ``path``, or else those of server ``sid``."""
+    backup = open_recording([os.path.expanduser(path)])  # noqa: PTH111 - a shell does not expand N=~/DIR
+    disks = backup.list_final_disks()
+    if backup.read_errors:
+        raise UsageError(f"--restore: {backup.read_errors[0]}")
+    if sid not in disks and len(disks) != 1:
+        raise UsageError(
+            f"--restore: '{path}' has no data directory of server {sid}",
+            hint="name the directory that has the backup's version-2",
+        )
+    return disks.get(sid) or next(iter(disks.values()))
+
+
+def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
+    """Search the start orders, if the recording allows it. A doubt turns a pass into an incomplete result."""
+    restart = query.problem.result
+    if query.problem.can_search:
+        search = run_query(
+            replace(query, options=replace(query.options, all_violations=True, cache=False)), engine
+        )
+        restart = query.problem.summarize(query.scope, search)
+    else:
+        search = build_empty_result(query.model.name, query.options, engine, StopReason(StopCause.OTHER), 0.0)
+        search = replace(search, chosen=query.chosen, subject=query.subject, remarks=query.remarks)
+    if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
+        reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart))
+        search = replace(search, verdict="incomplete", reason=str(reason), stop_reason=reason)
+    scope = {**search.scope, "release": query.scope.release, **query.inputs}
+    assumptions = tuple(list_assumptions(restart, scope)) if restart.orders else ()
+    remarks = (Remark(RemarkKind.ASSUMPTION, f"the check assumes that {text}", text) for text in assumptions)
+    search = append_remarks(search, *filter(None, [describe_action(restart)]), *remarks)
+    return RestartCheck(**vars(replace(search, scope=scope, assumptions=assumptions)), restart=restart)
