@@ -45,6 +45,9 @@ ORACLES = {
     "model/zookeeper/test_reductions.py::test_reduced_and_full_search_give_the_same_verdicts": 4,
     "traces/readers/test_native_disks.py::test_generated_ensembles_have_the_same_outcome": 1,
     "checker/native_engine/test_cache.py::test_cached_tables_give_the_same_counterexample": 1,
+    "traces/restart/test_random_ensembles.py::test_ranges_give_the_orders_of_single_transactions": 2,
+    # The rule that the best vote wins, and the acknowledged writes of generated ensembles
+    "traces/restart/test_random_ensembles.py::test_orders_agree_with_the_generator": 4,
     # The model's traces on the reference server
     "traces/oracle/test_agreement.py::test_a_violation_is_named_and_never_holds_with_less_evidence": 3,
     "traces/oracle/test_agreement.py::test_p1s_holds_if_a_correct_run_carries_a_commit": 2,

@@ -67,7 +67,7 @@ class EnsemblePicture:
         count = len(self._names)
         self._card_width = NARROW_CARD if is_narrow or count > 4 else WIDE_CARD
         labels = (f"{entry.zxid} ✓" for view in views for server in view.servers for entry in server.log)
-        self._cell_width = max(MIN_CELL_WIDTH, round(max(map(len, labels), default=0) * CHAR_WIDTH))
+        self._cell_width = max(MIN_CELL_WIDTH, round(max(map(len, labels), default=0) * TEXT_CHAR_WIDTH))
         self._columns = (self._card_width - 2 * PADDING + CELL_GAP) // (self._cell_width + CELL_GAP)
         self.width = max(count * (self._card_width + CARD_GAP) - CARD_GAP, MIN_WIDTH)
         lines = max(len(self._list_guarantee_lines(view)) for view in views)

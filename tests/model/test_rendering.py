@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.builder import diff_states, render_state
 from zabcheck.checker.counterexample.replay import find_initial_index
 from zabcheck.checker.dsl.values import render
@@ -22,6 +23,7 @@ SEED = 1
 SERVING = {"start": "serving", "transactions": 3, "crashes": 2}
 CASES = {
     **{name: {} for name in (*MODEL_NAMES, *COMPONENTS)},
+    "restart": {"recording": "lost-volume", "repair": 3},
     "zookeeper snapshots": {**SERVING, "window": 1, "grain": "coarse"},
     "zookeeper files": {**SERVING, "window": 1, "storage": "fine"},
     "zookeeper reconfiguration": {
@@ -52,7 +54,7 @@ def check_watch(label, text, value):
 @pytest.mark.parametrize("case", CASES)
 def test_random_walks_show_each_value_in_its_own_notation(case):
     model = shipped(case.split()[0])
-    scope = model.scope(**CASES[case])
+    scope = prepare_query(model, CASES[case]).scope
     evaluator = Evaluator(model, scope, build_selection(model, scope, ()))
     random, counts, shown = Random(SEED), Counter(), {}
     index_of = {field.label: index for index, field in enumerate(evaluator.schema.fields)}

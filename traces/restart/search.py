@@ -99,7 +99,7 @@ class RestartProblem:
         """Return the sort key of an order. Among equally good ones, the servers that lack least start first."""
         lost, dropped = (sum(each.count for each in ranges) for ranges in (order.lost, order.dropped))
         lacking = sum(disk.lacks for disk in self.result.disks if disk.server in order.first)
-        return lost, len(order.diverged), len(order.stranded), dropped, lacking, order.first
+        return lost, len(order.diverged), len(order.stranded), dropped, order.is_certain, lacking, order.first
 
 
 def search_start_orders(
@@ -176,7 +176,7 @@ def prepare_restart(
         limitations=tuple(list_limitations(recording, found, disks, what_if.down)),
         uncompared=tuple(each.server for each in trees.skipped if each.reason is not SkipReason.EMPTY),
     )
-    stopped = (StoppedServer(d.server, d.accepted_epoch, d.current_epoch, files[d]) for d in starting)
+    stopped = [StoppedServer(d.server, d.accepted_epoch, d.current_epoch, files[d]) for d in disks.values()]
     observers = tuple(sid for sid in disks if sid not in members.voters)
     scope = {
         "servers": len(members.voters),
@@ -184,7 +184,8 @@ def prepare_restart(
         "observer_numbers": observers,
         "quorum_system": members.quorums,
         "window": _choose_window(starting),
-        "stopped": tuple(stopped),
+        "stopped": tuple(server for server in stopped if server.sid in sids),
+        "down": tuple(server for server in stopped if server.sid not in sids),
         "known": tuple(range_by_txn),
         "maybe_committed": frozenset(txn for txn, each in range_by_txn.items() if each.may_be_committed),
         "first": frozenset(first),

@@ -43,7 +43,7 @@ class RecordedZxid(Zxid):
 
 
 class StoppedServer(NamedTuple):
-    """The durable state of a server that the operator starts."""
+    """The durable state of a server."""
 
     sid: int
     accepted_epoch: int
@@ -90,7 +90,9 @@ class RestartScope(Scope):
     phases: str = _derived("all")
     start: str = _derived("cold")
     stopped: tuple[StoppedServer, ...] = field(default=(), kw_only=True)
-    """The servers that start. All others stay down."""
+    """The servers that start."""
+    down: tuple[StoppedServer, ...] = field(default=(), kw_only=True)
+    """The others. Only the picture reads their disks."""
     known: tuple[Txn, ...] = field(default=(), kw_only=True)
     """The transactions on any disk, whether or not its server starts."""
     maybe_committed: frozenset[Txn] = field(default=frozenset(), kw_only=True)
@@ -159,7 +161,7 @@ def build_stopped_ensemble(scope: RestartScope) -> RestartState:
     state = RestartState(**vars(boot(scope, make_cold_disks(scope))))
     for sid in scope.sids:
         faults.halt(state, sid)
-    for sid, accepted_epoch, current_epoch, files in scope.stopped:
+    for sid, accepted_epoch, current_epoch, files in (*scope.stopped, *scope.down):
         me = state.servers[sid]
         me.accepted_epoch, me.current_epoch, me.disk.value = accepted_epoch, current_epoch, files.restore()
     state.ghosts.proposed = SetOf(frozenset(scope.known))
@@ -234,7 +236,6 @@ def _is_idle(state: State, learner: Server, leader: Server) -> bool:
 
 @model.invariant(name="KeepsCommits")
 def keeps_commits(state: RestartState) -> object:
-    """The leader has every transaction that may be committed."""
     outcome = state.outcome
     if outcome and (lost := sorted(outcome.dropped & state.scope.maybe_committed)):
         return because(f"leader {outcome.leader} serves without {format_zxids(lost)}, which may be committed")
@@ -243,7 +244,6 @@ def keeps_commits(state: RestartState) -> object:
 
 @model.invariant(name="SameTrees")
 def has_same_trees(state: RestartState) -> object:
-    """Every server that serves has the leader's tree."""
     if (outcome := state.outcome) and outcome.diverged:
         me, leader = state.servers[min(outcome.diverged)], state.servers[outcome.leader]
         different = format_zxids(sorted(frozenset(me.tree.log) ^ frozenset(leader.tree.log)))
@@ -253,7 +253,6 @@ def has_same_trees(state: RestartState) -> object:
 
 @model.invariant(name="AllJoin")
 def can_all_join(state: RestartState) -> object:
-    """Every server that starts can join the leader."""
     if (outcome := state.outcome) and outcome.stranded:
         me = state.servers[min(outcome.stranded)]
         return because(

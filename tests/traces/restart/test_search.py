@@ -1,0 +1,265 @@
+"""The definition of harm, the recommended order and the reasons for an inconclusive result."""
+
+import shutil
+
+import pytest
+
+import zabcheck
+from tests.checker.agreement import needs_core
+from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
+from zabcheck.checker import Limits, Options, UsageError
+
+ALL, SOME = zxids(1, 9), zxids(1, 4)
+
+
+def check(folder, options=None, engine=None, **scope):
+    return zabcheck.check(
+        "restart", {"recording": folder, "release": "3.8.0", **scope}, options, engine=engine
+    )
+
+
+def list_harmful(result):
+    return sorted(order.first for order in result.restart.orders if order.is_harmful)
+
+
+def list_doubts(result):
+    assert result.verdict == "incomplete"
+    return [(doubt.kind, doubt.servers) for doubt in result.restart.doubts]
+
+
+# The options, the harmful orders and the recommended one.
+REAL = {
+    "lagging": ({}, [], (2, 3)),
+    "gap": ({}, [], (1, 2)),
+    "five": ({}, [], (3, 4, 5)),
+    "restored": ({}, [], (1, 3)),
+    "full-disk": ({"repair": 3}, [], (2, 3)),
+    "full-disk-restored": ({"repair": 3}, [], (1, 3)),
+    "one-wiped": ({}, [(1, 2)], (1, 3)),
+    "two-wiped": ({}, [(1, 2)], (1, 3)),
+    "outage-full-disk": ({"repair": 3}, [(1, 2)], (1, 3)),
+    "full-disk-two-wiped": ({"repair": 3}, [(1, 2)], (1, 3)),
+    "one-to-three": ({}, [(2, 3)], (1, 2)),
+    "five-one-wiped": ({}, [(1, 2, 3)], (2, 4, 5)),
+    "gap-restored": ({}, [(1, 2)], (2, 3)),
+}
+
+
+@pytest.mark.parametrize("name", REAL)
+def test_real_ensemble(name, ensembles):
+    scope, harmful, recommended = REAL[name]
+    result = check(ensembles / name, **scope)
+    assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
+    assert result.restart.recommended.first == recommended
+    assert ("no disk was restored" in result.assumptions) == (name in ("restored", "full-disk-restored"))
+    assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-2846"] * (name == "gap-restored")
+
+
+def test_a_loss_has_its_real_zxids_and_a_later_epoch_strands_its_server(ensembles):
+    (lost,) = check(ensembles / "one-wiped").restart.orders[-1].lost
+    assert (lost.first, lost.last, lost.count, lost.holders) == (0x200000014, 0x200000029, 22, (3,))
+    result = check(ensembles / "two-wiped")
+    assert result.restart.orders[-1].stranded == (3,)
+    assert {trace.property for trace in (result.counterexample, *result.other_violations)} == {
+        "KeepsCommits",
+        "AllJoin",
+    }
+
+
+@pytest.mark.parametrize("name", ["reused-epoch-short", "reused-epoch-long", "reused-epoch-purged"])
+def test_equal_zxids_with_different_data_are_inconclusive_until_one_history_is_wiped(name, ensembles):
+    assert [kind for kind, _ in list_doubts(check(ensembles / name))] == ["different data"]
+    assert check(ensembles / name, wipe=3).restart.orders
+
+
+def test_one_different_record_in_the_middle_of_a_log_is_found(tmp_path):
+    records = [encode_log([zxid], cxid=3 + (zxid == ALL[5]))[16:].rstrip(b"\0") for zxid in ALL]
+    odd = Server(ALL, 1, files={"log.100000001": encode_log([])[:16] + b"".join(records)})
+    result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), odd]))
+    assert result.reason == "servers 1 and 3 do not have the same data in transaction 0x100000006"
+
+
+HARM = {
+    "a proposal that only the old leader has": ([Server(SOME, 1), Server(SOME, 1), Server(ALL, 1)], []),
+    "an empty disk": ([Server(SOME, 1), Server(), Server(ALL, 1)], [(1, 2)]),
+    "an older disk": ([Server(SOME, 2), Server(SOME, 1), Server(SOME + zxids(2, 3), 2)], [(1, 2)]),
+    "deleted logs": ([Server(SOME, 1), Server(SOME, 1, SOME[-1], []), Server(ALL, 1)], [(1, 2)]),
+    "discarded by a transaction of a later epoch": (
+        [Server(SOME + zxids(2, 1), 2), Server(SOME + zxids(2, 1), 2), Server(ALL, 1)],
+        [],
+    ),
+    "discarded by a quorum in a later epoch": ([Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)], []),
+    "a later epoch that was never established": (
+        [Server(SOME, 2), Server(), Server(ALL, 1)],
+        [(1, 2), (1, 3)],
+    ),
+    "a proposal in the old leader's snapshot": (
+        [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1, ALL[-1])],
+        [(1, 2)],
+    ),
+    "an accepted epoch far ahead": ([Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, accepted=5)], [(1, 2)]),
+}
+
+
+@pytest.mark.parametrize("name", HARM)
+def test_harm(name, tmp_path):
+    servers, harmful = HARM[name]
+    result = check(write_ensemble(tmp_path, servers))
+    assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
+    assert not result.restart.recommended.is_harmful
+    if not harmful:
+        assert "no disk was restored" in result.assumptions
+
+
+def test_release_fixed_lets_a_server_with_a_later_epoch_join(tmp_path):
+    assert (
+        check(write_ensemble(tmp_path, HARM["an accepted epoch far ahead"][0]), release="fixed").verdict
+        == "holds"
+    )
+
+
+def test_a_write_before_a_server_joins_can_make_the_leader_send_a_log_with_a_gap(tmp_path):
+    gap = Server(ALL, 1, ALL[-1], ALL[:4])
+    folder = write_ensemble(tmp_path, [Server(ALL[:2], 1), gap, gap])
+    assert (2, 3) not in list_harmful(check(folder, transactions=0))
+    assert (2, 3) in list_harmful(check(folder))
+
+
+def test_an_observer_has_only_commits(tmp_path):
+    servers = {1: Server(SOME, 1), 5: Server(SOME, 1), 7: Server(SOME, 1), 9: Server(ALL, 1)}
+    result = check(write_ensemble(tmp_path, servers, format_config(servers, [9])))
+    assert list_harmful(result) == [(1, 5), (1, 7), (5, 7)]
+
+
+def test_weights_decide_the_quorums(tmp_path):
+    config = format_config((1, 2, 3), extra="group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n")
+    result = check(write_ensemble(tmp_path, [Server(), Server(ALL, 1), Server(ALL, 1)], config))
+    # Server 1 is a quorum by itself, and may decide before it hears another vote.
+    assert list_harmful(result) == [(1,), (1, 2), (1, 2, 3), (1, 3)]
+    assert [order.is_certain for order in result.restart.orders] == [False, False, False, True]
+
+
+def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_path):
+    result = check(
+        write_ensemble(tmp_path / "gap", [Server(SOME, 1), Server(), Server(ALL, 1, ALL[-1], ALL[:5])])
+    )
+    assert [(order.is_harmful, bool(order.lost)) for order in result.restart.orders] == [
+        *[(True, False)] * 2,
+        (True, True),
+    ]
+    result = check(write_ensemble(tmp_path / "other", HARM["an empty disk"][0]), down=3)
+    assert result.restart.recommended.is_harmful
+    assert result.remarks[0].startswith("back up all data directories; if possible, bring back server 3")
+
+
+def test_what_if(ensembles):
+    lagging = ensembles / "lagging"
+    assert list_harmful(check(lagging, wipe=[2])) == [(1, 2)]
+    assert list_harmful(check(lagging, down=3)) == []
+    assert list_harmful(check(lagging, down="3", wipe="2")) == [(1, 2)]
+    for backup in ("backup-epoch-2", "backup-epoch-2/s2", "backup-epoch-2/s2/version-2"):
+        # The disk as found shows that the transactions were committed.
+        assert list_harmful(check(lagging, restore={2: ensembles / backup})) == [(1, 2)]
+
+
+def test_first_selects_one_order_or_a_start_of_all_at_once(ensembles):
+    assert check(ensembles / "one-wiped", first=[1, 3]).verdict == "holds"
+    (order,) = check(ensembles / "one-wiped", first="1,2,3").restart.orders
+    assert (order.leaders, order.is_harmful, order.is_certain) == ((1, 3), True, False)
+
+
+def test_a_missing_directory_is_not_empty(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), None])
+    assert list_doubts(check(folder)) == [("missing directory", (3,))]
+    assert check(folder, down=3).verdict == check(folder, wipe=3).verdict == "holds"
+    assert list_doubts(check(folder, down=[2, 3])) == [("no quorum", (2, 3))]
+
+
+def test_a_myid_in_an_incomplete_archive_is_not_an_empty_directory(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), Server()])
+    assert check(folder).verdict == "holds"
+    (folder / zabcheck.format_versions.ARCHIVE_MARKER).write_text(
+        '{"format_version": 1, "incomplete": ["cut"]}'
+    )
+    assert list_doubts(check(folder)) == [("missing directory", (3,))]
+
+
+@pytest.mark.parametrize(
+    ("servers", "scope", "doubt"),
+    [
+        ([Server(ALL, 1), Server(), None], {"down": 3}, ("unseen commits", (3,))),
+        ([Server(ALL, 1, ALL[-1], [])] * 3, {}, ("unseen commits", (1, 2, 3))),
+        (
+            [Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, files={"log.10000000a": b""})],
+            {},
+            ("cannot start", (3,)),
+        ),
+        ([Server([], 1)] * 3, {}, ("no data", ())),
+    ],
+)
+def test_no_pass_without_evidence(servers, scope, doubt, tmp_path):
+    assert list_doubts(check(write_ensemble(tmp_path, servers), **scope)) == [doubt]
+
+
+@pytest.mark.parametrize(
+    "config",
+    [format_config((1, 2, 3, 4, 5)), format_config((1, 2, 3), [3]), "dataDir=/data\nclientPort=2181\n"],
+    ids=["larger", "observer", "standalone"],
+)
+def test_differing_server_lists_are_inconclusive_unless_one_is_given(config, tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server(ALL, 1)] * 3)
+    (folder / "s3/zoo.cfg").write_text(config)
+    assert list_doubts(check(folder))[0] == ("differing server lists", ())
+    assert check(folder, quorum=shutil.copy(folder / "s1/zoo.cfg", tmp_path)).verdict == "holds"
+
+
+def test_the_voters_are_not_guessed(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    for config in folder.glob("*/zoo.cfg"):
+        config.unlink()
+    assert list_doubts(check(folder)) == [("unknown voters", (1, 2, 3))]
+
+
+@pytest.mark.parametrize("name", ["lagging", "two-wiped"])
+def test_an_unfinished_search_recommends_nothing(name, ensembles):
+    complete = check(ensembles / name)
+    result = check(ensembles / name, Options(limits=Limits(depth=complete.depth - 3)))
+    assert result.verdict == {"lagging": "incomplete", "two-wiped": "violated"}[name]
+    assert result.restart.recommended is None
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["two-wiped", "gap-restored"])
+def test_the_engines_collect_the_same_outcomes(name, ensembles):
+    native, interpreted = (check(ensembles / name, engine=engine) for engine in ("native", "interpreted"))
+    assert (native.outcomes, native.distinct_states) == (interpreted.outcomes, interpreted.distinct_states)
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize("scope", [{"election": "fine"}, {"crashes": 1}, {"grain": "fine"}], ids=str)
+def test_wider_searches(scope, ensembles):
+    assert list_harmful(check(ensembles / "one-wiped", **scope)) == [(1, 2)]
+    assert check(ensembles / "lagging", release="fixed", **scope).verdict == "holds"
+
+
+@pytest.mark.parametrize(
+    ("scope", "message"),
+    [
+        ({"down": 4}, "--down: the ensemble has no server 4"),
+        ({"wipe": "x"}, "--wipe: expected a server id"),
+        ({"wipe": 2, "repair": 2}, "--wipe and --repair both name server 2"),
+        ({"restore": "backup"}, "--restore: expected N=DIR"),
+        ({"restore": ["1=a", "1=b"]}, "names server 1 twice"),
+        ({"restore": {1: "/no/such/folder"}}, "/no/such/folder"),
+        ({"first": 1}, "--first 1 is not a quorum"),
+        ({"first": [1, 2], "down": 2}, "--first 1,2 is not a quorum"),
+        ({"servers": 5}, "--servers"),
+        ({"recording": None}, "needs a recording"),
+        ({"recording": ["a", "b"]}, "expected one path"),
+    ],
+)
+def test_invalid_options(scope, message, ensembles):
+    with pytest.raises(UsageError, match=message):
+        check(ensembles / "lagging", **scope)
