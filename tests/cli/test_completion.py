@@ -43,7 +43,7 @@ def script(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("check zookeeper --grain ", {"coarse", "fine"}),
         ("releases 3.6.4", {"3.6.4"}),
         ("bugs ZOOKEEPER-464", {"ZOOKEEPER-4643", "ZOOKEEPER-4646"}),
-        ("demo lost", {"lost-write"}),
+        ("demo lost", {"lost-volume", "lost-write"}),
         ("gate --json zabcheck.", {"zabcheck.toml"}),
     ],
 )

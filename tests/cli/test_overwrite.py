@@ -94,7 +94,7 @@ def test_every_path_option_is_declared_as_input_or_output():
         for _, option, action in list_options()
         if action.metavar in ("FILE", "FOLDER", "DIR", "PATH") or (action.help or "").startswith("write ")
     }
-    assert paths | {"--quorum"} == {*FILE_OUTPUTS, *FOLDER_OUTPUTS, *INPUT_OPTIONS}
+    assert paths | {"--quorum", "--from", "--recording"} == {*FILE_OUTPUTS, *FOLDER_OUTPUTS, *INPUT_OPTIONS}
 
 
 def test_every_file_option_of_every_command_protects_a_log(refuses):

@@ -98,8 +98,9 @@ class RestartProblem:
     def _rank(self, order: StartOrder) -> tuple[object, ...]:
         """Return the sort key of an order. Among equally good ones, the servers that lack least start first."""
         lost, dropped = (sum(each.count for each in ranges) for ranges in (order.lost, order.dropped))
-        lacking = sum(disk.lacks for disk in self.result.disks if disk.server in order.first)
-        return lost, len(order.diverged), len(order.stranded), dropped, order.is_certain, lacking, order.first
+        lacking = [disk.lacks for disk in self.result.disks if disk.server in order.first]
+        harm = lost, len(order.diverged), len(order.stranded), dropped
+        return *harm, min(lacking), sum(lacking), order.first
 
 
 def search_start_orders(

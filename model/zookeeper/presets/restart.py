@@ -149,6 +149,9 @@ model.properties.clear()
 model.variants.clear()
 model.transitions = dict(model.transitions)
 model.outcome_field = "outcome"
+# Abstract Zab, the reference server and a run without bugs cannot start from these disks, so none explains a trace.
+model.base, model.expects_unfired_transitions = model, True
+model.flawless(lambda scope: scope)
 
 
 @model.initial

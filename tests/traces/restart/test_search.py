@@ -136,12 +136,12 @@ def test_weights_decide_the_quorums(tmp_path):
     result = check(write_ensemble(tmp_path, [Server(), Server(ALL, 1), Server(ALL, 1)], config))
     # Server 1 is a quorum by itself, and may decide before it hears another vote.
     assert list_harmful(result) == [(1,), (1, 2), (1, 2, 3), (1, 3)]
-    assert [order.is_certain for order in result.restart.orders] == [False, False, False, True]
+    assert result.restart.recommended.first == (1, 2, 3)
 
 
 def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_path):
     result = check(
-        write_ensemble(tmp_path / "gap", [Server(SOME, 1), Server(), Server(ALL, 1, ALL[-1], ALL[:5])])
+        write_ensemble(tmp_path / "gap", [Server(SOME, 1), Server(), Server(ALL, 1, ALL[7], ALL[:5] + ALL[8:])])
     )
     assert [(order.is_harmful, bool(order.lost)) for order in result.restart.orders] == [
         *[(True, False)] * 2,
