@@ -206,6 +206,7 @@ INCIDENT: Keys = (
 
 ZXID_RANGE: Keys = (
     *(JsonKey("first", is_text=True), JsonKey("last", is_text=True), "count", "holders", "may_be_committed"),
+    "is_count_exact",
 )
 SERVER_DISK: Keys = (
     *("server", "kind", "stays_down", "accepted_epoch", "current_epoch", JsonKey("last_zxid", is_text=True)),

@@ -24,6 +24,7 @@ from zabcheck.reports.text.restart import (
 )
 from zabcheck.reports.tty.console import create_console, print_with_prefix
 from zabcheck.reports.tty.summary import Field, Summary, print_summary
+from zabcheck.traces.results.restart import DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -90,10 +91,11 @@ def _fits_terminal(summary: Summary) -> bool:
 
 def _describe_headline(result: RestartCheck) -> str:
     restart, subject = result.restart, f"restart of ZooKeeper {result.scope['release']}"
+    subject += " (assumed)" if restart.is_release_assumed else ""
     if result.verdict == "incomplete":
         return f"{subject}: {result.reason}"
     harmful, count = sum(order.is_harmful for order in restart.orders), len(restart.orders)
-    if "first" in result.scope:
+    if restart.is_one_order:
         return f"{subject}: this start order does {'harm' if harmful else 'no harm'}"
     if restart.recommended is None:
         return f"{subject}: some start order does harm"
@@ -104,18 +106,17 @@ def _describe_headline(result: RestartCheck) -> str:
 
 def _list_fields(result: RestartCheck) -> Iterator[Field]:
     restart = result.restart
-    is_one_order = "first" in result.scope
     is_uneven = len({describe_order(order) for order in restart.orders}) > 1
-    has_empty_voter = restart.is_harmful and any(
-        disk.is_empty and not disk.stays_down for disk in restart.disks
-    )
+    has_empty_voter = any(disk.is_empty and not disk.stays_down for disk in restart.disks)
+    setting = "zookeeper.db.autocreate=false keeps an empty server from voting"
+    setting += ", but this start needs such a vote" if restart.needs_empty_voter else ""
     fields = {
         "At risk": describe_risk(restart),
-        "Action": "" if is_one_order and restart.is_harmful else describe_action(restart),
+        "Action": describe_action(restart),
         "Undecided": describe_doubts(restart) if result.verdict == "violated" else "",
         "Next": describe_remedies(restart),
         "Warning": "do not start all at once: the fastest quorum decides" if is_uneven else "",
-        "Note": "zookeeper.db.autocreate=false keeps an empty server from voting" if has_empty_voter else "",
+        "Note": setting if restart.is_harmful and has_empty_voter else "",
         "Input": "; ".join(restart.notes),
         "Assumes": "; ".join(result.assumptions),
     }
@@ -126,10 +127,13 @@ def _list_fields(result: RestartCheck) -> Iterator[Field]:
 
 
 def _print_tables(restart: RestartResult, order_row_count: int, console: Console) -> None:
+    is_comparable = all(doubt.kind is not DoubtKind.DIFFERENT_DATA for doubt in restart.limitations)
     servers_by_row: dict[Row, list[int]] = defaultdict(list)
     for disk in restart.disks:
         epoch = str(disk.current_epoch) if disk.current_epoch or disk.last_zxid else "-"
-        servers_by_row[epoch, str(disk.last_zxid or "-"), describe_disk(disk)].append(disk.server)
+        servers_by_row[
+            epoch, str(disk.last_zxid or "-"), describe_disk(disk, is_comparable=is_comparable)
+        ].append(disk.server)
     disks = [(",".join(map(str, sids)), *row) for row, sids in servers_by_row.items()]
     _print_table(console, [("Server", "Epoch", "Last zxid", "Disk"), *disks])
     if restart.orders:

@@ -54,6 +54,8 @@ def list_restart_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     setting = "zookeeper.db.autocreate=false (since 3.6) prevents that"
     if restart and restart.orders:
         if empty := [disk.server for disk in restart.disks if disk.is_empty]:
+            if restart.needs_empty_voter:
+                setting += ", but this start needs such a vote"
             yield "Note", f"{format_servers(empty)} would vote without any data; {setting}"
     elif advice and advice.kind is AdviceKind.BACK_UP_BEFORE_START and not advice.peers:
         yield "Note", f"a server with an empty data directory votes; {setting}"
@@ -66,6 +68,7 @@ def describe_restart_harm(restart: RestartResult) -> str | None:
     order = next(each for each in reversed(restart.orders) if each.is_harmful)
     if lost := order.lost:
         count = format_count(sum(each.count for each in lost), "transaction")
+        count = count if all(each.is_count_exact for each in lost) else f"at least {count}"
         span = " to ".join(dict.fromkeys(map(str, (lost[0].first, lost[-1].last))))
         harm = f"lose {count} that may be committed, {span}"
     elif order.diverged:

@@ -20,6 +20,10 @@ _DOUBTS = {
         "{detail}",
         "give all servers the same server.N lines before any starts; --quorum FILE checks a zoo.cfg for all",
     ),
+    DoubtKind.UNREAD_FOLDER: (
+        "{servers} may not read the files in {detail}",
+        "put the files that each server reads into a version-2 beside its myid, and remove the others from the copy",
+    ),
     DoubtKind.ORACLE: ("the ensemble sets oraclePath, which is not modeled", ""),
     DoubtKind.MISSING_DIRECTORY: (
         "the recording has no data directory of {servers}",
@@ -27,7 +31,7 @@ _DOUBTS = {
     ),
     DoubtKind.DIFFERENT_DATA: (
         "{servers} do not have the same data in {detail}",
-        "back up all data directories, and start no server; use `zabcheck validate` to see the differences",
+        "back up all data directories; choose one history, and check with --wipe for the servers of the other",
     ),
     DoubtKind.NO_DATA: ("no data directory has a transaction", "supply each server's dataDir and dataLogDir"),
     DoubtKind.NO_QUORUM: (
@@ -39,10 +43,18 @@ _DOUBTS = {
         "no zoo.cfg shows that the only voters are {servers}",
         "add --quorum with the ensemble's zoo.cfg",
     ),
-    DoubtKind.CANNOT_START: ("{servers} cannot start", "add --repair {ids}, --wipe {ids} or --down {ids}"),
+    DoubtKind.CANNOT_START: ("{servers} cannot start", "add {repair}--wipe {ids} or --down {ids}"),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",
         "supply every dataDir and dataLogDir, and keep those files",
+    ),
+    DoubtKind.REPLACED_HISTORY: (
+        "the disks had different data, and that of {servers} would be deleted",
+        "back up all data directories, and copy the znodes that `zabcheck validate` finds only there",
+    ),
+    DoubtKind.EARLIER_LOSS: (
+        "the logs show lost commits, and a start may drop their last copy",
+        "back up all data directories, and follow `zabcheck validate`",
     ),
 }
 _DISK_STATES = {
@@ -53,8 +65,17 @@ _DISK_STATES = {
     DiskKind.DAMAGED: "cannot start because of {file}",
     DiskKind.NO_LOG: "has no transaction log",
     DiskKind.INCOMPLETE: "has lost transactions at {file}",
+    DiskKind.OLDER: "is older than its log shows",
     DiskKind.REPAIRED: "starts without {repair}",
     DiskKind.RESTORED: "restored",
+}
+
+BACKUP = "back up all data directories"
+# The steps that the what-if options stand for, given the server and the files of its repair.
+_CHANGES = {
+    DiskKind.REPAIRED: "move {1} out of version-2 on server {0}",
+    DiskKind.RESTORED: "restore server {0} from its backup",
+    DiskKind.WIPED: "empty version-2 on server {0}",
 }
 
 
@@ -69,9 +90,13 @@ def describe_remedies(result: RestartResult) -> str:
 
 
 def _fill_doubts(result: RestartResult, part: int) -> Iterator[str]:
+    repairable = [disk.server for disk in result.disks if disk.repair and disk.kind is DiskKind.DAMAGED]
     texts = (
         _DOUBTS[doubt.kind][part].format(
-            servers=_name(doubt.servers), ids=",".join(map(str, doubt.servers)), detail=doubt.detail
+            servers=_name(doubt.servers),
+            ids=_list_ids(doubt.servers),
+            detail=doubt.detail,
+            repair=f"--repair {_list_ids(repairable)}, " if repairable else "",
         )
         for doubt in result.limitations
     )
@@ -82,11 +107,17 @@ def _name(sids: Sequence[int]) -> str:
     return name_servers(sids, None)
 
 
-def describe_disk(disk: ServerDisk) -> str:
-    """Return the state of a disk, and what it lacks."""
+def _list_ids(sids: Sequence[int]) -> str:
+    return ",".join(map(str, sids))
+
+
+def describe_disk(disk: ServerDisk, *, is_comparable: bool) -> str:
+    """Return the state of a disk and, if it ``is_comparable`` with the others, what it lacks."""
     state = _DISK_STATES[disk.kind].format(
         file=disk.reason.partition(": ")[0], repair=join_with_and(disk.repair)
     )
+    if not is_comparable:
+        return state or "readable"
     is_unusable = disk.kind in (DiskKind.MISSING, DiskKind.DAMAGED)
     lacks = f"lacks {format_count(disk.lacks, 'transaction')}" if disk.lacks and disk.last_zxid else ""
     parts = (state, lacks, "stays down" if disk.stays_down and not is_unusable else "")
@@ -118,9 +149,12 @@ def describe_risk(result: RestartResult) -> str:
     lost = max((order.lost for order in result.orders), key=_count, default=())
     if not lost:
         return ""
-    holders = sorted(set.intersection(*(set(each.holders) for each in lost)))
-    place = f", all on {_name(holders)}" if holders else ""
-    return f"{format_count(_count(lost), 'transaction')} that may be committed{place}"
+    rarest = min((each.holders for each in lost), key=len)
+    count = _count([each for each in lost if each.holders == rarest])
+    total = format_count(_count(lost), "transaction")
+    bound = "" if all(each.is_count_exact for each in lost) else "at least "
+    part = "" if count == _count(lost) else f"{count:,} of them "
+    return f"{bound}{total} that may be committed, {part}only on {_name(rarest)}"
 
 
 def _count(ranges: Sequence[ZxidRange]) -> int:
@@ -129,38 +163,39 @@ def _count(ranges: Sequence[ZxidRange]) -> int:
 
 def describe_action(result: RestartResult) -> str:
     """Return the recommended order as steps; ``""`` if there is none, or if a doubt must be resolved first."""
+    if result.is_one_order and result.is_harmful:
+        return "do not start in this order; omit --first to find a better one"
     if (best := result.recommended) is None or result.doubts:
         return ""
-    changed = any(
-        disk.kind in (DiskKind.REPAIRED, DiskKind.RESTORED, DiskKind.WIPED) for disk in result.disks
+    holders = [disk for disk in result.disks if any(disk.server in each.holders for each in best.lost)]
+    if replaced := [disk.server for disk in holders if disk.kind in (DiskKind.WIPED, DiskKind.RESTORED)]:
+        return f"keep the data of {_name(replaced)}: without it, every order loses transactions"
+    changes = [
+        _CHANGES[disk.kind].format(disk.server, join_with_and(disk.repair))
+        for disk in result.disks
+        if disk.kind in _CHANGES
+    ]
+    needs_backup = (
+        changes or result.uncompared or any(each.is_harmful or each.dropped for each in result.orders)
     )
-    steps = []
-    if changed or any(order.is_harmful or order.dropped for order in result.orders):
-        steps.append("back up all data directories")
-    repaired = [disk for disk in result.disks if disk.kind is DiskKind.REPAIRED]
-    steps += (
-        f"move {join_with_and(disk.repair)} out of version-2 on server {disk.server}" for disk in repaired
-    )
+    steps = [BACKUP, *changes] if needs_backup else []
     if best.is_harmful and result.limitations:
-        return f"{'; '.join(steps)}; start no server yet"
+        return f"{BACKUP}; start no server yet"
     # A server that would join with another tree must not serve clients.
     others = [
         disk.server
         for disk in result.disks
         if not disk.stays_down and disk.server not in (*best.first, *best.diverged, *best.stranded)
     ]
-    holders = {sid for each in best.lost for sid in each.holders}
-    if down := [disk.server for disk in result.disks if disk.stays_down and disk.server in holders]:
+    if down := [disk.server for disk in holders if disk.stays_down]:
         steps.append(f"if possible, bring back {_name(down)} and check again")
     steps.append(f"{'for the least harm, ' if best.is_harmful else ''}start {_name(best.first)}")
     if others:
         steps.append(
-            f"when srvr shows that they serve, start {_name(others)}{' one at a time' if others[1:] else ''}"
+            f"when srvr shows a Mode on each, start {_name(others)}{' one at a time' if others[1:] else ''}"
         )
     if unfit := sorted({*best.diverged, *best.stranded}):
-        steps.append(
-            f"keep clients away from {_name(unfit)}, and check again with --wipe {','.join(map(str, unfit))}"
-        )
+        steps.append(f"keep clients away from {_name(unfit)}, and check again with --wipe {_list_ids(unfit)}")
     return "; ".join(steps)
 
 
@@ -168,15 +203,19 @@ def list_assumptions(result: RestartResult, scope: Mapping[str, Any]) -> Iterato
     """Yield the conditions on which the result of a search depends. ``scope`` has the search's options."""
     best = result.orders[0]
     if any(order.dropped and not order.is_harmful for order in result.orders) or best.dropped != best.lost:
-        yield "no disk was restored"
+        yield "no disk was restored" + (" earlier" if scope.get("restore") else "")
     yield "no server ran during or after the copy"
     if not scope.get("first"):
         yield "a quorum starts first, then one server at a time"
     if scope.get("election") == "coarse":
-        yield "the election is one step"
+        yield "no vote is late (a one-step election)"
     if not any(scope.get(name) for name in ("crashes", "partitions", "timeouts", "write_failures")):
         yield "no fault occurs"
     if result.is_release_assumed:
         yield f"the release is {scope['release']} (see --release)"
+    if result.needs_empty_voter:
+        yield "empty servers vote (db.autocreate=true)"
+    if result.longest_record:
+        yield f"jute.maxbuffer is at least {result.longest_record}"
     if result.uncompared:
-        yield f"equal zxids have equal data on {_name(result.uncompared)}"
+        yield f"the history of {_name(result.uncompared)} is that of the others, which no log shows"

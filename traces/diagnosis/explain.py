@@ -95,5 +95,5 @@ def _has_lost_disk(outcome: Outcome, recording: OpenRecording, validator: Valida
     zxids = {sid: history.disk.last_zxid for sid, history in validator.final_histories.items()}
     zxids |= {sid: max(disk.last_zxid, zxids.get(sid, 0)) for sid, disk in validator.final_disks.items()}
     files, replaced = recording.files, outcome.incident.replaced if outcome.incident else ()
-    is_empty = files.disks and files.myids.intersection(recording.members.voters) - files.disks.keys()
+    is_empty = files.disks and (files.myids.keys() & recording.members.voters) - files.disks.keys()
     return bool(is_empty) or any(zxids.get(disk.server, 0) < disk.had for disk in replaced)

@@ -1,11 +1,14 @@
 """Model checks the restart of a stopped ensemble from its real data directories.
 
-=========  ================================================================================
-`disks`    what each server would recover, as found and after the what-if options
-`ranges`   one model transaction for each range of zxids that no disk tells apart
-`doubts`   the reasons why the files do not allow a search, or a pass
-`search`   the scope of the model ``restart``, and the start orders in its outcomes
-=========  ================================================================================
+===========  ==============================================================================
+`disks`      what each server would recover, as found and after the what-if options
+`ranges`     one model transaction for each range of zxids that no disk tells apart
+`commits`    the ranges that may be committed
+`setup`      configurations and folders that do not allow a search
+`doubts`     data that does not allow a search, or a pass
+`problem`    the scope of the model ``restart``
+`search`     the start orders in its outcomes
+===========  ==============================================================================
 
 May import `rules` and the layers below it, the model, and the checker.
 """

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import sys
+from array import array
 from dataclasses import dataclass, field, replace
+from functools import reduce
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
@@ -11,6 +14,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
+from zabcheck.traces.history.disk import DiskState, update_disk
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
@@ -21,9 +25,10 @@ from zabcheck.traces.rules.disks.replay_plan import find_links
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.log_index import LogRun
     from zabcheck.traces.rules.disks.replay_plan import Link
@@ -67,6 +72,20 @@ class Disk:
     def last_zxid(self) -> int:
         return max([self.snapshot_zxid, *(run.last for run in self.runs)])
 
+    @property
+    def is_as_found(self) -> bool:
+        return self.kind not in (DiskKind.WIPED, DiskKind.RESTORED)
+
+    def measure_longest_record(self) -> int:
+        """Return the length in bytes of the longest record, which is the second half of its fingerprint."""
+        longest = 0
+        for _, bodies in self.fingerprints:
+            halves = array("I", bodies)
+            if sys.byteorder == "little":
+                halves.byteswap()
+            longest = max(longest, max(halves[1::2]))  # noqa: PLW3301 - unpacking millions is slow
+        return longest
+
 
 def read_disks(recording: OpenRecording) -> dict[int, Disk]:
     """Return the disk of each member of the ensemble, as found. A ``myid`` without data marks an empty one."""
@@ -76,10 +95,30 @@ def read_disks(recording: OpenRecording) -> dict[int, Disk]:
     observers = (
         [each.sid for each in ensemble.observers] if ensemble else recording.members.recorded_observers
     )
-    return {
+    disks = {
         sid: read_disk(sid, files[sid], recording) if sid in files else Disk(sid, DiskKind.MISSING)
         for sid in sorted({*recording.members.voters, *observers})
     }
+    newest = max((disk.last_zxid for disk in disks.values()), default=0)
+    for sid, log in zip(sorted(recording.files.logs), recording.read_server_logs(0), strict=True):
+        disk = disks.get(sid)
+        if (
+            disk
+            and disk.kind is DiskKind.INTACT
+            and disk.last_zxid < newest
+            and disk.last_zxid < _find_synced_zxid(log)
+        ):
+            disks[sid] = replace(disk, kind=DiskKind.OLDER)
+    return disks
+
+
+def _find_synced_zxid(log: Iterable[Base]) -> int:
+    """Return the highest zxid that a server's log shows it to have had on disk, even on one that was replaced."""
+    state = reduce(update_disk, log, DiskState())
+    earlier = (each.old for each in state.replacements)
+    return max(
+        max(each.synced_zxid, int(each.opened.zxid) if each.opened else 0) for each in (state, *earlier)
+    )
 
 
 def read_disk(server: int, files: Sequence[Source], recording: OpenRecording) -> Disk:

@@ -1,15 +1,10 @@
-"""Finds the reasons why a recording does not allow a search of start orders, or does not allow a pass."""
+"""Finds the reasons why the data on the disks does not allow a search of start orders, or does not allow a pass."""
 
 from __future__ import annotations
 
 from itertools import combinations, product
-from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.config.config_string import to_model_configuration
-from zabcheck.model.formatting import join_with_and
-from zabcheck.traces.ingest.config_files import read_config_files
-from zabcheck.traces.membership.config_events import decode_configuration
 from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
 from zabcheck.traces.results.replicas import ReplicaComparison
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -18,57 +13,11 @@ from zabcheck.traces.rules.disks.replicas import compare_replicas
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from zabcheck.formats.config.ensemble import EnsembleConfig
-    from zabcheck.formats.streams.source import Source
-    from zabcheck.model.configuration import Configuration
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
 
 # Such a directory may lack transactions that the server's real disk has.
-PARTLY_SEEN = (DiskKind.MISSING, DiskKind.DAMAGED, DiskKind.NO_LOG)
-
-
-def check_recording(recording: OpenRecording, starting: Sequence[Disk]) -> Iterator[Doubt]:
-    """Yield the faults of the input that prevent a search, in which the servers of ``starting`` start."""
-    yield from (Doubt(DoubtKind.UNREADABLE, detail=error) for error in recording.read_errors)
-    if conflict := recording.membership_conflict or _find_other_server_list(recording, starting):
-        yield Doubt(DoubtKind.SERVER_LISTS, detail=conflict)
-    if recording.ensemble and recording.ensemble.has_oracle:
-        yield Doubt(DoubtKind.ORACLE)
-
-
-def _find_other_server_list(recording: OpenRecording, starting: Sequence[Disk]) -> str | None:
-    """Describe a configuration file or a logged reconfiguration with other members than the search assumes."""
-    ensemble, files = recording.ensemble, recording.files
-    if ensemble is None:
-        return None
-    assumed = to_model_configuration(ensemble)
-
-    def differs(other: Configuration) -> bool:
-        return (other.quorums, other.observers) != (assumed.quorums, assumed.observers)
-
-    if files.standalone_configs and not recording.is_config_given:
-        return f"{files.standalone_configs[0]} configures a standalone server"
-    for config in () if recording.is_config_given else _select_newest_files(files.configurations):
-        if differs(to_model_configuration(config)):
-            return f"{config.files[-1]} and {ensemble.files[-1]} list different servers"
-    for disk in starting:
-        last = max(disk.reconfigurations, key=lambda event: event.version, default=None)
-        if last and last.version > ensemble.version and differs(decode_configuration(last)):
-            return f"the log of server {disk.server} has a later reconfiguration, {last.version:#x}"
-    if strangers := sorted(files.disks.keys() - {*recording.members.sids, *recording.removed_servers}):
-        return f"{ensemble.files[-1]} does not list server {join_with_and(strangers)}"
-    return None
-
-
-def _select_newest_files(sources: Sequence[Source]) -> list[EnsembleConfig]:
-    """Return the configurations with the highest version in each folder, even pending ones."""
-    configs = [(PurePosixPath(config.files[-1]).parent, config) for config in read_config_files(sources, [])]
-    return [
-        config
-        for folder, config in configs
-        if config.version == max(other.version for place, other in configs if place == folder)
-    ]
+PARTLY_SEEN = (DiskKind.MISSING, DiskKind.DAMAGED, DiskKind.INCOMPLETE, DiskKind.NO_LOG)
 
 
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
@@ -119,8 +68,15 @@ def list_limitations(
     ):
         yield Doubt(DoubtKind.CANNOT_START, damaged)
     voters = recording.members.voters
-    unseen = tuple(sid for sid in voters if disks[sid].kind in PARTLY_SEEN and sid not in damaged)
+    # Replacing a disk also destroys the parts of it that cannot be read.
+    replaced = [disk for sid, disk in found.items() if disk.files and not disks[sid].is_as_found]
+    unread = {disk.server for disk in replaced if disk.reason and not disk.repair}
+    unread |= {sid for sid, disk in disks.items() if disk.kind in PARTLY_SEEN and sid not in damaged}
+    unseen = tuple(sid for sid in voters if sid in unread)
     if unseen and recording.members.is_quorum(
         frozenset(s for s in voters if found[s].kind is not DiskKind.INTACT)
     ):
         yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
+    supplied = [disk for disk in found.values() if disk.files]
+    if replaced and (any(compare_logs(supplied)) or compare_trees(supplied).is_diverged):
+        yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(disk.server for disk in replaced))

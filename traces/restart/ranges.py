@@ -13,12 +13,12 @@ from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxi
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
-from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.rules.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.model.zookeeper.state.storage import Files
     from zabcheck.traces.restart.disks import Disk
 
 
@@ -28,6 +28,7 @@ class Span(NamedTuple):
     first: int
     last: int
     length: int
+    is_exact: bool = True  # see `ZxidRange.is_count_exact`
 
     @property
     def txn(self) -> Txn:
@@ -41,6 +42,7 @@ class Ranges:
     def __init__(self, disks: Sequence[Disk]) -> None:
         runs = [run for disk in disks for run in disk.runs]
         links = select_epoch_links([link for disk in disks for link in disk.links], runs)
+        self._linked_epochs = {0, *links}
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
@@ -53,7 +55,13 @@ class Ranges:
         for (previous, end), following in zip(pairwise((0, *ends)), (*ends[1:], 0), strict=False):
             first = max(previous, make_zxid(get_epoch(end))) + 1
             span = Span(first, end, end - first + 1)
-            pending = Span(pending.first, end, pending.length + span.length) if pending else span
+            if get_epoch(end) != get_epoch(previous) and get_epoch(end) not in self._linked_epochs:
+                span = span._replace(first=previous + 1, is_exact=False)
+            if pending:
+                span = Span(
+                    pending.first, end, pending.length + span.length, pending.is_exact and span.is_exact
+                )
+            pending = span
             # Whether a leader may send TRUNC depends on the epoch of its next transaction after the learner's last.
             ends_epoch = get_epoch(following) != get_epoch(end) and pending.first - 1 in fixed
             if end in fixed or ends_epoch or not following or self._locate(end) != self._locate(following):
@@ -65,15 +73,18 @@ class Ranges:
 
     def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
         """Return whether the snapshot has a transaction. It has all of an epoch whose end no log shows."""
-        history = self._snapshots[disk]
-        return zxid in history or get_epoch(zxid) < min(history.last_by_epoch)
+        return zxid in self._snapshots[disk] or self.is_assumed(disk, zxid)
 
-    def build_files(self, disk: Disk) -> Files:
+    def is_assumed(self, disk: Disk, zxid: int) -> bool:
+        """Return whether no log shows if the snapshot has a transaction."""
+        return get_epoch(zxid) < min(self._snapshots[disk].last_by_epoch)
+
+    def build_files(self, disk: Disk, kind: type[Files]) -> Files:
         """Return the model's snapshot and log for a disk."""
         logged = (span for run in disk.runs for span in self.spans if run.first <= span.last <= run.last)
         in_snapshot = (span.txn for span in self.spans if self._is_in_snapshot(disk, span.last))
         records = (span.txn for span, _ in groupby(logged))
-        return Files(
+        return kind(
             make_log(*records), make_log(*in_snapshot), RecordedZxid(*unpack_zxid(disk.snapshot_zxid))
         )
 

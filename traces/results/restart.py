@@ -19,6 +19,7 @@ class DiskKind(StrEnum):
     EMPTY = "empty"
     NO_LOG = "no log"  # it has a snapshot or epochs, but no transaction log
     INCOMPLETE = "incomplete"  # the server starts, but without transactions that it once had
+    OLDER = "older"  # it lacks transactions that the server's log shows it to have had
     DAMAGED = "damaged"  # the server does not start
     MISSING = "missing"  # the directory is not in the recording
     REPAIRED = "repaired"
@@ -56,9 +57,10 @@ class ZxidRange:
     first: Hex
     last: Hex
     count: int
-    """Omits the transactions of epochs that no file names."""
     holders: tuple[int, ...]
     may_be_committed: bool
+    is_count_exact: bool = True
+    """False if the range may also have transactions that no log shows, in the epochs before its last."""
 
 
 @dataclass(frozen=True)
@@ -92,6 +94,7 @@ class DoubtKind(StrEnum):
     # These prevent the search.
     UNREADABLE = "unreadable input"
     SERVER_LISTS = "differing server lists"
+    UNREAD_FOLDER = "unread folder"
     ORACLE = "oracle quorum"
     MISSING_DIRECTORY = "missing directory"
     DIFFERENT_DATA = "different data"
@@ -102,6 +105,8 @@ class DoubtKind(StrEnum):
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"
     UNSEEN_COMMITS = "unseen commits"
+    REPLACED_HISTORY = "replaced history"
+    EARLIER_LOSS = "earlier loss"
 
 
 @dataclass(frozen=True)
@@ -124,7 +129,11 @@ class RestartResult:
     known_bugs: tuple[str, ...] = ()
     """The bugs without which no tree would diverge."""
     uncompared: tuple[int, ...] = ()
-    """The servers whose trees could not be compared with the others'."""
+    """The servers whose history no log links to that of the others."""
+    longest_record: int = 0
+    """Its length in bytes, if it exceeds the default ``jute.maxbuffer``."""
+    is_one_order: bool = False
+    """Whether the caller chose the servers that start first."""
     is_release_assumed: bool = False
     notes: tuple[str, ...] = ()
     """Remarks on the recording, such as the files that were ignored."""
@@ -135,13 +144,22 @@ class RestartResult:
         return any(order.is_harmful for order in self.orders)
 
     @property
+    def needs_empty_voter(self) -> bool:
+        """Whether a server without data is in the first quorum of the best order."""
+        return any(
+            disk.is_empty and disk.server in order.first for disk in self.disks for order in self.orders[:1]
+        )
+
+    @property
     def doubts(self) -> tuple[Doubt, ...]:
         """The reasons why the result is inconclusive; empty if it is not."""
         return () if self.is_harmful else self.limitations
 
     @property
     def recommended(self) -> StartOrder | None:
-        """The best order of a complete search. It does harm only if every order does."""
+        """The best order of a complete search. It does harm only if every possible order does."""
+        if self.is_one_order and self.is_harmful:
+            return None
         is_complete = all(doubt.kind is not DoubtKind.UNFINISHED for doubt in self.limitations)
         return self.orders[0] if self.orders and is_complete else None
 

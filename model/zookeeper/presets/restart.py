@@ -24,6 +24,7 @@ from zabcheck.model.zookeeper.ensemble import State, boot, make_cold_disks
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.transitions import faults, replication
 
 if TYPE_CHECKING:
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import ViolationContext
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.state.server import Server
-    from zabcheck.model.zookeeper.state.storage import Files
 
 
 class RecordedZxid(Zxid):
@@ -40,6 +40,16 @@ class RecordedZxid(Zxid):
 
     def __str__(self) -> str:
         return hex(self.epoch << 32 | self.counter)
+
+
+@dataclass(frozen=True)
+class RecordedFiles(Files):
+    """The files of an Apache server, whose log may lack the zxid of a TRUNC, as after a SNAP."""
+
+    def truncate(self, zxid: Zxid, *, snapshots: bool) -> Files:
+        """Cut the log after the first record that is not below ``zxid`` (``FileTxnLog.truncate``)."""
+        later = () if self.records.has(zxid) else self.records.after(zxid)
+        return super().truncate(later[0].zxid if later else zxid, snapshots=snapshots)
 
 
 class StoppedServer(NamedTuple):

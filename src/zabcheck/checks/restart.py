@@ -21,8 +21,11 @@ from zabcheck.model import RESTART_INPUTS
 from zabcheck.option_parsing import as_tuple, require_known_options
 from zabcheck.reports.text.restart import describe_action, describe_doubts, list_assumptions
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.restart.search import WhatIf, prepare_restart
-from zabcheck.traces.results.restart import RestartCheck
+from zabcheck.traces.restart.disks import WhatIf
+from zabcheck.traces.restart.problem import prepare_restart
+from zabcheck.traces.restart.search import summarize_search
+from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartCheck
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -30,13 +33,15 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.restart.search import RestartProblem
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.restart.problem import RestartProblem
 
 
 @dataclass(frozen=True)
 class RestartQuery(Query):
     """A query whose scope was read from a recording."""
 
+    recording: OpenRecording = field(kw_only=True)
     problem: RestartProblem = field(kw_only=True)
     inputs: Mapping[str, str] = field(kw_only=True)
     """The options of `RESTART_INPUTS` that were given, in the form in which a result stores them."""
@@ -74,7 +79,10 @@ def prepare_restart_query(
         name: ",".join(map(str, v)) for name, v in lists.items() if v
     }
     return RestartQuery(
-        **vars(replace(query, files=files, given=frozenset(bounds))), problem=problem, inputs=inputs
+        **vars(replace(query, files=files, given=frozenset(bounds))),
+        recording=recording,
+        problem=problem,
+        inputs=inputs,
     )
 
 
@@ -128,7 +136,9 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         search = run_query(
             replace(query, options=replace(query.options, all_violations=True, cache=False)), engine
         )
-        restart = query.problem.summarize(query.scope, search)
+        restart = summarize_search(query.problem, query.scope, search)
+        if not restart.is_harmful and any(order.dropped for order in restart.orders) and _shows_loss(query):
+            restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
     else:
         search = build_empty_result(query.model.name, query.options, engine, StopReason(StopCause.OTHER), 0.0)
         search = replace(search, chosen=query.chosen, subject=query.subject, remarks=query.remarks)
@@ -140,3 +150,13 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     remarks = (Remark(RemarkKind.ASSUMPTION, f"the check assumes that {text}", text) for text in assumptions)
     search = append_remarks(search, *filter(None, [describe_action(restart)]), *remarks)
     return RestartCheck(**vars(replace(search, scope=scope, assumptions=assumptions)), restart=restart)
+
+
+def _shows_loss(query: RestartQuery) -> bool:
+    """Return whether the servers' logs show a lost commit. A dropped transaction may then be its last copy."""
+    if not query.recording.files.logs:
+        return False
+    from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - slow to import
+
+    outcome = validate_recording(query.recording, query.options.limits)
+    return outcome.status is Status.DATA_LOSS or bool(outcome.probably_lost)

@@ -48,7 +48,8 @@ class Server:
 
 
 def format_config(sids, observers=(), extra=""):
-    return "".join(f"server.{n}=zk{n}:2888:3888{':observer' * (n in observers)}\n" for n in sids) + extra
+    lines = (f"server.{n}=zk{n}:2888:3888{':observer' * (n in observers)}\n" for n in sids)
+    return f"dataDir=/data\n{''.join(lines)}{extra}"
 
 
 def write_ensemble(folder, servers, config=None):

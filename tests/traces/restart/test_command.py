@@ -67,7 +67,14 @@ def test_json_has_the_orders_and_the_action_of_the_text(capsys):
         ([1, 2], [1], True),
     ]
     assert restart["orders"][2]["dropped"] == [
-        {"first": "0x200000014", "last": "0x200000029", "count": 22, "holders": [3], "may_be_committed": True}
+        {
+            "first": "0x200000014",
+            "last": "0x200000029",
+            "count": 22,
+            "holders": [3],
+            "may_be_committed": True,
+            "is_count_exact": True,
+        }
     ]
     assert [disk["kind"] for disk in restart["disks"]] == ["intact", "empty", "repaired"]
 

@@ -1,12 +1,15 @@
 """The definition of harm, the recommended order and the reasons for an inconclusive result."""
 
 import shutil
+from pathlib import Path
+from struct import pack
 
 import pytest
 
 import zabcheck
 from tests.checker.agreement import needs_core
 from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
+from tests.traces.zookeeper_files import log, payload, record
 from zabcheck.checker import Limits, Options, UsageError
 
 ALL, SOME = zxids(1, 9), zxids(1, 4)
@@ -67,9 +70,14 @@ def test_a_loss_has_its_real_zxids_and_a_later_epoch_strands_its_server(ensemble
 
 
 @pytest.mark.parametrize("name", ["reused-epoch-short", "reused-epoch-long", "reused-epoch-purged"])
-def test_equal_zxids_with_different_data_are_inconclusive_until_one_history_is_wiped(name, ensembles):
+def test_equal_zxids_with_different_data_are_inconclusive_and_a_wipe_of_one_history_is_no_pass(
+    name, ensembles
+):
     assert [kind for kind, _ in list_doubts(check(ensembles / name))] == ["different data"]
-    assert check(ensembles / name, wipe=3).restart.orders
+    wiped = check(ensembles / name, wipe=3)
+    assert wiped.verdict != "holds"
+    assert [doubt.kind for doubt in wiped.restart.limitations] == ["replaced history"]
+    assert len(wiped.restart.orders) == 3
 
 
 def test_one_different_record_in_the_middle_of_a_log_is_found(tmp_path):
@@ -97,6 +105,10 @@ HARM = {
         [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1, ALL[-1])],
         [(1, 2)],
     ),
+    "a log that begins after the zxid of a TRUNC": (
+        [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1, SOME[-1], ALL[4:])],
+        [(1, 2)],
+    ),
     "an accepted epoch far ahead": ([Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, accepted=5)], [(1, 2)]),
 }
 
@@ -109,6 +121,113 @@ def test_harm(name, tmp_path):
     assert not result.restart.recommended.is_harmful
     if not harmful:
         assert "no disk was restored" in result.assumptions
+
+
+@pytest.mark.parametrize("history", [ALL, ALL + zxids(2, 2)], ids=["one epoch", "two epochs"])
+def test_a_later_epoch_of_wiped_servers_does_not_discard_commits(history, tmp_path):
+    wiped = Server(zxids(3, 2), 3)
+    result = check(write_ensemble(tmp_path, [wiped, wiped, Server(history, history[-1] >> 32)]))
+    assert [sum(each.count for each in order.lost) for order in result.restart.orders] == [len(history)] * 3
+
+
+def test_a_history_that_no_log_links_to_the_others_is_assumed_and_backed_up(tmp_path):
+    purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
+    result = check(write_ensemble(tmp_path, [purged, purged, Server(ALL, 1)]))
+    assert result.verdict == "holds"
+    assert "the history of server 3 is that of the others, which no log shows" in result.assumptions
+    assert result.remarks[0].startswith("back up")
+
+
+def test_a_lost_range_includes_the_epochs_that_only_a_snapshot_has(tmp_path):
+    purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
+    (lost,) = check(write_ensemble(tmp_path, [Server(SOME, 1), Server(), purged])).restart.orders[-1].lost
+    assert (lost.first, lost.last, lost.count, lost.is_count_exact) == (SOME[-1] + 1, 3 << 32 | 9, 9, False)
+
+
+def test_a_release_that_sends_no_log_truncates_within_a_long_committed_log(tmp_path):
+    history = zxids(1, 600)
+    folder = write_ensemble(tmp_path, [Server(history, 1, history[-1]), *[Server(history[:598], 2)] * 2])
+    assert len(list_harmful(check(folder, release="3.4.14"))) == 3
+
+
+def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_path):
+    folder = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "r")
+    shutil.rmtree(folder / "s2/version-2", ignore_errors=True)
+    shutil.copytree(ensembles / "backup-epoch-2/s2/version-2", folder / "s2/version-2")
+    assert check(folder).verdict == "holds"
+    with (folder / "s2/zookeeper.log").open("a") as file:
+        file.write(
+            "2026-12-30 01:30:00,000 - INFO  [SyncThread:2:FileTxnLog@290] - Creating new log file: log.200000020\n"
+        )
+    result = check(folder)
+    assert (result.restart.disks[1].kind, list_harmful(result)) == ("older", [(1, 2)])
+
+
+@pytest.mark.slow
+def test_no_pass_drops_transactions_beside_a_loss_in_the_logs():
+    recording = Path(__file__).parents[2] / "data/operators/grown-lagging-first.tar.gz"
+    assert list_doubts(check(recording, release="3.9.5")) == [("earlier loss", ())]
+
+
+@pytest.mark.parametrize("place", ["version-2.bak", "backup/version-2", "version-2/old"])
+def test_files_that_were_moved_aside_are_not_the_disk(place, tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    (folder / "s2/version-2").rename(moved := folder / "moved")
+    (folder / "s2" / place).parent.mkdir(exist_ok=True)
+    moved.rename(folder / "s2" / place)
+    assert list_doubts(check(folder)) == [("unread folder", (2,))]
+    assert check(folder, wipe=2).verdict == "holds"
+
+
+def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    (logs := folder / "s3/txn/version-2").mkdir(parents=True)
+    (folder / "s3/version-2/log.100000001").rename(logs / "log.100000001")
+    assert list_doubts(check(folder)) == [("unread folder", (3,))]
+    (folder / "s3/zoo.cfg").write_text(format_config((1, 2, 3), extra="dataLogDir=/mnt/fast\n"))
+    assert check(folder).verdict == "holds"
+
+
+@pytest.mark.parametrize("is_named", [False, True])
+def test_a_newer_dynamic_file_does_not_hide_the_list_that_a_server_loads(is_named, tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    members, other = (format_config(sids).removeprefix("dataDir=/data\n") for sids in ((1, 2, 3), (1, 4, 5)))
+    for home in folder.iterdir():
+        (home / "zoo.cfg.dynamic.100000000").write_text(members)
+    assert check(folder).verdict == "holds"
+    (folder / "s1/zoo.cfg.dynamic").write_text(other if is_named else members)
+    (folder / "s1/zoo.cfg").write_text(
+        f"dataDir=/data\n{'dynamicConfigFile=/conf/zoo.cfg.dynamic' if is_named else other}"
+    )
+    assert list_doubts(check(folder))[0] == ("differing server lists", ())
+
+
+def test_records_that_a_server_ignores_may_be_commits(tmp_path):
+    data = encode_log(ALL[4:])
+    files = {"log.100000001": encode_log(SOME), "log.100000005": data[:16] + bytes(20) + data[36:]}
+    folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1, files=files)])
+    assert list_doubts(check(folder)) == [("unseen commits", (3,))]
+    assert check(folder, wipe=3).restart.limitations == check(folder).restart.limitations
+
+
+def test_a_long_record_and_a_needed_empty_voter_are_assumptions(tmp_path):
+    long = log(record(payload(ALL[0], -1, pack(">i", -101) + bytes(3_000_000), digest=b"")))
+    result = check(
+        write_ensemble(tmp_path, [Server(), Server(), Server(ALL[:1], 1, files={"log.100000001": long})])
+    )
+    assert {"jute.maxbuffer is at least 3000036", "empty servers vote (db.autocreate=true)"} <= {
+        *result.assumptions
+    }
+
+
+def test_the_action_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
+    assert (
+        "empty version-2 on server 1; start servers 2 and 3"
+        in check(ensembles / "lagging", wipe=1).remarks[0]
+    )
+    assert check(ensembles / "one-wiped", wipe=3).remarks[0].startswith("keep the data of server 3")
+    chosen = check(ensembles / "one-wiped", first="1,2")
+    assert (chosen.restart.recommended, chosen.remarks[0][:26]) == (None, "do not start in this order")
 
 
 def test_release_fixed_lets_a_server_with_a_later_epoch_join(tmp_path):
@@ -136,12 +255,14 @@ def test_weights_decide_the_quorums(tmp_path):
     result = check(write_ensemble(tmp_path, [Server(), Server(ALL, 1), Server(ALL, 1)], config))
     # Server 1 is a quorum by itself, and may decide before it hears another vote.
     assert list_harmful(result) == [(1,), (1, 2), (1, 2, 3), (1, 3)]
-    assert result.restart.recommended.first == (1, 2, 3)
+    assert result.restart.orders[-1].first == (1,)
 
 
 def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_path):
     result = check(
-        write_ensemble(tmp_path / "gap", [Server(SOME, 1), Server(), Server(ALL, 1, ALL[7], ALL[:5] + ALL[8:])])
+        write_ensemble(
+            tmp_path / "gap", [Server(SOME, 1), Server(), Server(ALL, 1, ALL[7], ALL[:5] + ALL[8:])]
+        )
     )
     assert [(order.is_harmful, bool(order.lost)) for order in result.restart.orders] == [
         *[(True, False)] * 2,
