@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
-from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.restart import count_lost, format_ranges
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Status
 
@@ -66,11 +66,8 @@ def describe_restart_harm(restart: RestartResult) -> str | None:
     if not restart.is_harmful:
         return None
     order = next(each for each in reversed(restart.orders) if each.is_harmful)
-    if lost := order.lost:
-        count = format_count(sum(each.count for each in lost), "transaction")
-        count = count if all(each.is_count_exact for each in lost) else f"at least {count}"
-        span = " to ".join(dict.fromkeys(map(str, (lost[0].first, lost[-1].last))))
-        harm = f"lose {count} that may be committed, {span}"
+    if order.lost:
+        harm = f"lose {count_lost(order.lost)}, {format_ranges(order.lost)}"
     elif order.diverged:
         harm = f"leave {format_servers(order.diverged)} with another data tree than the leader"
         harm += f" ({', '.join(restart.known_bugs)})" if restart.known_bugs else ""

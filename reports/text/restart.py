@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.reports.text.advice import BACKUP, format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.reports.text.servers import name_servers
 from zabcheck.traces.results.restart import DiskKind, DoubtKind
 
 if TYPE_CHECKING:
@@ -70,7 +70,6 @@ _DISK_STATES = {
     DiskKind.RESTORED: "restored",
 }
 
-BACKUP = "back up all data directories"
 # The steps that the what-if options stand for, given the server and the files of its repair.
 _CHANGES = {
     DiskKind.REPAIRED: "move {1} out of version-2 on server {0}",
@@ -93,7 +92,7 @@ def _fill_doubts(result: RestartResult, part: int) -> Iterator[str]:
     repairable = [disk.server for disk in result.disks if disk.repair and disk.kind is DiskKind.DAMAGED]
     texts = (
         _DOUBTS[doubt.kind][part].format(
-            servers=_name(doubt.servers),
+            servers=format_servers(doubt.servers),
             ids=_list_ids(doubt.servers),
             detail=doubt.detail,
             repair=f"--repair {_list_ids(repairable)}, " if repairable else "",
@@ -101,10 +100,6 @@ def _fill_doubts(result: RestartResult, part: int) -> Iterator[str]:
         for doubt in result.limitations
     )
     return filter(None, dict.fromkeys(texts))
-
-
-def _name(sids: Sequence[int]) -> str:
-    return name_servers(sids, None)
 
 
 def _list_ids(sids: Sequence[int]) -> str:
@@ -132,9 +127,11 @@ def describe_order(order: StartOrder) -> str:
     elif order.dropped:
         parts.append(f"drops {format_ranges(order.dropped)}")
     if order.diverged:
-        parts.append(f"{_name(order.diverged)} serve{'' if order.diverged[1:] else 's'} a different tree")
+        parts.append(
+            f"{format_servers(order.diverged)} serve{'' if order.diverged[1:] else 's'} a different tree"
+        )
     if order.stranded:
-        parts.append(f"{_name(order.stranded)} cannot join")
+        parts.append(f"{format_servers(order.stranded)} cannot join")
     return "; ".join(parts) + ("" if order.is_certain else ", in some runs") if parts else "keeps everything"
 
 
@@ -151,10 +148,14 @@ def describe_risk(result: RestartResult) -> str:
         return ""
     rarest = min((each.holders for each in lost), key=len)
     count = _count([each for each in lost if each.holders == rarest])
-    total = format_count(_count(lost), "transaction")
-    bound = "" if all(each.is_count_exact for each in lost) else "at least "
     part = "" if count == _count(lost) else f"{count:,} of them "
-    return f"{bound}{total} that may be committed, {part}only on {_name(rarest)}"
+    return f"{count_lost(lost)}, {part}only on {format_servers(rarest)}"
+
+
+def count_lost(ranges: Sequence[ZxidRange]) -> str:
+    """Return a phrase such as ``22 transactions that may be committed``."""
+    bound = "" if all(each.is_count_exact for each in ranges) else "at least "
+    return f"{bound}{format_count(_count(ranges), 'transaction')} that may be committed"
 
 
 def _count(ranges: Sequence[ZxidRange]) -> int:
@@ -169,7 +170,7 @@ def describe_action(result: RestartResult) -> str:
         return ""
     holders = [disk for disk in result.disks if any(disk.server in each.holders for each in best.lost)]
     if replaced := [disk.server for disk in holders if disk.kind in (DiskKind.WIPED, DiskKind.RESTORED)]:
-        return f"keep the data of {_name(replaced)}: without it, every order loses transactions"
+        return f"keep the data of {format_servers(replaced)}: without it, every order loses transactions"
     changes = [
         _CHANGES[disk.kind].format(disk.server, join_with_and(disk.repair))
         for disk in result.disks
@@ -188,14 +189,16 @@ def describe_action(result: RestartResult) -> str:
         if not disk.stays_down and disk.server not in (*best.first, *best.diverged, *best.stranded)
     ]
     if down := [disk.server for disk in holders if disk.stays_down]:
-        steps.append(f"if possible, bring back {_name(down)} and check again")
-    steps.append(f"{'for the least harm, ' if best.is_harmful else ''}start {_name(best.first)}")
+        steps.append(f"if possible, bring back {format_servers(down)} and check again")
+    steps.append(f"{'for the least harm, ' if best.is_harmful else ''}start {format_servers(best.first)}")
     if others:
         steps.append(
-            f"when srvr shows a Mode on each, start {_name(others)}{' one at a time' if others[1:] else ''}"
+            f"when srvr shows a Mode on each, start {format_servers(others)}{' one at a time' if others[1:] else ''}"
         )
     if unfit := sorted({*best.diverged, *best.stranded}):
-        steps.append(f"keep clients away from {_name(unfit)}, and check again with --wipe {_list_ids(unfit)}")
+        steps.append(
+            f"keep clients away from {format_servers(unfit)}, and check again with --wipe {_list_ids(unfit)}"
+        )
     return "; ".join(steps)
 
 
@@ -218,4 +221,4 @@ def list_assumptions(result: RestartResult, scope: Mapping[str, Any]) -> Iterato
     if result.longest_record:
         yield f"jute.maxbuffer is at least {result.longest_record}"
     if result.uncompared:
-        yield f"the history of {_name(result.uncompared)} is that of the others, which no log shows"
+        yield f"the history of {format_servers(result.uncompared)} is that of the others, which no log shows"

@@ -90,6 +90,13 @@ def explain(
     return add_advice(explained, recording.conflict_kind, facts)
 
 
+def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
+    """Return the outcome with a reset as its action, if that is safe. Only programs for earlier releases call this."""
+    return add_advice(
+        outcome, recording.conflict_kind, RecoveryFacts(reset=find_safe_reset(outcome, recording))
+    )
+
+
 def _has_lost_disk(outcome: Outcome, recording: OpenRecording, validator: Validator) -> bool:
     """Return whether a server has only a ``myid`` beside others' data, or has not regained what it once had."""
     zxids = {sid: history.disk.last_zxid for sid, history in validator.final_histories.items()}

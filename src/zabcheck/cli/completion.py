@@ -18,7 +18,7 @@ from zabcheck.cli.commands import COMMANDS, get_entry_point
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.output import open_stdout
 from zabcheck.cli.report_writer import add_json_option
-from zabcheck.model import MODEL_NAMES, RECIPES, models
+from zabcheck.model import MODEL_NAMES, RECIPES, RESTART, models
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -36,6 +36,7 @@ it, and generate it again after upgrading zabcheck:
 
 For zsh, add `fpath+=~/.zfunc` to ~/.zshrc before `compinit`."""
 
+_MODELS = (*MODEL_NAMES, RESTART)
 # Completes the name of a built-in model or the path of a ``.py`` file.
 MODEL_COMPLETER = {
     "bash": "_zabcheck_model",
@@ -43,13 +44,13 @@ MODEL_COMPLETER = {
     "fish": "(_zabcheck_model)",
     "preamble": {
         "bash": f"""_zabcheck_model() {{
-  compgen -W "{" ".join(MODEL_NAMES)}" -- "$1"
+  compgen -W "{" ".join(_MODELS)}" -- "$1"
   compgen -f -X '!*.py' -- "$1"
   compgen -d -S / -- "$1"
 }}""",
-        "zsh": f"_zabcheck_model() {{ compadd {' '.join(MODEL_NAMES)}; _files -g '*.py' }}",
+        "zsh": f"_zabcheck_model() {{ compadd {' '.join(_MODELS)}; _files -g '*.py' }}",
         "fish": f"""function _zabcheck_model
-  printf '%s\\n' {" ".join(MODEL_NAMES)}
+  printf '%s\\n' {" ".join(_MODELS)}
   __fish_complete_suffix .py
 end""",
     },
