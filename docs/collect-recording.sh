@@ -387,6 +387,7 @@ copy_data() {
 copy_logs() {
     if [ -z "$logs" ]; then
         save_container_log "$1" || warn "cannot read the log of '$name': $error"
+        [ ! -e "$1/zookeeper.log" ] || [ -s "$1/zookeeper.log" ] || warn "the log of '$name' is empty; give the log directory"
     elif [ "$mode" = local ]; then
         copy_files "$1" "$logs" . . '\.(cfg|properties)$|/(myid|srvr\.txt)$' || true
     # A directory that was searched for may also hold heap dumps, key stores and the logs of a Kafka broker.
@@ -415,8 +416,8 @@ synchronize() {
 copy_server() {
     rm -rf "$staging/copy"
     mkdir "$staging/copy"
-    save_srvr
     get_epochs
+    save_srvr
     first_epochs=$epochs is_whole=''
     if [ -n "$epochs" ] && copy_data "$staging/copy/version-2"; then is_whole=yes; fi
     copy_logs "$staging/copy"

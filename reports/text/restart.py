@@ -207,6 +207,7 @@ def list_assumptions(result: RestartResult, scope: Mapping[str, Any]) -> Iterato
     best = result.orders[0]
     if any(order.dropped and not order.is_harmful for order in result.orders) or best.dropped != best.lost:
         yield "no disk was restored" + (" earlier" if scope.get("restore") else "")
+        yield "no voter was removed"
     yield "no server ran during or after the copy"
     if not scope.get("first"):
         yield "a quorum starts first, then one server at a time"

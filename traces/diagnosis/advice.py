@@ -30,6 +30,7 @@ class RecoveryFacts:
     """The facts besides the outcome on which the action depends. A limit may leave the safe steps unknown."""
 
     has_lost_disk: bool = False  # and its server has not caught up since
+    is_serving: bool = False
     repair: Repair | None = None
     reset: Reset | None = None
     order: StartOrder | None = None
@@ -187,10 +188,12 @@ def _add_backup(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -
     is_harmful = outcome.restart is not None and outcome.restart.is_harmful  # in an unfinished search
     if advice is None:
         return Advice(AdviceKind.BACK_UP_BEFORE_START) if is_harmful else None
-    if advice.changes_server and (is_harmful or (facts.has_lost_disk and not outcome.is_serving)):
+    if advice.changes_server and (is_harmful or (facts.has_lost_disk and not facts.is_serving)):
         # The premise is false, and no order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
-    return replace(advice, needs_backup=advice.changes_server and _is_at_risk(outcome))
+    # A search was needed, but has given no order.
+    is_at_risk = outcome.restart is not None or _is_at_risk(outcome)
+    return replace(advice, needs_backup=advice.changes_server and is_at_risk)
 
 
 def _is_at_risk(outcome: Outcome) -> bool:

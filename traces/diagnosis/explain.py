@@ -14,6 +14,7 @@ from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_ca
 from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.diagnosis.start_order import needs_search, search_restart, select_order
 from zabcheck.traces.disruptions.builder import add_disruptions
+from zabcheck.traces.results.incident import EvidenceSource
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -56,7 +57,11 @@ def explain(
     def add_explanations() -> Outcome:
         nonlocal outcome
         validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
-        facts.has_lost_disk = _has_lost_disk(outcome, recording, validator)
+        has_empty_voter = _has_empty_voter(recording, validator)
+        facts.has_lost_disk = has_empty_voter or _has_older_disk(outcome, validator)
+        # After a power loss, the logs end with a leader too. An empty directory contradicts them, but not a probe.
+        is_from_logs = outcome.incident is not None and outcome.incident.as_of_source is EvidenceSource.LOGS
+        facts.is_serving = outcome.is_serving and not (has_empty_voter and is_from_logs)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,
@@ -75,7 +80,7 @@ def explain(
             outcome = add_lost_transactions(outcome, recording)
             outcome = add_root_cause(outcome, recording)
         facts.reset = find_safe_reset(outcome, recording)
-        if not is_live and needs_search(outcome, recording, validator.final_disks):
+        if not (is_live or facts.is_serving) and needs_search(outcome, recording, validator.final_disks):
             repaired = [each.server for each in list_repairable(outcome)]
             down = [facts.reset.server] if facts.reset and not repaired else []
             outcome = replace(outcome, restart=search_restart(outcome, recording, repaired, down))
@@ -93,14 +98,23 @@ def explain(
 def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
     """Return the outcome with a reset as its action, if that is safe. Only programs for earlier releases call this."""
     return add_advice(
-        outcome, recording.conflict_kind, RecoveryFacts(reset=find_safe_reset(outcome, recording))
+        outcome,
+        recording.conflict_kind,
+        RecoveryFacts(is_serving=outcome.is_serving, reset=find_safe_reset(outcome, recording)),
     )
 
 
-def _has_lost_disk(outcome: Outcome, recording: OpenRecording, validator: Validator) -> bool:
-    """Return whether a server has only a ``myid`` beside others' data, or has not regained what it once had."""
+def _has_empty_voter(recording: OpenRecording, validator: Validator) -> bool:
+    """Return whether a voter's directory has no transaction, or only a ``myid``, while another has some."""
+    zxids = dict.fromkeys(recording.files.myids, 0) | {
+        sid: disk.last_zxid for sid, disk in validator.final_disks.items()
+    }
+    return any(zxids.values()) and any(zxids.get(sid) == 0 for sid in recording.members.voters)
+
+
+def _has_older_disk(outcome: Outcome, validator: Validator) -> bool:
+    """Return whether a server has restarted with less than it had, and has not regained that."""
     zxids = {sid: history.disk.last_zxid for sid, history in validator.final_histories.items()}
     zxids |= {sid: max(disk.last_zxid, zxids.get(sid, 0)) for sid, disk in validator.final_disks.items()}
-    files, replaced = recording.files, outcome.incident.replaced if outcome.incident else ()
-    is_empty = files.disks and (files.myids.keys() & recording.members.voters) - files.disks.keys()
-    return bool(is_empty) or any(zxids.get(disk.server, 0) < disk.had for disk in replaced)
+    replaced = outcome.incident.replaced if outcome.incident else ()
+    return any(zxids.get(disk.server, 0) < disk.had for disk in replaced)

@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
 
 def needs_search(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
-    """Return whether no quorum serves, every voter's directory is supplied, and the start order may matter."""
+    """Return whether every voter's directory is supplied, and the start order may matter."""
     voters, files = recording.members.voters, recording.files
-    if outcome.is_serving or len(voters) < 2 or not files.disks or {*voters} - {*files.disks, *files.myids}:
+    if len(voters) < 2 or not files.disks or {*voters} - {*files.disks, *files.myids}:
         return False
     if (outcome.incident and outcome.incident.needs_help) or any(each.repair for each in outcome.recoveries):
         return True  # the action is likely to start a server

@@ -90,7 +90,7 @@ def are_lists_of_one_ensemble(configs: Sequence[EnsembleConfig]) -> bool:
     if not configs or any(config.version for config in configs):
         return False
     for one, other in combinations((config.endpoints for config in configs), 2):
-        if not all(_is_same_address(one[sid], other[sid]) for sid in one.keys() & other.keys()):
+        if not all(is_same_address(one[sid], other[sid]) for sid in one.keys() & other.keys()):
             return False
     linked = set(configs[0].endpoints)
     for config in chain.from_iterable(repeat(configs, len(configs))):
@@ -99,7 +99,8 @@ def are_lists_of_one_ensemble(configs: Sequence[EnsembleConfig]) -> bool:
     return all(linked.issuperset(config.endpoints) for config in configs)
 
 
-def _is_same_address(one: PeerAddress, other: PeerAddress) -> bool:
+def is_same_address(one: PeerAddress, other: PeerAddress) -> bool:
+    """Return whether two lines have the same ports, and the same host unless one has a wildcard."""
     return one == other or (
         not WILDCARD_HOSTS.isdisjoint((one.host, other.host)) and replace(one, host=other.host) == other
     )

@@ -10,7 +10,7 @@ from zabcheck.traces.results.restart import DiskKind
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.restart.disks import Disk
     from zabcheck.traces.restart.ranges import Span
 
@@ -19,7 +19,7 @@ def may_be_committed(
     span: Span,
     holders: Sequence[Disk],
     found: Mapping[int, Disk],
-    members: RecordedEnsemble,
+    quorums: QuorumVerifier,
     *,
     is_unrelated: bool,
 ) -> bool:
@@ -29,23 +29,23 @@ def may_be_committed(
         span: the range.
         holders: the disks that have it.
         found: each server's disk, before any what-if option.
-        members: the ensemble.
+        quorums: those with which the servers have run.
         is_unrelated: whether the other disks lack even the beginning of the holders' history.
     """
-    sids, voters = frozenset(disk.server for disk in holders), frozenset(members.voters)
+    sids, voters = frozenset(disk.server for disk in holders), quorums.voters
     # An observer receives only commits, and an established epoch commits all that precedes it.
     is_followed = any(get_epoch(disk.last_zxid) > get_epoch(span.first) for disk in holders)
-    if members.is_quorum(sids) or not sids <= voters or is_followed:
+    if quorums.contains_quorum(sids) or not sids <= voters or is_followed:
         return True
     # An intact disk shows that its server did not acknowledge the range, unless it may be a backup of an older epoch.
     epoch = max(disk.current_epoch for disk in holders)
     witnesses = [
         disk
-        for disk in (found[sid] for sid in voters - sids)
+        for disk in (found[sid] for sid in (voters & found.keys()) - sids)
         if disk.kind is DiskKind.INTACT and disk.current_epoch >= epoch
     ]
     later = frozenset(disk.server for disk in witnesses if disk.current_epoch > epoch)
-    if members.is_quorum(later) or any(get_epoch(disk.last_zxid) > epoch for disk in witnesses):
+    if quorums.contains_quorum(later) or any(get_epoch(disk.last_zxid) > epoch for disk in witnesses):
         # An established epoch has discarded it. If that kept nothing at all, its servers had probably lost their disks.
         return is_unrelated
-    return members.is_quorum(voters - {disk.server for disk in witnesses})
+    return quorums.contains_quorum(voters - {disk.server for disk in witnesses})

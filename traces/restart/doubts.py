@@ -11,8 +11,9 @@ from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 from zabcheck.traces.rules.disks.replicas import compare_replicas
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
 
@@ -58,25 +59,30 @@ def check_trees(trees: ReplicaComparison) -> Iterator[Doubt]:
 
 
 def list_limitations(
-    recording: OpenRecording, found: Mapping[int, Disk], disks: Mapping[int, Disk], down: Sequence[int]
+    recording: OpenRecording,
+    found: Mapping[int, Disk],
+    disks: Mapping[int, Disk],
+    down: Sequence[int],
+    former: Iterable[QuorumVerifier],
 ) -> Iterator[Doubt]:
-    """Yield the reasons why a search that finds no harm is no pass."""
+    """Yield the reasons why a search that finds no harm is no pass. The servers have run with ``former``."""
     if recording.ensemble is None:
         yield Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters)
     if damaged := tuple(
         sid for sid, disk in disks.items() if disk.kind is DiskKind.DAMAGED and sid not in down
     ):
         yield Doubt(DoubtKind.CANNOT_START, damaged)
-    voters = recording.members.voters
     # Replacing a disk also destroys the parts of it that cannot be read.
     replaced = [disk for sid, disk in found.items() if disk.files and not disks[sid].is_as_found]
     unread = {disk.server for disk in replaced if disk.reason and not disk.repair}
     unread |= {sid for sid, disk in disks.items() if disk.kind in PARTLY_SEEN and sid not in damaged}
-    unseen = tuple(sid for sid in voters if sid in unread)
-    if unseen and recording.members.is_quorum(
-        frozenset(s for s in voters if found[s].kind is not DiskKind.INTACT)
-    ):
-        yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
+    for quorums in former:
+        unsound = {
+            sid for sid in quorums.voters if sid not in found or found[sid].kind is not DiskKind.INTACT
+        }
+        unseen = tuple(sorted(sid for sid in quorums.voters if sid in unread or sid not in found))
+        if unseen and quorums.contains_quorum(frozenset(unsound)):
+            yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
     supplied = [disk for disk in found.values() if disk.files]
     if replaced and (any(compare_logs(supplied)) or compare_trees(supplied).is_diverged):
         yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(disk.server for disk in replaced))

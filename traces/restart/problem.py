@@ -22,7 +22,7 @@ from zabcheck.traces.restart.doubts import (
     list_limitations,
 )
 from zabcheck.traces.restart.ranges import Ranges
-from zabcheck.traces.restart.setup import check_setup
+from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
     DiskKind,
@@ -81,10 +81,18 @@ def prepare_restart(
     }
     histories = {disk: files[disk].restore().log.txns for disk in copies}
     range_by_txn = {}
+    # With another zoo.cfg, the recorded lists still decide what was committed.
+    former = {
+        members.quorums,
+        *(each.quorums for each in list_loaded_configs(recording) if recording.is_config_given),
+    }
     for span in ranges.spans:
         if holders := [disk for disk in copies if span.txn in histories[disk]]:
             oldest = histories[holders[0]][0]
             is_unrelated = all(oldest not in histories[disk] for disk in copies if disk not in holders)
+            is_at_stake = any(
+                may_be_committed(span, holders, found, each, is_unrelated=is_unrelated) for each in former
+            )
             range_by_txn[span.txn] = ZxidRange(
                 *(
                     Hex(span.first),
@@ -92,7 +100,7 @@ def prepare_restart(
                     span.length,
                     tuple(sorted({disk.server for disk in holders})),
                 ),
-                *(may_be_committed(span, holders, found, members, is_unrelated=is_unrelated), span.is_exact),
+                *(is_at_stake, span.is_exact),
             )
     summaries = tuple(
         _summarize_disk(
@@ -135,7 +143,10 @@ def prepare_restart(
     result = replace(
         result,
         longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
-        limitations=tuple(list_limitations(recording, found, disks, what_if.down)),
+        limitations=(
+            *check_addresses(recording),
+            *list_limitations(recording, found, disks, what_if.down, former),
+        ),
         uncompared=tuple(sorted(uncompared)),
     )
     stopped = [StoppedServer(d.server, d.accepted_epoch, d.current_epoch, files[d]) for d in disks.values()]

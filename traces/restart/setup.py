@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from itertools import combinations
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
@@ -11,7 +13,7 @@ from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 from zabcheck.model.formatting import join_with_and
-from zabcheck.traces.ingest.config_files import read_config_files
+from zabcheck.traces.ingest.config_files import is_same_address, read_config_files
 from zabcheck.traces.membership.config_events import decode_configuration
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
@@ -23,7 +25,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
 
-DATA_FOLDER = "version-2"
+DATA_FOLDER, SAMPLE_CONFIG = "version-2", "zoo_sample.cfg"
+SET_ASIDE_PATTERN = re.compile(r"\.(?:old|bak|backup|orig)$")
 # The settings of each zoo.cfg, by its path.
 Settings = dict[PurePosixPath, dict[str, str]]
 
@@ -31,27 +34,24 @@ Settings = dict[PurePosixPath, dict[str, str]]
 def check_setup(recording: OpenRecording, starting: Sequence[Disk]) -> Iterator[Doubt]:
     """Yield the faults of the input that prevent a search, in which the servers of ``starting`` start."""
     yield from (Doubt(DoubtKind.UNREADABLE, detail=error) for error in recording.read_errors)
-    settings = {} if recording.read_errors else _read_settings(recording)
-    if conflict := recording.membership_conflict or _find_other_server_list(recording, starting, settings):
+    if conflict := recording.membership_conflict or _find_other_server_list(recording, starting):
         yield Doubt(DoubtKind.SERVER_LISTS, detail=conflict)
     if recording.ensemble and recording.ensemble.has_oracle:
         yield Doubt(DoubtKind.ORACLE)
     for disk in starting:
-        if folder := _find_unread_folder(recording, disk, settings):
+        if folder := _find_unread_folder(recording, disk, _read_settings(recording)):
             yield Doubt(DoubtKind.UNREAD_FOLDER, (disk.server,), folder)
 
 
 def _read_settings(recording: OpenRecording) -> Settings:
     settings = {}
-    for source in recording.files.static_configs:
+    for source in () if recording.read_errors else recording.files.static_configs:
         properties = parse_properties(read_whole(source, CONFIG_FILE_SIZE).decode("latin-1"), source.name)
         settings[PurePosixPath(source.name)] = {key: line.trimmed for key, line in properties.items()}
     return settings
 
 
-def _find_other_server_list(
-    recording: OpenRecording, starting: Sequence[Disk], settings: Settings
-) -> str | None:
+def _find_other_server_list(recording: OpenRecording, starting: Sequence[Disk]) -> str | None:
     """Describe a configuration file or a logged reconfiguration with other members than the search assumes."""
     ensemble, files = recording.ensemble, recording.files
     if ensemble is None:
@@ -62,14 +62,12 @@ def _find_other_server_list(
         return (other.quorums, other.observers) != (assumed.quorums, assumed.observers)
 
     if not recording.is_config_given:
-        if files.standalone_configs:
-            return f"{files.standalone_configs[0]} configures a standalone server"
-        configs = {
-            PurePosixPath(each.files[-1]): each for each in read_config_files(files.configurations, [])
-        }
-        for path, config in configs.items():
-            if _may_be_loaded(path, configs, settings) and differs(to_model_configuration(config)):
-                return f"{path} and {ensemble.files[-1]} list different servers"
+        for name in files.standalone_configs:
+            if not name.endswith(SAMPLE_CONFIG):
+                return f"{name} configures a standalone server"
+        for config in list_loaded_configs(recording):
+            if differs(to_model_configuration(config)):
+                return f"{config.files[-1]} and {ensemble.files[-1]} list different servers"
     for disk in starting:
         last = max(disk.reconfigurations, key=lambda event: event.version, default=None)
         if last and last.version > ensemble.version and differs(decode_configuration(last)):
@@ -77,6 +75,25 @@ def _find_other_server_list(
     if strangers := sorted(files.disks.keys() - {*recording.members.sids, *recording.removed_servers}):
         return f"{ensemble.files[-1]} does not list server {join_with_and(strangers)}"
     return None
+
+
+def list_loaded_configs(recording: OpenRecording) -> list[EnsembleConfig]:
+    """Return the server lists in the recording, except for those that a newer one has replaced."""
+    settings = _read_settings(recording)
+    configs = {
+        PurePosixPath(each.files[-1]): each for each in read_config_files(recording.files.configurations, [])
+    }
+    return [config for path, config in configs.items() if _may_be_loaded(path, configs, settings)]
+
+
+def check_addresses(recording: OpenRecording) -> Iterator[Doubt]:
+    """Yield a doubt if two lists give a server different addresses. The search assumes that all can connect."""
+    for one, other in combinations(() if recording.is_config_given else list_loaded_configs(recording), 2):
+        for sid in sorted(one.endpoints.keys() & other.endpoints.keys()):
+            if not is_same_address(one.endpoints[sid], other.endpoints[sid]):
+                detail = f"{one.files[-1]} and {other.files[-1]} give server {sid} different addresses"
+                yield Doubt(DoubtKind.SERVER_LISTS, detail=detail)
+                return
 
 
 def _may_be_loaded(
@@ -114,10 +131,11 @@ def _find_unread_folder(recording: OpenRecording, disk: Disk, settings: Settings
     folders = sorted({PurePosixPath(file.name).parent for file in disk.files})
     if own and folders[1:] and not any("dataLogDir" in each for each in own):
         return str(next(folder for folder in folders if folder != home / DATA_FOLDER))
-    # Beside the snapshots, a second folder is the dataLogDir under any name.
-    is_read = (
-        folder == home
-        or (folder.name == DATA_FOLDER and (folder.parent == home or folder.parent.name in {"data", *names}))
-        for folder in folders
-    )
-    return None if not folders or any(is_read) else str(folders[0])
+    for folder in folders:
+        parent = folder.parent
+        is_named = parent == home or parent.name in {"data", "datalog", *names}
+        if not (folder == home or (folder.name == DATA_FOLDER and is_named)) or SET_ASIDE_PATTERN.search(
+            parent.name
+        ):
+            return str(folder)
+    return None

@@ -353,6 +353,21 @@ def test_an_election_after_one_member_is_copied_repeats_the_copy_of_all(zabcheck
         assert "zk1: the epochs changed during the repeated copy" in " ".join(validate(zabcheck)["remarks"])
 
 
+def test_the_epochs_are_read_before_the_probe(zabcheck, hosts):
+    """Otherwise, probes from before and after an election could show two leaders."""
+    steps = hosts / "steps"
+    hook = f"case $* in *'for file in acceptedEpoch'*) echo epochs >>{steps} ;; */dev/tcp*) echo probe >>{steps} ;; esac"
+    (hosts / "zk2/hook").write_text(hook)
+    assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 0
+    assert steps.read_text().split() == ["epochs", "probe", "epochs"]
+
+
+def test_an_empty_container_log_is_a_gap(zabcheck, hosts):
+    (hosts / "zk2/logs/zookeeper.log").write_text("")
+    assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 3
+    assert read_gaps() == ["zk2: the log of 'zk2' is empty; give the log directory"]
+
+
 def test_help_says_that_the_archive_holds_all_values(zabcheck):
     assert "holds all znode values" in " ".join(zabcheck("collect", "--help").out.split())
 

@@ -182,3 +182,24 @@ def test_no_server_is_started_if_the_only_copy_needs_an_unsafe_repair(ensembles,
 def test_equal_zxids_with_different_data_get_no_order(ensembles):
     advice = validate(ensembles / "reused-epoch-purged", "3.8.0").advice
     assert (advice.kind, advice.start_order) == (AdviceKind.PRESERVE_DIVERGED_REPLICAS, ())
+
+
+def test_a_wiped_server_that_has_run_once_is_not_started_without_an_order(ensembles, tmp_path, capsys):
+    root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
+    (root / "s2/version-2").mkdir(exist_ok=True)
+    shutil.copy(root / "s1/version-2/snapshot.0", root / "s2/version-2")
+    shutil.rmtree(root / "s3")
+    *_, document = run(root, capsys)
+    assert document["action"]["text"] == "back up all data directories before you start any server"
+
+
+def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tmp_path):
+    """Without the lines of the failed start, the logs end at the power failure."""
+    root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
+    end = (root / "s2/zookeeper.log").read_text().rpartition("\n2026-")[2][:14]
+    for log in root.glob("*/zookeeper.log"):
+        head, *entries = log.read_text().split("\n2026-")
+        log.write_text("\n2026-".join([head, *(each for each in entries if each[:14] <= end)]) + "\n")
+    outcome = validate(root)
+    assert outcome.is_serving
+    assert outcome.advice.start_order == ((1, 3), (2,))

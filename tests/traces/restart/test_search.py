@@ -184,8 +184,41 @@ def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
     (logs := folder / "s3/txn/version-2").mkdir(parents=True)
     (folder / "s3/version-2/log.100000001").rename(logs / "log.100000001")
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
-    (folder / "s3/zoo.cfg").write_text(format_config((1, 2, 3), extra="dataLogDir=/mnt/fast\n"))
+    (folder / "s3/zoo.cfg").write_text(format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n"))
     assert check(folder).verdict == "holds"
+    logs.parent.rename(folder / "s3/txn.old")
+    assert list_doubts(check(folder)) == [("unread folder", (3,))]
+
+
+def test_the_layouts_of_the_tarball_and_of_debian_pass(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    for home in folder.iterdir():
+        (home / "zoo_sample.cfg").write_text("dataDir=/tmp/zookeeper\nclientPort=2181\n")
+        for place, names in (("etc/conf", ["zoo.cfg", "zoo_sample.cfg"]), ("var/zookeeper", ["version-2"])):
+            (home / place).mkdir(parents=True)
+            shutil.copy(home / "myid", home / place)
+            for name in names:
+                (home / name).rename(home / place / name)
+        (home / "myid").unlink()
+    assert check(folder).verdict == "holds"
+
+
+def test_the_recorded_voters_decide_what_was_committed(tmp_path):
+    servers = {1: Server(SOME, 1), 2: Server(SOME, 1), 3: Server(ALL, 1), 4: None, 5: None}
+    folder = write_ensemble(tmp_path / "r", servers)
+    (tmp_path / "zoo.cfg").write_text(format_config((1, 2, 3)))
+    assert list_harmful(check(folder, quorum=tmp_path / "zoo.cfg")) == [(1, 2)]
+    for sid in (2, 3):
+        shutil.rmtree(folder / f"s{sid}")
+    (tmp_path / "zoo.cfg").write_text(format_config((1,), extra="standaloneEnabled=false\n"))
+    assert list_doubts(check(folder, quorum=tmp_path / "zoo.cfg")) == [("unseen commits", (2, 3, 4, 5))]
+
+
+@pytest.mark.parametrize(("address", "verdict"), [("0.0.0.0:2888", "holds"), ("zk3:2999", "incomplete")])
+def test_lists_must_give_a_server_one_address(address, verdict, tmp_path):
+    config = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s3/zoo.cfg"
+    config.write_text(config.read_text().replace("zk3:2888", address))
+    assert check(tmp_path).verdict == verdict
 
 
 @pytest.mark.parametrize("is_named", [False, True])
