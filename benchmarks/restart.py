@@ -1,10 +1,10 @@
 """Times `check restart` on three, five and seven generated servers, and the reading of their files, in turns.
 
     python benchmarks/restart.py
-    python benchmarks/restart.py --records 100000 --servers 7
+    python benchmarks/restart.py --servers 3 --replayed 1900000
 
-Server 1 is empty, and each other one is 1,000 transactions ahead of the one before. The history has ten epochs. The
-only snapshot is the initial one, so the comparison of the trees replays every record.
+Server 1 is empty, and each other one is 1,000 transactions ahead of the one before. The history has ten epochs. Each
+server's snapshot is --replayed records behind its log, and the comparison of the trees replays those.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from zabcheck.formats.disk import transaction_log
 from zabcheck.formats.transactions import TXN_HEADER, SetDataTxn, encode_body
 from zabcheck.traces.ingest.recording import open_recording
 
-EPOCHS, LAG, RELEASE = 10, 1000, "3.8.0"
+EPOCHS, LAG, RELEASE, DATA = 10, 1000, "3.8.0", b"x" * 20
 
 
 def encode_log(epoch: int, count: int) -> list[bytes]:
-    body = encode_body(SET_DATA, SetDataTxn("/counter", b"x" * 20, 1))
+    body = encode_body(SET_DATA, SetDataTxn("/counter", DATA, 1))
     headers = (TXN_HEADER.pack(1, 0, epoch << 32 | counter, 0, SET_DATA) for counter in range(1, count + 1))
     return [
         transaction_log.HEADER_BYTES,
@@ -36,7 +36,7 @@ def encode_log(epoch: int, count: int) -> list[bytes]:
     ]
 
 
-def write_ensemble(folder: Path, servers: int, records: int) -> None:
+def write_ensemble(folder: Path, servers: int, records: int, replayed: int) -> None:
     config = "".join(f"server.{sid}=zk{sid}:2888:3888\n" for sid in range(1, servers + 1))
     homes = {sid: folder / f"s{sid}" / "version-2" for sid in range(1, servers + 1)}
     for sid, home in homes.items():
@@ -44,8 +44,11 @@ def write_ensemble(folder: Path, servers: int, records: int) -> None:
         home.with_name("zoo.cfg").write_text(config)
         home.with_name("myid").write_text(str(sid))
     del homes[1]
-    for home in homes.values():
-        write_snapshot(home, 0, [*list_builtin_nodes(0), make_node("/counter")])
+    for sid, home in homes.items():
+        epoch, counter = divmod(records - replayed - (servers - sid) * LAG - 1, records // EPOCHS)
+        zxid = (epoch + 1) << 32 | (counter + 1)
+        node = make_node("/counter", data=DATA, mzxid=zxid, version=1)
+        write_snapshot(home, zxid, [*list_builtin_nodes(0), node])
         for name in ("acceptedEpoch", "currentEpoch"):
             (home / name).write_text(str(EPOCHS))
     for epoch in range(1, EPOCHS + 1):
@@ -77,12 +80,13 @@ def main() -> None:
     )
     parser.add_argument("--servers", type=int, nargs="+", default=[3, 5, 7])
     parser.add_argument("--records", type=int, default=2_000_000, help="records per server")
+    parser.add_argument("--replayed", type=int, default=100_000, help="default: ZooKeeper's snapCount")
     parser.add_argument("--turns", type=int, default=3)
     arguments = parser.parse_args()
     print(f"Median CPU seconds of {arguments.turns} turns.")
     for servers in arguments.servers:
         with tempfile.TemporaryDirectory() as name:
-            write_ensemble(Path(name), servers, arguments.records)
+            write_ensemble(Path(name), servers, arguments.records, arguments.replayed)
             turns = [(time_reading(Path(name)), *time_check(Path(name))) for _ in range(arguments.turns)]
         reading, checking, states = map(median, zip(*turns, strict=True))
         print(

@@ -356,7 +356,7 @@ def test_an_election_after_one_member_is_copied_repeats_the_copy_of_all(zabcheck
 def test_the_epochs_are_read_before_the_probe(zabcheck, hosts):
     """Otherwise, probes from before and after an election could show two leaders."""
     steps = hosts / "steps"
-    hook = f"case $* in *'for file in acceptedEpoch'*) echo epochs >>{steps} ;; */dev/tcp*) echo probe >>{steps} ;; esac"
+    hook = f"case $* in *'in acceptedEpoch'*) echo epochs ;; */dev/tcp*) echo probe ;; esac >>{steps}"
     (hosts / "zk2/hook").write_text(hook)
     assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 0
     assert steps.read_text().split() == ["epochs", "probe", "epochs"]
