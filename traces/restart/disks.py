@@ -157,8 +157,19 @@ def read_disk(server: int, files: Sequence[Source], recording: OpenRecording) ->
     else:
         kind = DiskKind.INTACT if runs else DiskKind.NO_LOG if last or current else DiskKind.EMPTY
     return Disk(
-        *(server, kind, files, accepted, current, named, covered, runs, tuple(links)),
-        *(fingerprints, reconfigurations, recovery.reason, recovery.repair),
+        server,
+        kind,
+        files,
+        accepted_epoch=accepted,
+        current_epoch=current,
+        snapshot_zxid=named,
+        covered_zxid=covered,
+        runs=runs,
+        links=tuple(links),
+        fingerprints=fingerprints,
+        reconfigurations=reconfigurations,
+        reason=recovery.reason,
+        repair=recovery.repair,
     )
 
 

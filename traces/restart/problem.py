@@ -15,13 +15,8 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
-from zabcheck.traces.restart.doubts import (
-    check_trees,
-    compare_logs,
-    compare_trees,
-    list_limitations,
-)
-from zabcheck.traces.restart.ranges import Ranges
+from zabcheck.traces.restart.doubts import check_trees, compare_logs, compare_trees, list_limitations
+from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
@@ -72,58 +67,26 @@ def prepare_restart(
     unable = (DiskKind.MISSING, DiskKind.DAMAGED)
     starting = [disk for sid, disk in disks.items() if sid not in what_if.down and disk.kind not in unable]
     sids = frozenset(disk.server for disk in starting)
-    # The transactions on a disk that is wiped or restored are at stake too.
-    copies = list(dict.fromkeys((*found.values(), *disks.values())))
-    ranges = Ranges(copies)
-    files = {
-        disk: ranges.build_files(disk, Files if members.release == FIXED else RecordedFiles)
-        for disk in copies
-    }
-    histories = {disk: files[disk].restore().log.txns for disk in copies}
-    range_by_txn = {}
-    # With another zoo.cfg, the recorded lists still decide what was committed.
-    former = {
-        members.quorums,
-        *(each.quorums for each in list_loaded_configs(recording) if recording.is_config_given),
-    }
-    for span in ranges.spans:
-        if holders := [disk for disk in copies if span.txn in histories[disk]]:
-            oldest = histories[holders[0]][0]
-            is_unrelated = all(oldest not in histories[disk] for disk in copies if disk not in holders)
-            is_at_stake = any(
-                may_be_committed(span, holders, found, each, is_unrelated=is_unrelated) for each in former
-            )
-            range_by_txn[span.txn] = ZxidRange(
-                *(
-                    Hex(span.first),
-                    Hex(span.last),
-                    span.length,
-                    tuple(sorted({disk.server for disk in holders})),
-                ),
-                *(is_at_stake, span.is_exact),
-            )
-    summaries = tuple(
-        _summarize_disk(
-            disk, sids, (each for txn, each in range_by_txn.items() if txn not in histories[disk])
-        )
-        for disk in disks.values()
-    )
+    abstraction = _Abstraction(recording, found, disks)
     result = RestartResult(
-        summaries,
+        tuple(abstraction.summarize(disk, stays_down=sid not in sids) for sid, disk in disks.items()),
         notes=recording.notes,
         is_one_order=bool(first),
         is_release_assumed=members.is_release_assumed,
     )
-    bounds = {"release": members.release}
+
+    def refuse(*doubts: Doubt) -> RestartProblem:
+        return RestartProblem(replace(result, limitations=doubts), {"release": members.release})
+
     doubts = list(check_setup(recording, starting))
     if missing := [s for s in members.voters if disks[s].kind is DiskKind.MISSING and s not in what_if.down]:
         doubts.append(Doubt(DoubtKind.MISSING_DIRECTORY, tuple(missing)))
-    elif not range_by_txn:
+    elif not abstraction.range_by_txn:
         doubts.append(Doubt(DoubtKind.NO_DATA))
     elif not members.is_quorum(sids):
         doubts.append(Doubt(DoubtKind.NO_QUORUM, tuple(sorted(disks.keys() - sids))))
     if doubts:
-        return RestartProblem(replace(result, limitations=tuple(doubts)), bounds)
+        return refuse(*doubts)
     if first and not (sids.issuperset(first) and members.is_quorum(frozenset(first))):
         raise UsageError(
             f"--first {','.join(map(str, first))} is not a quorum of servers that can start",
@@ -131,39 +94,108 @@ def prepare_restart(
         )
     # The disk of a server that stays down counts too, because that server may return.
     if conflict := next(compare_logs(list(disks.values())), None):
-        return RestartProblem(replace(result, limitations=(conflict,)), bounds)
+        return refuse(conflict)
     trees = trees or compare_trees(starting)
     if conflict := next(check_trees(trees), None):
-        return RestartProblem(replace(result, limitations=(conflict,)), bounds)
+        return refuse(conflict)
+    limitations = list_limitations(recording, found, disks, what_if.down, abstraction.former_quorums)
     uncompared = {each.server for each in trees.skipped if each.reason is not SkipReason.EMPTY}
-    for disk, other in permutations(starting, 2):
-        if disk.covered_zxid or disk.runs:
-            uncompared.update([disk.server] if ranges.is_assumed(other, disk.last_zxid) else ())
     longest = max(disk.measure_longest_record() for disk in starting)
     result = replace(
         result,
+        limitations=(*check_addresses(recording), *limitations),
+        uncompared=tuple(sorted(uncompared | abstraction.find_unlinked(starting))),
         longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
-        limitations=(
-            *check_addresses(recording),
-            *list_limitations(recording, found, disks, what_if.down, former),
-        ),
-        uncompared=tuple(sorted(uncompared)),
     )
-    stopped = [StoppedServer(d.server, d.accepted_epoch, d.current_epoch, files[d]) for d in disks.values()]
-    observers = tuple(sid for sid in disks if sid not in members.voters)
-    scope = {
-        "servers": len(members.voters),
-        "observers": len(observers),
-        "observer_numbers": observers,
-        "quorum_system": members.quorums,
-        "window": _choose_window(starting) if members.switches.sends_log else RestartScope.window,
-        "stopped": tuple(server for server in stopped if server.sid in sids),
-        "down": tuple(server for server in stopped if server.sid not in sids),
-        "known": tuple(range_by_txn),
-        "maybe_committed": frozenset(txn for txn, each in range_by_txn.items() if each.may_be_committed),
-        "first": frozenset(first),
-    }
-    return RestartProblem(result, bounds | scope, range_by_txn)
+    bounds = abstraction.build_bounds(starting) | {"first": frozenset(first)}
+    return RestartProblem(result, bounds, abstraction.range_by_txn)
+
+
+class _Abstraction:
+    """The disks as files of the model, and the range that each of its transactions stands for."""
+
+    def __init__(
+        self, recording: OpenRecording, found: Mapping[int, Disk], disks: Mapping[int, Disk]
+    ) -> None:
+        self._members, self._found, self._disks = recording.members, found, disks
+        # The transactions on a disk that is wiped or restored are at stake too.
+        copies = list(dict.fromkeys((*found.values(), *disks.values())))
+        self._ranges = Ranges(copies)
+        kind = Files if self._members.release == FIXED else RecordedFiles
+        self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}
+        self._histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
+        # With another zoo.cfg, the recorded lists still decide what was committed.
+        recorded = list_loaded_configs(recording) if recording.is_config_given else ()
+        self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
+        self.range_by_txn = {
+            span.txn: self._describe_range(span, holders)
+            for span in self._ranges.spans
+            if (holders := [disk for disk in copies if span.txn in self._histories[disk]])
+        }
+
+    def _describe_range(self, span: Span, holders: Sequence[Disk]) -> ZxidRange:
+        oldest = self._histories[holders[0]][0]
+        is_unrelated = all(
+            oldest not in txns for disk, txns in self._histories.items() if disk not in holders
+        )
+        return ZxidRange(
+            Hex(span.first),
+            Hex(span.last),
+            span.length,
+            holders=tuple(sorted({disk.server for disk in holders})),
+            may_be_committed=any(
+                may_be_committed(span, holders, self._found, quorums, is_unrelated=is_unrelated)
+                for quorums in self.former_quorums
+            ),
+            is_count_exact=span.is_exact,
+        )
+
+    def summarize(self, disk: Disk, *, stays_down: bool) -> ServerDisk:
+        last = max([disk.covered_zxid, *(run.last for run in disk.runs)])
+        return ServerDisk(
+            disk.server,
+            disk.kind,
+            stays_down,
+            disk.accepted_epoch,
+            disk.current_epoch,
+            last_zxid=Hex(last) if last else None,
+            lacks=sum(
+                each.count for txn, each in self.range_by_txn.items() if txn not in self._histories[disk]
+            ),
+            reason=disk.reason,
+            repair=disk.repair,
+        )
+
+    def find_unlinked(self, disks: Sequence[Disk]) -> set[int]:
+        """Return the servers whose last transaction another snapshot is only assumed to have."""
+        return {
+            disk.server
+            for disk, other in permutations(disks, 2)
+            if self._histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
+        }
+
+    def build_bounds(self, starting: Sequence[Disk]) -> dict[str, Any]:
+        """Return the fields of the `RestartScope` in which the servers of ``starting`` start."""
+        members, disks = self._members, self._disks.values()
+        servers = {
+            disk: StoppedServer(disk.server, disk.accepted_epoch, disk.current_epoch, self._files[disk])
+            for disk in disks
+        }
+        observers = tuple(disk.server for disk in disks if disk.server not in members.voters)
+        return {
+            "release": members.release,
+            "servers": len(members.voters),
+            "observers": len(observers),
+            "observer_numbers": observers,
+            "quorum_system": members.quorums,
+            "window": _choose_window(starting) if members.switches.sends_log else RestartScope.window,
+            "stopped": tuple(servers[disk] for disk in starting),
+            "down": tuple(servers[disk] for disk in disks if disk not in starting),
+            "known": tuple(self.range_by_txn),
+            "maybe_committed": frozenset(
+                txn for txn, each in self.range_by_txn.items() if each.may_be_committed
+            ),
+        }
 
 
 def _choose_window(disks: Iterable[Disk]) -> int:
@@ -177,11 +209,3 @@ def _choose_window(disks: Iterable[Disk]) -> int:
         for disk in disks
     )
     return RestartScope.window if max(replayed) < RestartScope.window else 1
-
-
-def _summarize_disk(disk: Disk, starting: frozenset[int], lacking: Iterable[ZxidRange]) -> ServerDisk:
-    last = max([disk.covered_zxid, *(run.last for run in disk.runs)])
-    return ServerDisk(
-        *(disk.server, disk.kind, disk.server not in starting, disk.accepted_epoch, disk.current_epoch),
-        *(Hex(last) if last else None, sum(each.count for each in lacking), disk.reason, disk.repair),
-    )
