@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.results.restart import DoubtKind
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
@@ -48,7 +50,10 @@ def select_order(outcome: Outcome) -> StartOrder | None:
     have held more. Then prefer one that begins with the servers that are running.
     """
     restart = outcome.restart
-    if restart is None or restart.doubts or (best := restart.recommended) is None:
+    if restart is None or (best := restart.recommended) is None:
+        return None
+    # Differing addresses, as with a proxy, may keep the first quorum from forming, but do not make it lose data.
+    if any(doubt.kind is not DoubtKind.SERVER_LISTS for doubt in restart.doubts):
         return None
     repaired = {each.server for each in outcome.recoveries if each.repair}
     running = set(outcome.incident.left) if outcome.incident else set()
