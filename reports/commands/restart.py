@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from zabcheck.traces.results.restart import RestartCheck, RestartResult, StartOrder
+    from zabcheck.traces.results.restart import RestartResult, StartOrder
+    from zabcheck.traces.results.restart_check import RestartCheck
 
 # The terminal that the short report fits.
 ROWS, COLUMNS = 24, 80

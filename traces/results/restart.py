@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
-
-from zabcheck.checker.result import CheckResult
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Hex
@@ -162,10 +160,3 @@ class RestartResult:
             return None
         is_complete = all(doubt.kind is not DoubtKind.UNFINISHED for doubt in self.limitations)
         return self.orders[0] if self.orders and is_complete else None
-
-
-@dataclass(frozen=True)
-class RestartCheck(CheckResult):
-    """The result of `zabcheck.check` for the model ``restart``."""
-
-    restart: RestartResult = field(default_factory=RestartResult)

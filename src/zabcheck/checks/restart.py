@@ -24,7 +24,8 @@ from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.restart.disks import WhatIf
 from zabcheck.traces.restart.problem import prepare_restart
 from zabcheck.traces.restart.search import summarize_search
-from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartCheck
+from zabcheck.traces.results.restart import Doubt, DoubtKind
+from zabcheck.traces.results.restart_check import RestartCheck
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:

@@ -1,0 +1,15 @@
+"""The result of the model ``restart``. It is separate because `validate` does not import the checker."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from zabcheck.checker.result import CheckResult
+from zabcheck.traces.results.restart import RestartResult
+
+
+@dataclass(frozen=True)
+class RestartCheck(CheckResult):
+    """The result of `zabcheck.check` for the model ``restart``."""
+
+    restart: RestartResult = field(default_factory=RestartResult)
