@@ -42,13 +42,14 @@ def test_recording_demo_unpacks_and_validates(
 ) -> None:
     """The demo can be repeated, and the command that it prints gives the same verdict."""
     monkeypatch.chdir(tmp_path)
+    command = "check restart --from {} --repair 3" if name == "lost-volume" else "validate {}"
     for _ in range(2):
         outcome = zabcheck("demo", name, "--html", "page.html")
         assert (outcome.status, outcome.err) == (0, "")
-        assert f"$ zabcheck validate {name}\n" in outcome.out
-        assert "zabcheck validate DIRECTORY" in outcome.out
+        assert f"$ zabcheck {command.format(name)}\n" in outcome.out
+        assert f"zabcheck {command.partition('{')[0]}DIRECTORY" in outcome.out
     assert (tmp_path / "page.html").exists()
-    assert zabcheck("validate", name).status == RECORDING_DEMOS[name].expected_status
+    assert zabcheck(*command.format(name).split()).status == RECORDING_DEMOS[name].expected_status
 
 
 @pytest.mark.parametrize(

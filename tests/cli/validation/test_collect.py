@@ -139,7 +139,9 @@ def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
     commands = (hosts / "commands").read_text().splitlines()
     first_probe = next(index for index, command in enumerate(commands) if "/dev/tcp" in command)
     assert sum("dynamic.next" in command for command in commands[:first_probe]) == 3
-    assert not any("version-2" in command for command in commands[:first_probe])
+    # The epochs are read first, to detect an election during the copy. Nothing else may delay the probes.
+    reads = [command for command in commands[:first_probe] if "version-2" in command]
+    assert ["for file in acceptedEpoch currentEpoch;" in command for command in reads] == [True] * 3
 
 
 def test_finds_the_other_hosts_and_keeps_the_user_name(zabcheck, hosts):
@@ -218,9 +220,9 @@ def test_no_descendant_and_no_file_outlives_a_killed_command(start, hosts, signu
     def list_processes():
         """Return the processes that have inherited this test's environment."""
         found = []
-        for path in Path("/proc").glob("[0-9]*/environ"):
+        for path in Path("/proc").glob("[0-9]*"):
             with suppress(OSError):
-                found += [path.parent.name] * (f"HOSTS={hosts}\0".encode() in path.read_bytes())
+                found += [path.name] * (f"HOSTS={hosts}\0".encode() in (path / "environ").read_bytes())
         return found
 
     with start("collect", "--docker", *MEMBERS, *OPTIONS, start_new_session=True) as process:

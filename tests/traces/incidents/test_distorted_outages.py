@@ -25,7 +25,8 @@ OUTAGES = (
     *("broken-tls-connections", "disk-full-looping", "election-port-rejects", "init-limit"),
     *("leader-partitioned", "observer-partitioned", "one-server-rejected", "one-way-partition"),
     *("own-name-unresolved", "sidecar", "stranded", "untrusted-certificate", "paused", "two-seconds-lost"),
-    *("firewall", "no-quorum", "promised-epoch", "unresolved"),
+    *("firewall", "no-quorum", "promised-epoch", "unresolved", "lost-volume"),
+    *("ensembles-outage-full-disk", "ensembles-outage-one-wiped", "large-close-session"),
 )
 
 
@@ -37,6 +38,9 @@ def recordings(tmp_path_factory):
             archive.extractall(root, filter="data")
         if (root / "recording").exists():  # the folder of `collect`
             (root / "recording").rename(root / path.name.partition(".")[0])
+    for folder in (root / "ensembles").iterdir():  # an archive of several recordings
+        folder.rename(root / f"ensembles-{folder.name}")
+    (root / "ensembles").rmdir()
     for path in ARCHIVES.iterdir():
         if path.name.endswith(".zip"):
             with path.open("rb") as stream, ZipFile(stream) as archive:
