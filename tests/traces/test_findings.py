@@ -268,6 +268,7 @@ DOUBTS = [
     doubts.SequenceGap("s1/log", seq=7, expected_seq=5),
     doubts.SequenceGap("s1/log", seq=3, expected_seq=5),
     doubts.NoServerLog(server=2),
+    doubts.UnrecordedProcess(server=2),
     doubts.IncompleteLogging(release="3.4.6"),
     doubts.LogStartMissing(),
     doubts.PossibleRotationGap(1, "zookeeper.log:1"),

@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater, NoServerLog
+from zabcheck.traces.results.details.doubts import (
+    LogEndsEarlier,
+    LogStartsLater,
+    NoServerLog,
+    UnrecordedProcess,
+)
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.details.doubts import Doubt
+
+
+class UnrecordedInterval(NamedTuple):
+    """A time, on a server's clock, in which it ran a process that its log lacks."""
+
+    start: float
+    end: float
 
 
 class EvidenceGaps:
@@ -20,6 +32,7 @@ class EvidenceGaps:
         self._known: dict[tuple[str, int | None], Doubt] = {}
         # By sid: the first place where a log may lack lines, although no reader reported a gap.
         self.possible_in_logs: dict[int, Doubt] = {}
+        self.unrecorded: dict[int, list[UnrecordedInterval]] = {}  # by sid; set after the last event
         self.first_events: dict[str, Base] = {}  # by track
         self.last_events: dict[str, Base] = {}  # by track
         self.log_tracks: dict[int | None, str] = {}  # by sid
@@ -52,12 +65,21 @@ class EvidenceGaps:
             return NoServerLog(server)
         if server in self.possible_in_logs or event.wall is None:
             return self.possible_in_logs.get(server)
-        time = event.wall
-        if is_log_track(event.track):
-            time += self.clock_offsets.get(event.server or 0, {}).get(server, 0.0)
+        time = self.convert_time(event, server)
         start, end = self.get_log_span(server)
         if end is not None and end < time:
             return LogEndsEarlier(server, event.at)
         if start is not None and start > time:
             return LogStartsLater(server, event.at)
-        return None
+        return self.find_unrecorded_process(server, time, time)
+
+    def find_unrecorded_process(self, server: int, start: float, end: float) -> Doubt | None:
+        """Return a doubt if a process that the server's log lacks ran between two times on its clock."""
+        intervals = self.unrecorded.get(server, ())
+        is_running = any(each.start <= end and start <= each.end for each in intervals)
+        return UnrecordedProcess(server) if is_running else None
+
+    def convert_time(self, event: Base, server: int) -> float:
+        """Return the time of an event on a server's clock."""
+        offsets = self.clock_offsets.get(event.server or 0, {}) if is_log_track(event.track) else {}
+        return (event.wall or 0.0) + offsets.get(server, 0.0)

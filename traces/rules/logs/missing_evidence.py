@@ -19,14 +19,21 @@ from zabcheck.traces.results.details.doubts import (
     LogStartsLater,
     NoServerLog,
     PossibleRotationGap,
+    UnrecordedProcess,
 )
 from zabcheck.traces.results.details.kinds import FindingKind
-from zabcheck.traces.results.details.logs import ActivationWithoutQuorum, UnknownLearnerZxid, UnmatchedSync
+from zabcheck.traces.results.details.logs import (
+    ActivationWithoutQuorum,
+    LoggedTransactionLost,
+    UnknownLearnerZxid,
+    UnmatchedSync,
+)
 from zabcheck.traces.results.details.packets import PacketWithoutQuorum
 from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.logs.lost_lines import LostLineRule
 from zabcheck.traces.rules.logs.missing_files import MissingFileDetector
+from zabcheck.traces.rules.logs.unrecorded_processes import UnrecordedProcessDetector
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
@@ -93,6 +100,7 @@ class MissingEvidenceRule(Rule):
         self._logs = logs
         self._missing_files = MissingFileDetector(context)
         self.lost_lines = LostLineRule(context)
+        self.unrecorded = UnrecordedProcessDetector(context.gaps)
 
     def get_handlers(self) -> EventHandlers:
         return self._missing_files.get_handlers()
@@ -117,7 +125,17 @@ class MissingEvidenceRule(Rule):
             is_majority = 2 * len(detail.supporters & voters) > max(len(voters), 2)
             if is_majority and detail.leader in detail.supporters and voters != segment.voters:
                 return LinesMayBeLost(detail.leader)
-        return self.lost_lines.find_doubt(finding)
+        return self._find_unrecorded_process(finding) or self.lost_lines.find_doubt(finding)
+
+    def _find_unrecorded_process(self, finding: Finding) -> Doubt | None:
+        """Return a doubt if a process without a log may have received a TRUNC, or led the epoch in question."""
+        gaps = self.context.gaps
+        if isinstance(finding.detail, LoggedTransactionLost):
+            logged, loaded = finding.events
+            return gaps.find_unrecorded_process(loaded.server or 0, logged.wall or 0, loaded.wall or 0)
+        if finding.kind is FindingKind.RECORD_OF_UNACTIVATED_EPOCH:
+            return next((UnrecordedProcess(sid) for sid, each in gaps.unrecorded.items() if each), None)
+        return None
 
     def _find_log_gap(self, finding: Finding) -> Doubt | None:
         """Return a gap in the logs that could contain the lines whose absence caused the finding."""
