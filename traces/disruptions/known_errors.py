@@ -112,7 +112,9 @@ REMEDIES = (
         kind=CauseKind.PARTITION),
     # The peer accepted the connection, and did not complete the handshake.
     Remedy("^reach Read timed out", AdviceKind.CHECK_PAUSES, kind=CauseKind.UNRESPONSIVE_SERVER),
-    Remedy("^join.*initLimit", AdviceKind.RAISE_INIT_LIMIT, ("join", ErrorCause.SYNC_TIMEOUT), CauseKind.INIT_LIMIT),
+    # A reference server that leads has the same reason for absent followers as for slow ones.
+    Remedy("^join.*initLimit(?! exceeded or quorum lost)", AdviceKind.RAISE_INIT_LIMIT,
+        ("join", ErrorCause.SYNC_TIMEOUT), CauseKind.INIT_LIMIT),
     Remedy("NoClassDefFound|ClassNotFound|NoSuchMethod|load main class|class file version|major.minor version"
         "|NoSuchField", AdviceKind.CHECK_CLASS_PATH),
     Remedy("reserve enough space|Unrecognized (?:VM )?option|heap size|insufficient memory|pthread_create|JAR manifest"

@@ -20,6 +20,7 @@ from zabcheck.traces.history.server import State
 from zabcheck.traces.history.warnings import VARIABLE_PART_PATTERN
 from zabcheck.traces.readers.logs.symptoms import SIGNIFICANT_CHARS
 from zabcheck.traces.results.incident import (
+    SOCKET_ERROR_MESSAGE,
     TIMEOUT_MESSAGE,
     ErrorCause,
     ReportedError,
@@ -45,6 +46,7 @@ INVALID_SNAPSHOT = "Invalid snapshot"
 # The reasons for which a role that was established ends.
 LOST_SERVICE_PATTERN = re.compile(
     "EOF|Read timed out|Connection reset|Broken pipe|Socket closed|sufficient followers"
+    f"|closed by the peer|within the read timeout|or quorum lost|{SOCKET_ERROR_MESSAGE}"
 )
 # Their message is only the name of a class, a member or a file.
 NAMING_EXCEPTIONS = (
@@ -135,7 +137,7 @@ def _identify_role_end(history: ServerHistory, event: Left) -> ErrorKey:
     if history.is_serving or may_have_served:
         leader = None if as_leader else history.current.leader
         return ErrorKey("leave", parse_error_message(reason), leader, as_leader=as_leader)
-    is_timeout = TIMEOUT_MESSAGE in reason and history.find(SyncReceived, unless=(RoleTaken, Left))
+    is_timeout = re.search(TIMEOUT_MESSAGE, reason) and history.find(SyncReceived, unless=(RoleTaken, Left))
     cause = ErrorCause.SYNC_TIMEOUT if is_timeout else parse_error_message(reason)
     host = strip_exception_class(reason).partition(":")[0] if cause is ErrorCause.UNKNOWN_HOST else None
     return ErrorKey("join", cause, address=host, as_leader=as_leader)
