@@ -7,7 +7,8 @@ The log ends where ZooKeeper stops reading it (``FileTxnLog.FileTxnIterator.next
 
 A bad header, an impossible length, or a wrong checksum in a complete record makes ZooKeeper's reader fail, and
 raises `UnreadableError` here. The reader is stricter than ZooKeeper in one case: if valid records follow a torn
-record or padding, ZooKeeper silently loses them. No server writes such a file, so it is reported as corrupt.
+record or padding, ZooKeeper silently loses them. A power loss can leave such a file, if the pages of a write reach the
+disk out of order. It cannot be told from the loss of synced records, so it is reported as corrupt.
 """
 
 from __future__ import annotations
