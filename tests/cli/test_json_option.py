@@ -45,8 +45,8 @@ MODES = [
     ("variants", TWO_PHASE_COMMIT),
 ]
 SLOW_MODES = [("releases",), ("releases", "3.9.4"), ("gate",)]
-# This command needs Apache ZooKeeper; tests/conformance reads its report.
-TESTED_WITH_SERVERS = {"conform"}
+# These commands need servers; tests/conformance and tests/cli/ensemble read their reports.
+TESTED_WITH_SERVERS = {"conform", "run"}
 
 
 def test_modes_cover_every_command_with_the_option(zabcheck):

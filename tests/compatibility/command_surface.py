@@ -9,6 +9,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from zabcheck.cli.main import main
+from zabcheck.implementation.local.layout import free_ports
 
 ZAB = "zab --servers 2 --transactions 1 --epochs 1 --timeouts 0 --restarts 0"
 VIOLATION = "zookeeper --servers 2 --grain coarse --release mended --variant acknowledged-before-logged --property P1s"
@@ -27,6 +28,7 @@ RUNS = {
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",
     "simulate": f"simulate {ZAB} --walks 1 --length 3 --engine interpreted",
     "replay": "replay check-violated.json --data ensemble",
+    "run": "run --recipe lock --seconds 1 --data workload --client-port PORT",
     "refine": f"refine {ZAB} --servers 1",
     "refine violated": "refine zab --variant epoch-reused --counterexample",
     "prove": "prove --obligation initial-state",
@@ -74,6 +76,7 @@ MAPS = {
     "chosen",
     "differs",
     "evidence",
+    "faults",
     "initial",
     "kinds",
     "needs",
@@ -127,7 +130,7 @@ def collect_flags():
 def collect_results():
     for label, command in RUNS.items():
         path = Path(f"{label.replace(' ', '-')}.json")
-        status, _ = run(f"{command} --json {path}")
+        status, _ = run(f"{command.replace('PORT', str(free_ports(3)[0]))} --json {path}")
         yield f"exit code {label}", [str(status)]
         if path.exists():
             document = json.loads(path.read_bytes())

@@ -31,6 +31,7 @@ SECTIONS = {
     **dict.fromkeys(("validate", "validate-each"), ("`validate`", "Timelines")),
     **dict.fromkeys(("quorum", "quorum-change"), ("`quorum`",)),
     **dict.fromkeys(("model", "models", "properties", "variants", "bugs", "releases"), ("Listings",)),
+    "run": ("`run --recipe`",),
     "graph": ("`graph`",),
     **dict.fromkeys(("gate", "gate-init", "gate-list"), ("`gate`",)),
     **dict.fromkeys(("prove", "prove-mutants", "prove-smtlib"), ("`prove`",)),

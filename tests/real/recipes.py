@@ -71,7 +71,8 @@ def run_recipe(
     with RecipeWorkload(
         model, scope, ensemble.hosts, folder / "history.jsonl", threading.Event()
     ) as workload:
-        stats.faults += inject_faults(partial(execute_command, ensemble), workload, options.seconds, seed)
+        execute = partial(execute_command, ensemble)
+        stats.faults += inject_faults(execute, workload, options.seconds, seed, ensemble.layout)
         result = workload.finish(options.patience)
     reasons = {finding.property for finding in api.validate(folder).findings if not finding.doubt}
     reasons |= {"stuck"} if result.stuck else set()

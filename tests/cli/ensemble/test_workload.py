@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 import signal
 import subprocess
 import sys
@@ -11,7 +13,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.implementation.servers import ServerProcess
+from tests.traces.rules.test_mixed_ensembles import read_events, unpack
+from zabcheck.cli.ensemble import run, workload
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.implementation.local.layout import free_ports
+from zabcheck.reports.file_kind import FileKind, classify_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -36,6 +42,7 @@ def server(tmp_path: Path) -> Iterator[ServerProcess]:
         "--recipe naming --variant counter-at-limit",
         "--clients 4",
         "--hosts a:2181",
+        "--json -",
         "--recipe lock --hosts a:1 --servers 5",
         "--recipe lock --data x --tell status",
         "--recipe lock --hosts a:b",
@@ -94,3 +101,44 @@ def test_injects_faults_and_reports_the_verdict(
     outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, "--seconds", 10, *layout, *options)
     assert (outcome.status, outcome.out.startswith(verdict)) == (status, True)
     assert "\n  Faults: " in outcome.out
+
+
+def test_each_verdict_has_its_exit_code_in_the_help() -> None:
+    for status, verdict in workload.VERDICTS.items():
+        assert STATUS_BY_VERDICT[verdict] == status
+        assert f"{status:d} {verdict}" in run.EPILOG
+
+
+def test_counts_the_failovers_since_the_start_of_the_run(tmp_path: Path) -> None:
+    """The leader of the recording was isolated, killed, and disconnected from both followers."""
+    folder = unpack("reference", tmp_path)
+    assert workload.count_failovers(folder, 0) == 3
+    assert workload.count_failovers(folder, read_events(folder, 1)[-1]["wall"]) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+def test_default_faults_replace_the_leader(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    folder, report = tmp_path / "e", tmp_path / "run.json"
+    options = ("--data", folder, "--client-port", free_ports(3)[0], "--json", report)
+    outcome = zabcheck("run", "--recipe", "lock", "--seconds", 10, *options)
+    result = json.loads(report.read_text())
+    last_epoch = max(int(path.read_text()) for path in folder.glob("s*/data/version-2/currentEpoch"))
+    assert (outcome.status, result["verdict"]) == (0, "conforms")
+    assert classify_file(report) is FileKind.REPORT, "the next run could not replace the file"
+    assert 1 <= result["failovers"] < last_epoch
+    assert "P1s" in result["checked_guarantees"]
+    assert re.search(rf"\n  Failovers: +{result['failovers']}\n", outcome.out)
+    assert "Not checked:" not in outcome.out
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+def test_says_that_a_run_without_a_failover_checked_no_guarantee(
+    zabcheck: Callable[..., Any], tmp_path: Path
+) -> None:
+    """The first fault of this seed is a pause, and the workload ends long before the timeout."""
+    options = ("--data", tmp_path / "e", "--client-port", free_ports(3)[0], "--set", "syncLimit=200")
+    outcome = zabcheck("run", "--recipe", "lock", "--seconds", 1, *options)
+    assert outcome.status == 0
+    assert re.search(r"pause leader \(1\).*\n  Failovers: +0\n  Not checked: +neither ", outcome.out)

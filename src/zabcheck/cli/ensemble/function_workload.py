@@ -13,10 +13,11 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError, locate_function
-from zabcheck.cli.ensemble.fault_injection import inject_server_fault
-from zabcheck.cli.ensemble.workload import VERDICTS, Workload
+from zabcheck.cli.ensemble.fault_injection import ServerFaults
+from zabcheck.cli.ensemble.workload import VERDICTS, Workload, format_counts
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT
+from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.summary import Field, Summary
 from zabcheck.testing import exclusive
@@ -74,7 +75,9 @@ class FunctionWorkload(Workload):
             for timer in timers:
                 timer.start()
             injector = (
-                execute and self._has_server_faults and pool.submit(self._inject_server_faults, execute)
+                execute
+                and self._has_server_faults
+                and pool.submit(self._inject_server_faults, execute, folder)
             )
             try:
                 self._run_rounds(runner)
@@ -83,7 +86,7 @@ class FunctionWorkload(Workload):
                 for timer in timers:
                     timer.cancel()
             if injector:
-                injector.result()
+                self._faults += injector.result()
 
     def stop(self) -> None:
         super().stop()
@@ -102,10 +105,12 @@ class FunctionWorkload(Workload):
             if observed.list_violated() or self._stopping.is_set():
                 return
 
-    def _inject_server_faults(self, execute: Callable[[str], object]) -> None:
-        random = Random(self._seed)
+    def _inject_server_faults(self, execute: Callable[[str], object], folder: Path) -> Counter[str]:
+        self._faulty_ensemble, random = folder, Random(self._seed)
+        servers = ServerFaults(execute, EnsembleLayout.in_folder(folder), self._stopping.wait)
         while not self._stopping.wait(random.uniform(*SERVER_FAULT_INTERVAL_RANGE)):
-            inject_server_fault(execute, random, self._stopping, self._faults)
+            servers.inject(random)
+        return servers.counts
 
     def validate_and_report(self) -> ExitStatus:
         last = self._rounds[-1]
@@ -122,14 +127,15 @@ class FunctionWorkload(Workload):
             details.append(Field("Workload", workload))
         bounds = f"--clients {self._clients} --losses {self._losses} --expiries {self._expiries}"
         check = f"zabcheck check {quote(self._source)} {bounds} --crashes {self._crashes}"
-        self._print_summary(
+        self._report(
             Summary(
                 VERDICTS[status],
                 f"{self._title}: {headline}",
                 details=tuple(details),
                 caveats=(*self._list_statistics(), *self._list_omissions(status)),
                 next_commands=(("Check", check),),
-            )
+            ),
+            count,
         )
         return status
 
@@ -157,10 +163,9 @@ class FunctionWorkload(Workload):
             yield Field("Not covered", f"no client crashed; {remedy}")
 
     def _list_statistics(self) -> Iterator[Field]:
-        yield Field("Faults", _format_counts(self._faults) or "none")
         reports = [report for each in self._rounds for report in each.clients.values()]
         if errors := Counter(report.error for report in reports if report.ending is Ending.GAVE_UP):
-            yield Field("Note", f"clients stopped with {_format_counts(errors)}")
+            yield Field("Note", f"clients stopped with {format_counts(errors)}")
         overlaps = [overlap for each in self._rounds for overlap in each.list_overlaps()]
         for resource, count in Counter(
             each.resource for each in overlaps if not each.has_open_sessions
@@ -197,7 +202,3 @@ def _describe_faults(observed: Round) -> Iterator[str]:
     for name, report in observed.clients.items():
         for fault in report.faults:
             yield f"{fault.kind.value} of {name} {fault.point}" + f" ({fault.where})" * bool(fault.where)
-
-
-def _format_counts(counts: Counter[str]) -> str:
-    return ", ".join(f"{name} ({number})" for name, number in counts.items())

@@ -19,6 +19,7 @@ from zabcheck.cli.ensemble.server import add_insecure_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
 from zabcheck.cli.output import print_lines
+from zabcheck.cli.report_writer import add_json_option
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -46,8 +47,9 @@ EPILOG = """\
 Exit codes: 0 stopped normally, or the --tell command succeeded,
             2 usage error, failed command, or too few servers started
 
-Exit codes with --recipe: 0 conforms, 1 violation or stuck client,
-            2 invalid recipe or no server responds, 3 inconclusive"""
+Exit codes with --recipe: 0 conforms, 1 violates a property or a client is stuck,
+            2 usage error, invalid recipe or no server responds, 3 inconclusive,
+            4 outage: no violation, but the ensemble or a server is unavailable"""
 
 
 def build_parser() -> CommandParser:
@@ -97,6 +99,7 @@ def build_parser() -> CommandParser:
         "the clients work under one new znode, which is deleted afterward"
     )
     add_option(recipe, "--hosts HOSTS", help_text)
+    add_json_option(recipe)
     return parser
 
 
@@ -184,7 +187,7 @@ def _check_option_conflicts(args: Namespace) -> None:
     given = [name for name, value in vars(args).items() if value not in (None, [], False)]
     client_faults = [name for name in ("losses", "expiries", "crashes") if getattr(args, name) is not None]
     given += client_faults
-    for name in ("clients", "variant", "seconds", "seed", "hosts", *client_faults):
+    for name in ("clients", "variant", "seconds", "seed", "hosts", "json", *client_faults):
         if args.recipe is None and name in given:
             raise UsageError(f"--{name} requires --recipe", hint="add a recipe, such as `--recipe lock`")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed", "insecure"):

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from abc import ABC, abstractmethod
 from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any
@@ -14,14 +16,17 @@ from zabcheck import api
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.fault_injection import inject_faults
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
-from zabcheck.cli.output import open_stdout, print_lines
+from zabcheck.cli.report_writer import ReportWriter
 from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.model import RECIPES
 from zabcheck.model.recipes.service import Coordination
 from zabcheck.model_loader import load_model
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.tty.console import create_console
-from zabcheck.reports.tty.summary import Field, Summary, print_summary
+from zabcheck.reports.tty.summary import Field, Summary
+from zabcheck.traces import jsonl
+from zabcheck.traces.event import Activated
+from zabcheck.traces.results.outcome import GUARANTEES
 
 try:
     from zabcheck.conformance.recipes.driver import create_client
@@ -41,11 +46,15 @@ HISTORY_FILE = "history.jsonl"
 VERDICTS = {
     ExitStatus.HOLDS: "conforms",
     ExitStatus.VIOLATED: "violates",
-    ExitStatus.OUTAGE: "inconclusive",
+    ExitStatus.OUTAGE: "outage",
     ExitStatus.UNDECIDED: "inconclusive",
 }
 # Time that clients get to finish after Ctrl-C.
 INTERRUPT_GRACE_SECONDS = 2.0
+
+
+def format_counts(counts: Counter[str]) -> str:
+    return ", ".join(f"{name} ({number})" for name, number in counts.items())
 
 
 def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tuple[Coordination, Any]:
@@ -67,6 +76,16 @@ def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tupl
     return model, query.varied_scope
 
 
+def count_failovers(folder: Path, since: float) -> int:
+    """Count the epochs, except the first, that the servers in ``folder`` established since a Unix time."""
+    epochs: set[int] = set()
+    for path in folder.glob("s*/**/events-*.jsonl"):
+        with path.open("rb") as stream:
+            activations = (event for event in jsonl.read(stream, str(path)) if isinstance(event, Activated))
+            epochs.update(event.epoch for event in activations if (event.wall or 0) >= since)
+    return max(len(epochs) - 1, 0)
+
+
 class Workload(ABC):
     """One execution of ``zabcheck run --recipe``: runs the clients, injects faults and reports the verdict."""
 
@@ -80,6 +99,11 @@ class Workload(ABC):
         self._stopping = threading.Event()
         self._is_interrupted = False
         self._faults = Counter[str]()
+        self._writer = ReportWriter(args)
+        # An existing ensemble also has the events of earlier runs.
+        self._start_time = time.time()
+        # The ensemble's directory, if its servers get faults.
+        self._faulty_ensemble: Path | None = None
 
     @abstractmethod
     def run(self, hosts: str, folder: Path, execute: Callable[[str], object] | None = None) -> None:
@@ -109,12 +133,27 @@ class Workload(ABC):
             )
         await asyncio.to_thread(self.run, hosts, folder)
 
-    def _print_summary(self, summary: Summary) -> None:
-        with open_stdout() as stream:
-            if self._is_quiet:
-                print_lines([summary.verdict_line])
-            else:
-                print_summary(create_console(stream), summary)
+    def _report(self, summary: Summary, rounds: int, guarantees: Sequence[str] = ()) -> None:
+        """Print the summary with the faults, and write the JSON. ``guarantees`` are those that have a verdict."""
+        failovers = None
+        coverage = [Field("Faults", format_counts(self._faults) or "none")]
+        if self._faulty_ensemble:
+            failovers = count_failovers(self._faulty_ensemble, self._start_time)
+            coverage.append(Field("Failovers", str(failovers)))
+            if not guarantees and summary.verdict != VERDICTS[ExitStatus.VIOLATED]:
+                remedy = "`zabcheck validate` checks them across a failover"
+                remedy += "" if failovers else ", so raise `--seconds`"
+                coverage.append(Field("Not checked", f"neither of Zab's guarantees was checked; {remedy}"))
+        document = {
+            "verdict": summary.verdict,
+            "headline": summary.headline,
+            "rounds": rounds,
+            "faults": dict(self._faults),
+            "failovers": failovers,
+            "checked_guarantees": list(guarantees),
+        }
+        summary = replace(summary, caveats=(*coverage, *summary.caveats))
+        self._writer.write_and_show(document, lambda _: None, brief=summary)
 
 
 class WorkloadRunner(Workload):
@@ -137,7 +176,8 @@ class WorkloadRunner(Workload):
             self._model, self._scope, hosts, folder / HISTORY_FILE, self._stopping
         ) as workload:
             if execute:
-                self._faults = inject_faults(execute, workload, self._seconds, self._seed)
+                self._faulty_ensemble, layout = folder, EnsembleLayout.in_folder(folder)
+                self._faults = inject_faults(execute, workload, self._seconds, self._seed, layout)
             else:
                 workload.stopping.wait(self._seconds)
             self._result = workload.finish(
@@ -159,7 +199,8 @@ class WorkloadRunner(Workload):
             caveats=tuple(self._list_statistics(outcome)),
             next_commands=(("Details", f"zabcheck validate {quote(str(self._folder))}"),),
         )
-        self._print_summary(summary)
+        checked = [name for name in GUARANTEES if outcome.holds(name) or outcome.violates(name)]
+        self._report(summary, self._result.rounds, checked)
         return status
 
     def _compute_status(self, outcome: Outcome) -> ExitStatus:
@@ -193,10 +234,8 @@ class WorkloadRunner(Workload):
         return f"{clients}, {rounds}; {'; '.join(claims) or 'no progress'}"
 
     def _list_statistics(self, outcome: Outcome) -> Iterator[Field]:
-        """Yield summary lines on the injected faults, client errors and validator verdict."""
+        """Yield summary lines on the client errors and the validator's verdict."""
         result = self._result
-        if self._faults:
-            yield Field("Faults", ", ".join(f"{fault} ({number})" for fault, number in self._faults.items()))
         if self._is_interrupted:
             yield Field("Undecided", "the workload was interrupted")
         elif result.is_unavailable:
@@ -204,8 +243,7 @@ class WorkloadRunner(Workload):
                 "Undecided", "no server accepted writes at the end, so stuck clients could not be detected"
             )
         if result.fatal_errors:
-            errors = ", ".join(f"{error} ({number})" for error, number in result.fatal_errors.items())
-            yield Field("Note", f"clients stopped with {errors}")
+            yield Field("Note", f"clients stopped with {format_counts(result.fatal_errors)}")
         if result.fenced:
             yield Field(
                 "Note", f"fencing rejected {format_count(result.fenced, 'request')} with a stale token"
