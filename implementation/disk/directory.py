@@ -21,6 +21,21 @@ def fsync_directory(directory: Path) -> None:
         os.close(fd)
 
 
+def fsync_existing(directory: Path) -> None:
+    """Fsync the files in ``directory``, their names, and the name of each directory that leads to it."""
+    try:
+        for path in sorted(directory.iterdir()):
+            if path.is_file() and os.access(path, os.R_OK):
+                with path.open("rb") as file:
+                    os.fsync(file.fileno())
+        fsync_directory(directory)
+        for parent in directory.parents:
+            if os.access(parent, os.R_OK | os.W_OK):  # otherwise no server has created anything in it
+                fsync_directory(parent)
+    except OSError as error:
+        raise ServerError(f"cannot sync {directory}: {error.strerror}") from error
+
+
 def replace_file(path: Path, content: bytes) -> None:
     """Replace a file atomically and durably (``AtomicFileOutputStream``)."""
     temporary = path.with_name(f"{path.name}.tmp")

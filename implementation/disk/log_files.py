@@ -57,7 +57,9 @@ class TransactionLog:
         try:
             if self._fd is None:
                 self._create_file(buffered[0][0])
-            self._write(b"".join(record for _, record in buffered))
+            records = b"".join(record for _, record in buffered)
+            self._preallocate(self._position + len(records))
+            self._write(records)
             os.fdatasync(self._require_fd())
         except OSError as error:
             raise OSError(error.errno, error.strerror, error.filename or str(self.log_dir)) from error
@@ -105,7 +107,7 @@ class TransactionLog:
         """Durably remove all records with a zxid above ``zxid``, and the padding (``FileTxnLog.truncate``)."""
         self.close()
         has_kept_record = False
-        # Remove the newest files first, so that an interrupted truncation leaves a prefix of the log.
+        # Remove the newest files first, and each one durably, so that a power loss leaves a prefix of the log.
         for path in reversed(self.list_files()):
             end = transaction_log.FILE_HEADER.size
             for offset, payload in self._iter_file_records(path):
@@ -119,7 +121,7 @@ class TransactionLog:
                     os.fsync(file.fileno())
                 break
             path.unlink()
-        fsync_directory(self.log_dir)
+            fsync_directory(self.log_dir)
 
     def remove_headerless_file(self) -> None:
         """Delete the last file if a crash left it without a complete header (ZOOKEEPER-2332)."""
@@ -150,6 +152,7 @@ class TransactionLog:
         path = self.log_dir / f"log.{zxid:x}"
         self._fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
         self._position = self._file_size = 0
+        # No padding yet: a server does not start on a file of zeros, which a kill at this point would leave.
         self._write(transaction_log.HEADER_BYTES)
         os.fsync(self._fd)
         fsync_directory(self.log_dir)
@@ -157,16 +160,15 @@ class TransactionLog:
     def _write(self, data: bytes) -> None:
         """Write all of ``data`` at the current position, without syncing."""
         fd = self._require_fd()
-        self._preallocate(fd, self._position + len(data))
         view = memoryview(data)
         while view:
             count = os.pwrite(fd, view, self._position)
             self._position += count
             view = view[count:]
 
-    def _preallocate(self, fd: int, end: int) -> None:
+    def _preallocate(self, end: int) -> None:
         """Pad the file with zeros beyond ``end``, so that most syncs need not update the file size."""
         if not self.prealloc_size or end + MIN_PADDING < self._file_size:
             return
         self._file_size = (end + MIN_PADDING) // self.prealloc_size * self.prealloc_size + self.prealloc_size
-        os.ftruncate(fd, self._file_size)
+        os.ftruncate(self._require_fd(), self._file_size)

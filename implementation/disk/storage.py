@@ -13,7 +13,12 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.disk import snapshot_files
-from zabcheck.implementation.disk.directory import fsync_directory, lock_directory, replace_file
+from zabcheck.implementation.disk.directory import (
+    fsync_directory,
+    fsync_existing,
+    lock_directory,
+    replace_file,
+)
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.txn_log_sync import find_sync_records
 from zabcheck.implementation.errors import ServerError
@@ -55,6 +60,9 @@ class Storage:
         try:
             for directory in dict.fromkeys((configuration.snap_dir, configuration.log_dir)):
                 self._lock_fds.append(lock_directory(directory))
+                # A killed server may have left changes only in the page cache. This one will read them, and
+                # acknowledge them as durable.
+                fsync_existing(directory)
         except ServerError:
             self._unlock()
             raise

@@ -194,8 +194,11 @@ class QuorumPeer:
                         self._handle_event(event)
                 await self._persist_then_send()
         except ViolationError as error:
+            self._tracer.flush()
             raise ServerError(f"the server stopped because one of its own steps violated {error}") from error
         finally:
+            # As after a kill, the trace must not report state whose write has failed or was cancelled.
+            self._tracer.discard()
             ticker.cancel()
             self._election.cancel_timer()
             self._learner.cancel_connect()

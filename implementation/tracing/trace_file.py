@@ -140,6 +140,10 @@ class TraceWriter:
         event_count, self._track.length = savepoint
         del self._events[event_count:]
 
+    def discard(self) -> None:
+        """Discard the events emitted since the last `flush`."""
+        self.roll_back((0, self._track.length - len(self._events)))
+
     def flush(self) -> None:
         """Write the buffered events to the operating system, without fsync, and rotate the segment if it is full."""
         if not self._events:

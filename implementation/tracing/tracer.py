@@ -54,7 +54,7 @@ class TracedState(NamedTuple):
 class Tracer:
     """Emits the trace events of one server.
 
-    ``emit``, ``savepoint``, ``roll_back`` and ``flush`` are those of the underlying `TraceWriter`.
+    ``emit``, ``savepoint``, ``roll_back``, ``discard`` and ``flush`` are those of the underlying `TraceWriter`.
     """
 
     def __init__(self, writer: TraceWriter) -> None:
@@ -62,6 +62,7 @@ class Tracer:
         self.emit = writer.emit
         self.savepoint = writer.savepoint
         self.roll_back = writer.roll_back
+        self.discard = writer.discard
         self.flush = writer.flush
         # None until on_started() is called; state changes are not traced before that.
         self._last_state: TracedState | None = None
