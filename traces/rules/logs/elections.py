@@ -16,9 +16,10 @@ with the old proposal.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper.protocol.election import has_quorum, make_notification, start_round
+from zabcheck.model.zookeeper.protocol.election import has_quorum, make_notification, resend_vote, start_round
 from zabcheck.traces.event import (
     ElectionBegan,
     ElectionRestarted,
@@ -27,6 +28,7 @@ from zabcheck.traces.event import (
     RoleTaken,
     Started,
     Steered,
+    VoteTimeout,
 )
 from zabcheck.traces.results.details.logs import ReceivedVote, UnexpectedVote, UnsupportedDecision
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
@@ -107,6 +109,7 @@ class ElectionRule(Rule):
             Steered: self._on_steered,
             ElectionBegan: self._on_election_began,
             Notified: self._on_notified,
+            VoteTimeout: self._on_vote_timeout,
             RoleTaken: self._on_role_taken,
         }
 
@@ -157,6 +160,15 @@ class ElectionRule(Rule):
         else:
             replay.received_before_first_vote.append(event)
 
+    def _on_vote_timeout(self, event: VoteTimeout) -> None:
+        """Let a non-voter count its votes again, as `resend_vote` does. A voter does so when its own vote arrives."""
+        replay = self._replays.get(event.server)
+        for state in replay.states:
+            if state.electable_leader is None and event.server not in state.server.voters:
+                resend_vote((after := state.copy()).server, NULL_OUTBOX)
+                if (leader := after.electable_leader) is not None:
+                    replay.electable_leaders.add(leader)
+
     def _start_from_first_vote(self, replay: ElectionReplay, event: Notified) -> None:
         """Start the replay from the server's first own vote, which reveals its epoch and possibly its round.
 
@@ -180,10 +192,10 @@ class ElectionRule(Rule):
         if replay.start_event is None:
             return
         replay.states = []
-        for membership in list_possible_memberships(self.members, sid, version):
-            server = make_looking_server(
-                self.members, sid, epoch, replay.start_event.zxid, max(replay.possible_rounds or (0,))
-            )
+        # A voter's first vote has determined its round. An observer's can be any that its last election ended in.
+        rounds = sorted(replay.possible_rounds or (0,), reverse=True)
+        for membership, round_ in product(list_possible_memberships(self.members, sid, version), rounds):
+            server = make_looking_server(self.members, sid, epoch, replay.start_event.zxid, round_)
             server.membership = membership
             start_round(server, NULL_OUTBOX)
             replay.states.append(PossibleElectionState(server, (make_notification(server),)))
