@@ -18,7 +18,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all test-refinement test-servers test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check test test-all test-refinement test-servers test-simulation test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
@@ -47,6 +47,9 @@ test-refinement: .venv-dev/tests  ## refinement with two crashes and two writes
 
 test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest $(SERVERS) $(ARGS)
+
+test-simulation: .venv-dev/tests  ## the reference server under power loss, with fresh seeds; ARGS=--help lists the options
+	$(DEV) -m tests.simulation $(ARGS)
 
 test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)
@@ -110,7 +113,7 @@ bench: .venv/installed .venv-dev/installed
 	$(DEV) benchmarks/mutation.py
 
 clean:
-	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
+	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .simulation .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	rm -rf src/*.egg-info $(EXTENSIONS)
 	find . -name __pycache__ -prune -exec rm -rf {} +
 

@@ -40,6 +40,7 @@ ORACLES = {
     "model/zookeeper/test_source_mutants.py::test_the_suite_fails": 2,
     "model/abstract/test_second_solver.py::test_cvc5_does_not_confirm_a_mutant": 1,
     "implementation/quorum/test_mutants.py::test_validation_fails_when_a_function_is_broken": 6,
+    "simulation/test_mutants.py::test_mutant_is_caught": 3,
     "traces/rules/test_mutation_recall.py::test_first_mutant_gets_allowed_verdict": 10,
     # The same run without a reduction, a fast reader or a cache
     "model/zookeeper/test_reductions.py::test_reduced_and_full_search_give_the_same_verdicts": 4,

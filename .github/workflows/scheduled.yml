@@ -1,4 +1,4 @@
-name: All tests and fuzzing
+name: All tests, fuzzing and simulation
 
 on:
   schedule:
@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, fuzz]
+        target: [test-all, fuzz, test-simulation]
         python: ["3.11", "3.13"] # the oldest and the newest supported
     runs-on: ubuntu-24.04
     container: python:${{ matrix.python }}-bookworm
@@ -21,3 +21,11 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: .ci/scheduled ${{ matrix.target }}
+        env:
+          ARGS: ${{ matrix.target == 'test-simulation' && '--runs 5000' || '' }}
+      - if: failure() && matrix.target == 'test-simulation'
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: simulation-${{ matrix.python }}
+          path: .simulation
+          include-hidden-files: true

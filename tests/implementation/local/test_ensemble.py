@@ -1,4 +1,4 @@
-"""Ensembles of server processes that are killed, paused and restarted while a client writes."""
+"""Ensembles of real server processes. `tests/simulation` covers crashes and partitions in depth."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import shutil
 import socket
 import time
 from contextlib import ExitStack
-from random import Random
 from typing import TYPE_CHECKING
 
 import pytest
@@ -116,52 +115,6 @@ def test_writes_continue_after_leader_is_killed(ensemble: LocalEnsemble) -> None
     writer.close()
     ensemble.stop()
     assert_conforms(ensemble.layout.folder)
-
-
-@pytest.mark.parametrize("seed", [1, 2])
-def test_no_write_is_lost_when_servers_are_killed_and_paused(ensemble: LocalEnsemble, seed: int) -> None:
-    random = Random(seed)
-    ensemble.settle(TIMEOUT)
-    writer = Writer(ensemble.hosts)
-    for _ in range(6):
-        victim = random.choice(list(ensemble.layout.sids))
-        writer.write(random.randrange(5, 30))
-        (ensemble.pause if random.random() < 0.3 else ensemble.kill)(victim)
-        writer.write(random.randrange(5, 30))
-        ensemble.resume(victim)
-        ensemble.start(victim)
-    assert_nothing_lost(ensemble, writer)
-    writer.close()
-    for sid in ensemble.layout.sids:
-        ensemble.kill(sid)
-    assert_conforms(ensemble.layout.folder)
-
-
-def test_no_write_is_lost_when_all_servers_are_killed(ensemble: LocalEnsemble) -> None:
-    ensemble.settle(TIMEOUT)
-    writer = Writer(ensemble.hosts)
-    writer.write(60)
-    for sid in ensemble.layout.sids:
-        ensemble.kill(sid)
-    ensemble.start()
-    assert_nothing_lost(ensemble, writer)
-    writer.close()
-    ensemble.stop()
-    assert_conforms(ensemble.layout.folder)
-
-
-def test_uncommitted_write_is_not_acknowledged_when_leader_steps_down(ensemble: LocalEnsemble) -> None:
-    """The leader applies its logged transactions when it shuts down, which must not complete the client's request."""
-    leader = ensemble.settle(TIMEOUT)
-    writer = Writer(f"127.0.0.1:{ensemble.layout.port(leader)}")
-    writer.write(5)
-    for sid in ensemble.layout.sids:
-        if sid != leader:
-            ensemble.pause(sid)
-    result = writer.client.create_async("/w/alone")
-    with pytest.raises(KazooException):
-        result.get(timeout=TIMEOUT)
-    writer.close()
 
 
 def test_existing_directory_rejects_different_layout(tmp_path: Path, golden) -> None:

@@ -1,0 +1,191 @@
+"""The plan of a run: an ensemble's settings and its faults. Hypothesis draws and shrinks plans.
+
+Each fault ends by itself, so any of them can be left out. The first value of each choice is the simplest.
+"""
+
+import json
+from typing import Literal, get_args
+
+import msgspec
+from hypothesis import HealthCheck, Phase, Verbosity, given, settings
+from hypothesis import seed as with_seed
+from hypothesis import strategies as st
+from msgspec.structs import asdict
+
+FAULTS_PER_PLAN = 16
+CLIENTS = ("1", "2", "3")
+
+
+Crash = Literal["kill", "power loss", "kill, then power loss", "stop"]
+Partition = Literal["isolate", "drop outgoing", "drop incoming", "cut one link"]
+Disturbance = Literal["pause", "reset", "slow network", "slow disk", "full disk"]
+SessionEnd = Literal["move session", "abandon session", "close session"]
+Target = Literal[
+    "leader",
+    "follower",
+    "followers",
+    "minority",
+    "quorum",
+    "all",
+    "caller",
+    "caller and leader",
+    "1",
+    "2",
+    "3",
+    "4",
+]
+Call = Literal[
+    "write", "fsync", "create", "rename", "truncate", "unlink", "open", "trace",
+    "listen", "connect", "send", "receive", "close",
+]  # fmt: skip
+
+
+class Record(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    pass
+
+
+class Setup(Record):
+    voters: Literal[3, 5] = 3
+    observers: Literal[0, 1] = 0
+    has_log_directory: bool = False
+    snap_count: int = 100_000
+    purges: bool = False
+    # Transactions that a leader keeps in memory (commitLogCount). A small value leads to SNAP.
+    committed_log_size: int = 500
+    snapshot_size_factor: float = 0.33
+    preallocated_kilobytes: int = 16
+    socket_buffer_bytes: int = 65_536
+    # Whether a power loss may keep a change and lose an earlier one to the same file or directory.
+    reorders_writes: bool = False
+    # The probability of a crash near the first system call from each place in the server's code. It falls with each
+    # further call from there, so these crashes hit rare paths, such as a truncation.
+    crash_rate: float = 0.0
+
+
+class Fault(Record):
+    kind: Literal[Crash, Partition, Disturbance, SessionEnd]
+    # The machines that it affects, as in `Ensemble.select`, or the number of a client.
+    target: Target = "leader"
+    seconds: float = 0.01
+    # Seconds until the next fault of the plan.
+    wait: float = 0.01
+    # If set, the fault is delayed until some server makes this system call, and `skip` further calls.
+    call: Literal["", Call] = ""
+    skip: int = 0
+
+    def __post_init__(self):
+        if "caller" in self.target and not self.call:
+            raise ValueError(f"the target {self.target!r} needs a call")
+        if self.kind in get_args(SessionEnd) and self.target not in CLIENTS:
+            raise ValueError(f"the target of {self.kind!r} must be one of {CLIENTS}")
+
+
+class Plan(Record):
+    seed: int
+    setup: Setup = Setup()
+    faults: tuple[Fault, ...] = ()
+
+    def to_json(self):
+        faults = ",".join(f"\n  {json.dumps(asdict(fault))}" for fault in self.faults)
+        return (
+            f'{{"seed": {self.seed},\n "setup": {json.dumps(asdict(self.setup))},\n "faults": [{faults}]}}\n'
+        )
+
+    @staticmethod
+    def from_json(text):
+        """Return the plan; raise `msgspec.DecodeError` if the text is not one."""
+        return msgspec.json.decode(text, type=Plan)
+
+
+def one_of(*values):
+    return st.sampled_from(values)
+
+
+SETUPS = st.builds(
+    Setup,
+    voters=one_of(3, 3, 3, 5),
+    observers=one_of(0, 0, 1),
+    has_log_directory=st.booleans(),
+    snap_count=one_of(100_000, 40, 16, 6),
+    purges=st.booleans(),
+    committed_log_size=one_of(500, 500, 12, 3),
+    snapshot_size_factor=one_of(0.33, 0.0, -1.0),
+    preallocated_kilobytes=one_of(16, 1),
+    socket_buffer_bytes=one_of(65_536, 256),
+    reorders_writes=st.booleans(),
+    crash_rate=one_of(0.0, 0.05, 0.3),
+)
+
+ONE = ("leader", "leader", "follower", "1", "2", "3", "4")
+MANY = (*ONE, "leader", "followers", "minority", "quorum", "all")
+SECONDS = one_of(0.01, 0.001, 0.1, 0.4, 1.3, 1.3, 2.5)
+CRASHES = one_of(*get_args(Crash), "power loss")
+CALLS = one_of(*get_args(Call), "write", "fsync")
+
+
+def faults(kinds, targets, **fields):
+    waits = one_of(0.01, 0.002, 0.1, 0.3, 0.8, 1.6, 1.6)
+    fields = {"seconds": SECONDS, "call": st.just(""), "skip": st.just(0), **fields}
+    return st.builds(Fault, kind=kinds, target=one_of(*targets), wait=waits, **fields)
+
+
+AT_A_CALL = {"call": CALLS, "skip": one_of(0, 1, 1, 2, 2, 3, 4, 5, 6, 8, 11, 15, 20, 30)}
+FAULTS = st.one_of(
+    st.none(),
+    faults(CRASHES, MANY),
+    faults(CRASHES, ("caller", "caller", "caller and leader", "all"), **AT_A_CALL),
+    faults(CRASHES, ("caller",), **AT_A_CALL),
+    faults(one_of("pause", "full disk", "isolate", "reset"), ("caller", "caller", "leader"), **AT_A_CALL),
+    faults(one_of(*get_args(Partition), "isolate"), MANY),
+    faults(one_of("isolate", "drop outgoing"), ("leader", "minority"), seconds=one_of(1.3, 1.8)),
+    faults(one_of(*get_args(Disturbance), "slow disk"), MANY),
+    faults(one_of(*get_args(SessionEnd), "move session"), CLIENTS),
+)
+
+
+def plans(seed):
+    """Return the strategy. The seed is not drawn, because changing it never makes a failure simpler."""
+    fault_lists = st.tuples(*[FAULTS] * FAULTS_PER_PLAN).map(lambda drawn: tuple(filter(None, drawn)))
+    return st.builds(Plan, st.just(seed), SETUPS, fault_lists)
+
+
+def _search(seed, test):
+    """Call ``test`` with the simplest plan and then with the seed's own, and shrink the first one that fails.
+
+    Further examples would mostly be mutations of that plan, so each seed gives only one.
+    """
+    options = settings(
+        max_examples=2,
+        phases=(Phase.generate, Phase.shrink),
+        database=None,
+        deadline=None,
+        derandomize=False,
+        report_multiple_bugs=False,
+        suppress_health_check=list(HealthCheck),
+        verbosity=Verbosity.quiet,
+    )
+    with_seed(seed)(options(given(plans(seed))(test)))()
+
+
+def draw_plan(seed):
+    drawn = []
+    _search(seed, lambda plan: drawn.append(plan))  # noqa: PLW0108 - Hypothesis needs a signature
+    return drawn[-1]
+
+
+class _PlanFailsError(Exception):
+    pass
+
+
+def shrink_plan(seed, fails):
+    """Return the smallest plan found for which ``fails`` is true, as it is for the plan of ``seed``."""
+
+    def test(plan):
+        if fails(plan):
+            raise _PlanFailsError(plan)
+
+    try:
+        _search(seed, test)
+    except _PlanFailsError as error:
+        return error.args[0]
+    raise AssertionError(f"the plan of seed {seed} does not fail again")

@@ -1,0 +1,183 @@
+"""One run: clients use an ensemble during a plan's faults, and then the ensemble must recover completely."""
+
+import asyncio
+import json
+from collections import Counter
+from typing import NamedTuple
+
+from tests.simulation import system_calls
+from tests.simulation.checks import check_run
+from tests.simulation.clients import SESSION_SECONDS
+from tests.simulation.ensemble import Ensemble
+from tests.simulation.history import write_history
+from tests.simulation.machine import TICK_SECONDS, Machine
+from tests.simulation.messages import Request
+from tests.simulation.scheduler import Process, Scheduler, Thread, call_outside
+from tests.simulation.workload import Workload
+from zabcheck.implementation.clients.opcodes import OpCode
+
+RECOVERY_SECONDS = 30
+"""How long an ensemble without faults may take to reach a required state."""
+MEAN_SECONDS_BETWEEN_BURSTS = 0.35
+
+
+class Report(NamedTuple):
+    failures: list
+    # How often each fault and each notable event occurred.
+    counts: Counter
+
+
+def simulate(plan, folder, release):
+    """Run a plan and write its recording to ``folder``. The calling process is unusable afterwards."""
+    scheduler = Scheduler(plan.seed)
+    system_calls.install(scheduler)
+    ensemble = Ensemble(scheduler, plan.setup, folder, release)
+    scenario = Scenario(ensemble)
+    process = ensemble.add_process(Process(Machine(0, ensemble.network)))
+    task = process.loop.create_task(scenario.run(plan.faults))
+    Thread(process, process.loop.run_forever)
+    scheduler.run_until(lambda: task.done() or ensemble.failures)
+    try:
+        if not ensemble.failures:
+            task.result()
+            check_run(ensemble.transactions, scenario.workload.clients)
+    except AssertionError as error:
+        ensemble.fail(str(error))
+    write_history(folder / "history.jsonl", scenario.workload.clients)
+    (folder / "../simulation.log").write_text("\n".join(ensemble.lines) + "\n")
+    return Report(ensemble.failures, scenario.counts)
+
+
+class Scenario:
+    def __init__(self, ensemble):
+        self._ensemble, self._scheduler, self._random = (
+            ensemble,
+            ensemble.scheduler,
+            ensemble.scheduler.random,
+        )
+        self.workload, self.counts = Workload(self._random, ensemble.durability.check_visible), Counter()
+
+    async def run(self, faults):
+        for machine in self._ensemble.machines:
+            machine.start()
+        await self._run_faults(faults)
+        await self._wait_until_all_serve()
+        call_outside(self._count_events)
+        await self._check_service()
+        await self._check_restart()
+
+    async def _run_faults(self, faults):
+        ensemble, workload = self._ensemble, self.workload
+        clients = [workload.add_client(name, [machine.id for machine in ensemble.machines]) for name in "abc"]
+        traffic = asyncio.create_task(self._send_traffic(clients))
+        await asyncio.sleep(self._random.choice((0, 0.2, 0.8, 0.8)))  # some faults hit the first start
+        for fault in faults:
+            # Requests are in flight when the fault begins, and more arrive before anyone notices it.
+            workload.send_burst(self._random.choice(clients), self._random.choice((1, 2, 6)))
+            await asyncio.sleep(self._scheduler.draw_delay(0.002))
+            if fault.kind.endswith(" session"):
+                self._end_connection(clients[int(fault.target) - 1], fault.kind)
+            else:
+                ensemble.inject(fault)
+            is_leader_cut_off = fault.kind in ("isolate", "drop outgoing") and fault.target == "leader"
+            for client in clients:
+                workload.send_burst(client, self._random.choice((0, 1, 2, 8 if is_leader_cut_off else 0)))
+            await asyncio.sleep(fault.wait)
+        ensemble.disarm()
+        await asyncio.sleep(max(ensemble.healthy_at - self._scheduler.now, 0))
+        for machine in ensemble.machines:
+            if (
+                machine.has_seen_full_disk
+            ):  # a failed snapshot would stop the server only when the next one is due
+                machine.kill(0)
+        traffic.cancel()
+        for client in clients:
+            client.stop()
+
+    async def _send_traffic(self, clients):
+        while True:
+            await asyncio.sleep(self._random.expovariate(1 / MEAN_SECONDS_BETWEEN_BURSTS))
+            self.workload.send_burst(self._random.choice(clients), self._random.choice((1, 1, 4)))
+
+    def _end_connection(self, client, kind):
+        self._ensemble.log(f"fault: {kind} of client {client.name}")
+        self._ensemble.counts[kind] += 1
+        if kind == "close session":
+            client.send(Request(OpCode.CLOSE_SESSION))
+        elif kind == "abandon session":
+            client.abandon_session()
+        else:
+            client.disconnect()
+
+    async def _wait_until(self, condition, description):
+        deadline = self._scheduler.now + RECOVERY_SECONDS
+        while not condition():
+            assert self._scheduler.now < deadline, (
+                f"{RECOVERY_SECONDS} s without faults, and not {description}"
+            )
+            await asyncio.sleep(0.1)
+
+    async def _wait_until_all_serve(self):
+        """Wait until all servers have served for longer than a timeout that a fault may have started."""
+        machines = self._ensemble.machines
+        since = self._scheduler.now
+
+        def have_served():
+            nonlocal since
+            if not all(machine.role for machine in machines):
+                since = self._scheduler.now
+            return self._scheduler.now - since > 3 * TICK_SECONDS
+
+        await self._wait_until(have_served, "all servers serve")
+
+    def _count_events(self):
+        ensemble = self._ensemble
+        self.counts += ensemble.counts + Counter(failover=len(ensemble.leaders) - 1)
+        for machine in ensemble.machines:
+            for path in (machine.disk.root / "data/recording").iterdir():
+                lines = (line for line in path.read_text().splitlines() if '"sync_received"' in line)
+                self.counts.update(json.loads(line)["mode"].upper() for line in lines)
+
+    async def _check_service(self):
+        """Check that every server answers all requests and keeps an idle session, while abandoned sessions expire."""
+        machines, workload = self._ensemble.machines, self.workload
+        clients = [workload.add_client(f"final{machine.id}", [machine.id]) for machine in machines]
+        await self._wait_until(
+            lambda: all(client.is_idle for client in clients), "every server accepts a client"
+        )
+        ahead = workload.add_client("ahead", [machine.id for machine in machines])
+        ahead.last_zxid = max(client.last_zxid for client in clients) + 1000
+        for client in clients:
+            client.send(workload.make_kept_write())
+            client.send(Request(OpCode.SYNC, "/"))
+            workload.send_burst(client, 2)
+        await asyncio.sleep(TICK_SECONDS)
+        ahead.stop()
+        assert not any(each.answered for each in ahead.connections), (
+            "a server accepts a client that is ahead of it"
+        )
+        await asyncio.sleep(SESSION_SECONDS + TICK_SECONDS)
+        for client in clients:
+            connection, *later = client.connections
+            unanswered = [
+                op for op in connection.operations if not op.end and op.request.op is not OpCode.PING
+            ]
+            assert not later, f"{connection} was disconnected without a fault"
+            assert not unanswered, f"{unanswered[0]} got no reply without a fault"
+        sessions = {client.connections[0].session for client in clients}
+        for machine in machines:
+            assert machine.role, f"server {machine.id} stopped serving without a fault"
+            assert machine.server.database.sessions.keys() == sessions, (
+                f"server {machine.id} has other sessions"
+            )
+            self._ensemble.transactions.record_tree(machine.id, machine.server.database)
+        for client in clients:
+            client.stop()
+
+    async def _check_restart(self):
+        """Cut the power of all machines, so that the final trees are built from durable files alone."""
+        machines = self._ensemble.machines
+        self._ensemble.log("all machines lose power, and all that is not synced")
+        for machine in machines:
+            machine.lose_power(0.01, lambda _: [])
+        await self._wait_until(lambda: all(machine.role for machine in machines), "all servers serve again")

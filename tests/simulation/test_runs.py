@@ -1,0 +1,113 @@
+"""The unmodified server passes, and a run can be repeated and shrunk."""
+
+import os
+import shlex
+import subprocess
+import sys
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from tests.simulation.campaign import describe_run, try_seed
+from tests.simulation.plans import Fault, Plan, draw_plan, shrink_plan
+from tests.simulation.runs import RECORDING, run_plan
+
+# The child of a fork uses none of pytest's threads.
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+ROOT = Path(__file__).parents[2]
+QUICK_SEEDS, CI_SEEDS = 3, 48
+
+
+def simulate(*arguments, **environment):
+    command = [sys.executable, "-m", "tests.simulation", *map(str, arguments)]
+    return subprocess.run(
+        command, cwd=ROOT, env=os.environ | environment, capture_output=True, text=True, check=False
+    )
+
+
+def read_files(folder):
+    return {path.relative_to(folder): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(n, marks=pytest.mark.quick if n < QUICK_SEEDS else pytest.mark.always)
+        for n in range(CI_SEEDS)
+    ],
+)
+def test_server_passes(seed, tmp_path):
+    failures = run_plan(draw_plan(seed), tmp_path).failures
+    assert not failures, describe_run(failures, tmp_path, ["--seed", seed, "--runs", 1])
+
+
+@pytest.mark.slow
+def test_runs_reach_failovers_truncations_snapshots_and_power_losses(tmp_path):
+    counts = sum((run_plan(draw_plan(seed), tmp_path).counts for seed in range(40)), Counter())
+    assert {"failover", "DIFF", "TRUNC", "SNAP", "power loss of a quorum"} <= counts.keys()
+
+
+def test_a_run_without_faults_counts_none(tmp_path):
+    report = run_plan(Plan(0), tmp_path)
+    assert not report.failures
+    assert report.counts.keys() <= {"DIFF", "SNAP"}
+
+
+def test_a_crash_of_the_leader_counts_as_one_failover(tmp_path):
+    faults = Fault("move session", "1", wait=1.6), Fault("kill", "leader", seconds=2.5)
+    report = run_plan(Plan(0, faults=faults), tmp_path)
+    assert (report.failures, report.counts["failover"], report.counts["power loss of a quorum"]) == ([], 1, 0)
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_same_seed_gives_same_bytes_in_another_process(seed, tmp_path):
+    here, there = tmp_path / "here", tmp_path / "some/other/place"
+    run_plan(draw_plan(seed), here)
+    assert simulate("--plan", here / "plan.json", "--output", there, PYTHONHASHSEED=str(seed)).returncode == 0
+    assert len(read_files(here / RECORDING)) > 15
+    assert read_files(there / str(seed)) == read_files(here)
+
+
+def test_shrinking_keeps_only_what_the_failure_needs():
+    def fails(plan):
+        return any(fault.kind == "power loss" for fault in plan.faults)
+
+    seed = next(seed for seed in range(100) if fails(draw_plan(seed)))
+    plan = shrink_plan(seed, fails)
+    assert (plan.setup, [fault.kind for fault in plan.faults]) == (Plan(seed).setup, ["power loss"])
+
+
+@pytest.mark.slow
+def test_a_failure_keeps_its_recording_and_prints_a_command_that_repeats_it(tmp_path):
+    output = tmp_path / "it's kept"
+    first = simulate("--mutant", "log-not-synced", "--seed", 7, "--jobs", 1, "--output", output)
+    assert first.returncode == 1
+    assert Plan.from_json((output / "7/plan.json").read_text()) == Plan(7)
+    kept = read_files(output / "7")
+    *command, arguments = shlex.split(first.stdout.rpartition("repeat:")[2])
+    assert command == ["make", "test-simulation"]
+    second = simulate(*shlex.split(arguments.removeprefix("ARGS=")), "--output", tmp_path / "again")
+    assert second.returncode == 1
+    assert read_files(tmp_path / "again/7") == kept
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["3.5.3", "3.8.0"])
+def test_bugs_of_a_release_are_found(release):
+    assert any(try_seed(seed, release).failures for seed in range(200))
+
+
+@pytest.mark.parametrize(
+    "plan",
+    [
+        "",
+        "[]",
+        '{"seed": 1, "setup": {}, "faults": [{"kind": "flood"}]}',
+        '{"seed": 1, "setup": {"voters": "3"}, "faults": []}',
+    ],
+)
+def test_a_bad_plan_is_a_usage_error(plan, tmp_path):
+    (tmp_path / "plan.json").write_text(plan)
+    result = simulate("--plan", tmp_path / "plan.json", "--output", tmp_path)
+    assert (result.returncode, "Traceback" in result.stderr) == (2, False)

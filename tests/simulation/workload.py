@@ -1,0 +1,99 @@
+"""The requests that the clients send: writes that must survive, and conflicting operations on a few shared znodes."""
+
+from itertools import count
+
+from tests.simulation.clients import Client
+from tests.simulation.messages import EPHEMERAL, SEQUENTIAL, WRITES, Request
+from tests.simulation.specification import ADMIN, READ, USER
+from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
+from zabcheck.formats.jute import Acl
+from zabcheck.implementation.clients.opcodes import OpCode
+
+KEPT = "/kept"
+"""Its children have unique names, and are never changed or deleted."""
+REGISTER, QUEUE, GUARDED = "/register", "/queue", "/guarded"
+SHARED = ("/queue/a", "/queue/a", "/queue/a/b", "/queue/c")
+ALL_PATHS = (REGISTER, REGISTER, QUEUE, GUARDED, *SHARED)
+# Everyone keeps ADMIN: ZooKeeper checks writes against an ACL only once it is applied, which depends on timing.
+RESTRICTED = [(Acl(31, "digest", USER), Acl(others, "world", "anyone")) for others in (ADMIN, ADMIN | READ)]
+
+
+class Workload:
+    """Draws requests. ``on_kept`` is called with the path of each acknowledged child of `KEPT`."""
+
+    def __init__(self, random, on_kept):
+        self.random, self.clients, self._on_kept = random, [], on_kept
+        self._serials, self._versions = count(), {}
+
+    def add_client(self, name, servers):
+        self.clients.append(Client(name, servers, self, is_user=len(self.clients) % 3 != 2))
+        return self.clients[-1]
+
+    def on_connected(self, client):
+        if "/" not in self._versions:
+            parts = tuple(Request(OpCode.CREATE, path) for path in (KEPT, REGISTER, QUEUE, GUARDED))
+            client.send(Request(OpCode.MULTI, parts=parts))
+        watches = tuple(
+            self.random.sample(ALL_PATHS[1:4] + SHARED[2:], self.random.randint(0, 2)) for _ in range(3)
+        )
+        client.send(Request(OpCode.SET_WATCHES, version=client.last_zxid, parts=watches))
+        self.send_burst(client, self.random.randint(0, 2))
+
+    def on_reply(self, operation):
+        request, result = operation.request, operation.result
+        if request.op is OpCode.MULTI:
+            self._versions["/"] = 0
+        if hasattr(result, "version"):
+            self._versions[request.path] = result.version
+        if request.op is OpCode.CREATE and request.path.startswith(KEPT) and result == request.path:
+            self._on_kept(request.path)
+        if request.op in WRITES and self.random.random() < 0.4:  # as if it told another client of its write
+            self.random.choice(self.clients).send(Request(OpCode.SYNC, "/"))
+
+    def send_burst(self, client, size):
+        for _ in range(size):
+            client.send(self._draw_write() if self.random.random() < 0.6 else self._draw_read())
+
+    def make_kept_write(self):
+        return Request(OpCode.CREATE, f"{KEPT}/{next(self._serials):04}", self._draw_value())
+
+    def _draw_value(self):
+        """Return a unique value. Some span several sectors, so that a power loss can tear their records."""
+        return f"v{next(self._serials)}".encode().ljust(self.random.choice((0, 0, 0, 700)), b".")
+
+    def _draw_read(self):
+        choice = self.random.choice
+        if self.random.random() < 0.05:
+            return Request(OpCode.ADD_WATCH, QUEUE)
+        op = choice((OpCode.EXISTS, OpCode.GET_DATA, OpCode.GET_CHILDREN))
+        return Request(op, choice(ALL_PATHS), watch=choice((True, True, False)))
+
+    def _draw_write(self):
+        choice = self.random.choice
+        match self.random.randrange(12):
+            case 0 | 1 | 2:
+                return self.make_kept_write()
+            case 3:
+                acl = choice((OPEN_ACL_UNSAFE, *RESTRICTED))
+                return Request(OpCode.SET_ACL, GUARDED, acl=acl, version=choice((-1, -1, 0, 1)))
+            case 4 | 5:
+                parts = [self._draw_change(is_part=True) for _ in range(self.random.randint(2, 3))]
+                return Request(OpCode.MULTI, parts=tuple(parts))
+        return self._draw_change()
+
+    def _draw_change(self, *, is_part=False):
+        choice = self.random.choice
+        path = choice((REGISTER, choice(SHARED)))
+        version = choice((-1, self._versions.get(path, 0)))
+        match self.random.randrange(7 + is_part):
+            case 0:
+                flags = choice((SEQUENTIAL, SEQUENTIAL | EPHEMERAL))
+                return Request(OpCode.CREATE, f"{QUEUE}/n", self._draw_value(), flags=flags)
+            case 1 | 2:
+                acl, flags = choice((OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE, *RESTRICTED)), choice((0, EPHEMERAL))
+                return Request(OpCode.CREATE, choice(SHARED), self._draw_value(), flags=flags, acl=acl)
+            case 3 | 4:
+                return Request(OpCode.DELETE, choice(SHARED), version=choice((-1, -1, 0, 1)))
+            case 5 | 6:
+                return Request(OpCode.SET_DATA, path, self._draw_value(), version)
+        return Request(OpCode.CHECK, path, version=version)
