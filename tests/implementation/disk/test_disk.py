@@ -6,6 +6,7 @@ import gzip
 import os
 from contextlib import closing
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 
@@ -98,6 +99,27 @@ def test_log_grows_in_preallocation_steps(tmp_path: Path) -> None:
     assert log.list_files()[0].stat().st_size % 2**16 == 0
     assert read_zxids(log) == list(range(1, 900))
     log.close()
+
+
+def test_log_opens_after_a_kill_before_the_header_of_a_new_file(tmp_path: Path, monkeypatch) -> None:
+    write_log(tmp_path, range(1, 3)).close()
+    with closing(TransactionLog(tmp_path, 2**16)) as log:
+        log.append(txn(3))
+        monkeypatch.setattr(os, "pwrite", Mock(side_effect=SystemExit))
+        with pytest.raises(SystemExit):
+            log.commit()
+    log.remove_headerless_file()
+    assert read_zxids(log) == [1, 2]
+
+
+def test_each_sync_of_a_truncation_covers_one_file_from_the_end(tmp_path: Path, monkeypatch) -> None:
+    """With two unsynced changes, a power loss could keep the older file's alone, and leave a hole."""
+    for first in (1, 3, 5):
+        write_log(tmp_path, range(first, first + 2)).close()
+    log, synced = TransactionLog(tmp_path), []
+    monkeypatch.setattr(os, "fsync", lambda _: synced.append(read_zxids(log)))
+    log.truncate(1)
+    assert synced == [[1, 2, 3, 4], [1, 2], [1]]
 
 
 def test_nothing_is_written_before_the_commit(tmp_path: Path) -> None:
