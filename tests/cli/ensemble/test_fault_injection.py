@@ -50,3 +50,10 @@ def test_refused_fault_is_not_counted_or_undone() -> None:
         faults.inject(random)
     assert set(faults.counts) == {"kill leader", "kill follower", "pause leader", "pause follower"}
     assert len(steps) == 3 * faults.counts.total()
+
+
+def test_another_leader_fault_replaces_a_refused_first_fault() -> None:
+    for seed in range(20):
+        faults, steps = record_faults(EnsembleLayout(Path()), refused=("isolate",))
+        faults.inject(Random(seed))
+        assert steps[::2] in (["kill leader", "start"], ["pause leader", "resume"])

@@ -131,6 +131,11 @@ def test_default_faults_replace_the_leader(zabcheck: Callable[..., Any], tmp_pat
     assert re.search(rf"\n  Failovers: +{result['failovers']}\n", outcome.out)
     assert "Not checked:" not in outcome.out
 
+    outcome = zabcheck("run", "--recipe", "lock", "--seconds", 0.01, *options)
+    result = json.loads(report.read_text())
+    assert (result["failovers"], result["checked_guarantees"]) == (0, []), "only the earlier run checked them"
+    assert "Not checked:" in outcome.out
+
 
 @pytest.mark.slow
 @pytest.mark.servers

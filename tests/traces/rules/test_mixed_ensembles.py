@@ -82,14 +82,17 @@ def test_forged_vote_of_a_recorded_process_is_a_violation(without_apache_logs: P
     assert "VoteDelivery" in list_violated(without_apache_logs)
 
 
+@pytest.mark.parametrize("skew", [-3, -1, 0, 0.3, 1, 1.9, 3])
 @pytest.mark.parametrize(("name", "is_violation"), [("reference", True), ("changed-software", False)])
-def test_restart_with_a_shorter_log(tmp_path: Path, name: str, *, is_violation: bool) -> None:
-    """Only a process without a log may have received a TRUNC before the restart."""
+def test_restart_with_a_shorter_log(tmp_path: Path, name: str, skew: float, *, is_violation: bool) -> None:
+    """Only a process that the event file lacks may have removed the transaction. Apache's log shows such a SNAP."""
     folder = unpack(name, tmp_path)
     events = read_events(folder, 2)
     restart = max(index for index, event in enumerate(events) if event["kind"] == "started")
     last_logged = [event for event in events[:restart] if event["kind"] == "logged"][-1]
     last_logged["zxid"] = hex(int(events[restart + 1]["zxid"], 16) + 1)
+    for event in events[1:]:
+        event["wall"] += skew
     write_events(folder, 2, events)
     findings = [each for each in validate(folder).findings if each.property == "AckDurability"]
     assert [each.doubt_reason for each in findings] == [None if is_violation else UnrecordedProcess(2)]

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.traces.story import Story, add_start, vote
-from zabcheck.traces.event import ElectionBegan, Left, Looking, RoleTaken, VoteTimeout
+from zabcheck.traces.event import ElectionBegan, Left, Looking, Recording, RoleTaken, VoteTimeout
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 
@@ -55,3 +55,15 @@ def test_an_observer_may_have_adopted_a_lower_round(voters, expected):
         vote(story, LOG, sid, 1, 0, 6, round=3)
     story.add(LOG, RoleTaken, role="observing", leader=1)
     assert is_supported(story) == expected
+
+
+@pytest.mark.parametrize(("voters", "is_violation"), [((1, 2, 3), True), ((3,), False)])
+def test_the_header_decides_whether_one_vote_was_a_quorum(voters, is_violation):
+    story = Story()
+    story.add("s4/part1", Recording, voters=voters, observers=(4,))
+    add_start(story, 4, 0)
+    vote(story, LOG, 3, 3, 0, 0)
+    story.add(LOG, RoleTaken, role="observing", leader=3)
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3}), frozenset({4})))
+    validator.feed(story.events())
+    assert validator.build_outcome().violates("DecisionSupport") == is_violation

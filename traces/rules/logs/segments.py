@@ -28,6 +28,7 @@ from zabcheck.traces.event import (
     Operation,
     PhaseEntered,
     Record,
+    Recording,
     RoleTaken,
     Sent,
     Started,
@@ -87,6 +88,8 @@ class LogSegmentRule(Rule):
         # By sid and by the track that mentions it.
         self.first_mentions: dict[int, dict[str, Base]] = defaultdict(dict)
         self._omission_count = 0
+        # By sid. A reference server begins a new event file when its server list changes.
+        self._header_voters: dict[int | None, tuple[int, ...]] = {}
         self._file_prefixes: dict[str, str] = {}  # by track: the current file's name and a colon
         self._handlers: dict[type[Base], Callable[[Any, LogSegment], object]] = {
             ElectionBegan: self._on_election_began,
@@ -116,6 +119,8 @@ class LogSegmentRule(Rule):
         """Begin a new segment if the event follows a start or a gap, then record the event in its segment."""
         track, event_type = event.track, type(event)
         if not is_log_track(track):
+            if isinstance(event, Recording):
+                self._header_voters[event.server] = event.voters
             return
         segments = self.segments[event.server or 0]
         prefix = self._file_prefixes.get(track)
@@ -127,6 +132,8 @@ class LogSegmentRule(Rule):
             segments.append(LogSegment(event.seq, None, last_step=Started))
         elif event_type is Missing or not segments:
             segments.append(LogSegment(event.seq, LogStartMissing()))
+        if segments[-1].first_seq == event.seq and not is_from_text_log(event):
+            segments[-1].voters.update(self._header_voters.get(event.server, ()))
         if (predecessors := PREDECESSORS.get(event_type)) is not None:
             if segments[-1].last_step not in (None, *predecessors):
                 self._record_omission(event)

@@ -62,16 +62,19 @@ class ServerFaults:
         self._failover_seconds = (layout.sync_limit + 1) * layout.tick / 1000 + ELECTION_SECONDS
 
     def inject(self, random: Random, max_seconds: float = math.inf) -> None:
-        """Inject one fault, count it, and undo it after at most ``max_seconds``."""
-        fault = random.choice([*UNDO_COMMANDS] if self.counts else LEADER_FAULTS)
+        """Inject one of the possible faults, count it, and undo it after at most ``max_seconds``."""
+        faults = [*(UNDO_COMMANDS if self.counts else LEADER_FAULTS)]
+        first = faults.index(random.choice(faults))
         duration = random.uniform(*FAULT_DURATION_RANGE) if self.counts else max(FAULT_DURATION_RANGE)
-        try:
-            self._execute(fault)
-        except UsageError:  # no server has the role at the moment, or the links have no proxy
+        for fault in faults[first:] + faults[:first]:
+            try:
+                self._execute(fault)
+            except UsageError:  # no server has the role at the moment, or the links have no proxy
+                continue
+            self.counts[fault] += 1
+            self._wait(min(duration * self._failover_seconds, max_seconds))
+            self._execute(UNDO_COMMANDS[fault])
             return
-        self.counts[fault] += 1
-        self._wait(min(duration * self._failover_seconds, max_seconds))
-        self._execute(UNDO_COMMANDS[fault])
 
 
 def inject_faults(

@@ -7,6 +7,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from shlex import join, quote
@@ -86,6 +87,10 @@ def count_failovers(folder: Path, since: float) -> int:
     return max(len(epochs) - 1, 0)
 
 
+def count_comparisons(outcome: Outcome) -> Counter[str]:
+    return Counter({each.property.name: each.comparisons for each in outcome.properties})
+
+
 class Workload(ABC):
     """One execution of ``zabcheck run --recipe``: runs the clients, injects faults and reports the verdict."""
 
@@ -134,13 +139,14 @@ class Workload(ABC):
         await asyncio.to_thread(self.run, hosts, folder)
 
     def _report(self, summary: Summary, rounds: int, guarantees: Sequence[str] = ()) -> None:
-        """Print the summary with the faults, and write the JSON. ``guarantees`` are those that have a verdict."""
+        """Print the summary with the faults, and write the JSON. ``guarantees`` got a verdict in this run."""
         failovers = None
         coverage = [Field("Faults", format_counts(self._faults) or "none")]
         if self._faulty_ensemble:
             failovers = count_failovers(self._faulty_ensemble, self._start_time)
             coverage.append(Field("Failovers", str(failovers)))
-            if not guarantees and summary.verdict != VERDICTS[ExitStatus.VIOLATED]:
+            if not (guarantees and failovers) and summary.verdict != VERDICTS[ExitStatus.VIOLATED]:
+                guarantees = ()
                 remedy = "`zabcheck validate` checks them across a failover"
                 remedy += "" if failovers else ", so raise `--seconds`"
                 coverage.append(Field("Not checked", f"neither of Zab's guarantees was checked; {remedy}"))
@@ -169,9 +175,13 @@ class WorkloadRunner(Workload):
         super().__init__(args, " with ".join([self._model.name, *args.variant]))
         self._folder = Path()
         self._result = WorkloadResult()
+        # The comparisons that earlier runs in the same directory account for.
+        self._earlier_comparisons = Counter[str]()
 
     def run(self, hosts: str, folder: Path, execute: Callable[[str], object] | None = None) -> None:
         self._folder = folder
+        with suppress(UsageError):  # a new directory has nothing to validate
+            self._earlier_comparisons = count_comparisons(api.validate(folder))
         with RecipeWorkload(
             self._model, self._scope, hosts, folder / HISTORY_FILE, self._stopping
         ) as workload:
@@ -199,7 +209,10 @@ class WorkloadRunner(Workload):
             caveats=tuple(self._list_statistics(outcome)),
             next_commands=(("Details", f"zabcheck validate {quote(str(self._folder))}"),),
         )
-        checked = [name for name in GUARANTEES if outcome.holds(name) or outcome.violates(name)]
+        added = count_comparisons(outcome) - self._earlier_comparisons
+        checked = [
+            name for name in GUARANTEES if (outcome.holds(name) and added[name]) or outcome.violates(name)
+        ]
         self._report(summary, self._result.rounds, checked)
         return status
 
