@@ -39,6 +39,10 @@ def main():
     options = parser.parse_args()
     if options.runs < 1 or (options.jobs is not None and options.jobs < 1):
         parser.error("--runs and --jobs must be at least 1")
+    try:
+        options.output.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        parser.error(f"--output: cannot create the directory {options.output}: {error.strerror}")
     if options.seed is None:
         options.seed = secrets.randbelow(10**12)
     if options.mutant:
@@ -47,7 +51,7 @@ def main():
             if options.mutant not in mutants:
                 parser.error(f"{options.mutants} has no mutant {options.mutant!r}")
             apply_mutant(mutants[options.mutant])
-        except (OSError, ValueError) as error:
+        except (OSError, ValueError, msgspec.DecodeError) as error:
             parser.error(f"{options.mutants}: {error}")
     # These import the server, so a mutant must be applied first.
     from tests.simulation.campaign import run_saved_plan, run_seeds  # noqa: PLC0415

@@ -83,6 +83,10 @@ class Client:
             self._writer.close()
             self._writer = None
 
+    def stall(self, seconds):
+        if self._writer:
+            self._writer.transport.stall(seconds)
+
     def abandon_session(self):
         if self._writer:
             self._session = 0

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import product
 
 from tests.simulation.durability import DurabilityChecks
-from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, set_committed_log_size
+from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, set_limits
 from tests.simulation.network import RST, Network
 from tests.simulation.plans import Fault
 from tests.simulation.transactions import AppliedTransactions
@@ -47,7 +47,7 @@ class Ensemble:
         self._armed, self._countdowns = [], []
         self._crash_rate, self._calls_by_site = setup.crash_rate, Counter()
         self._random, self._processes = scheduler.random, []
-        set_committed_log_size(setup.committed_log_size)
+        set_limits(setup)
         sids = range(1, setup.voters + setup.observers + 1)
         self.machines = [ServerMachine(sid, self, folder / f"s{sid}") for sid in sids]
         self.voters, self.quorum = self.machines[: setup.voters], setup.voters // 2 + 1
@@ -174,6 +174,10 @@ class Ensemble:
                 for socket in self.network.list_sockets(machine):
                     if self._random.random() < 0.6:
                         socket.receive(RST)
+            case "stall":
+                for socket in self.network.list_sockets(machine):
+                    if self._random.random() < 0.4:
+                        self._random.choice((socket, socket.peer)).stall(seconds)
             case "slow network":
                 self._slow_down(machine, "network_delay", NETWORK_DELAY, seconds)
             case "slow disk":

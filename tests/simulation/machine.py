@@ -20,6 +20,15 @@ NETWORK_DELAY, FSYNC_SECONDS = 0.0005, 0.002
 QUORUM_PORT, ELECTION_PORT = 2000, 3000
 TICK_SECONDS = 0.4
 RESTART_SECONDS = 0.3
+SMALL_LIMITS = {
+    "clients.connection.FLUSH_THRESHOLD_BYTES": 100,
+    "clients.connection.MAX_PENDING_REQUESTS": 3,
+    "quorum.peer.BATCH_SIZE": 2,
+    "quorum.server_threads.BATCH_SIZE": 2,
+    "wire.quorum_connection.CHUNK_SIZE": 500,
+    "wire.quorum_connection.MAX_QUEUED_PACKETS": 4,
+    "wire.quorum_connection.STREAM_BATCH_BYTES": 200,
+}
 
 
 class Machine:
@@ -36,6 +45,7 @@ class Machine:
 
 def write_configuration(home, sid, setup):
     members = range(1, setup.voters + setup.observers + 1)
+    factors = setup.snapshot_size_factors
     lines = [
         f"tickTime={TICK_SECONDS * 1000:.0f}",
         "initLimit=4",
@@ -45,7 +55,7 @@ def write_configuration(home, sid, setup):
         *[f"dataLogDir={home}/log"] * setup.has_log_directory,
         f"snapCount={setup.snap_count}",
         f"autopurge.purgeInterval={setup.purges:d}",
-        f"snapshotSizeFactor={setup.snapshot_size_factor}",
+        f"snapshotSizeFactor={factors[sid % len(factors)]}",
         f"preAllocSize={setup.preallocated_kilobytes}",
         *(
             f"server.{n}={HOST}:{QUORUM_PORT + n}:{ELECTION_PORT + n}{':observer' * (n > setup.voters)}"
@@ -162,11 +172,13 @@ class ServerMachine(Machine):
             self._ensemble.fail(f"server {self.id} exits without cause: {message}")
 
 
-def set_committed_log_size(size):
-    """Give all servers this ``commitLogCount``, for which the server has no setting."""
+def set_limits(setup):
+    """Set the limits for which the server has no setting, in this process."""
 
     def build(*args):
         configuration = build_peer_configuration(*args)
-        return replace(configuration, members=replace(configuration.members, window=size))
+        return replace(configuration, members=replace(configuration.members, window=setup.committed_log_size))
 
     patch.object(quorum_server, "build_peer_configuration", build).start()
+    for name, value in SMALL_LIMITS.items() if setup.has_small_limits else ():
+        patch(f"zabcheck.implementation.{name}", value).start()

@@ -1,9 +1,10 @@
 """Edits the server's source while it is imported. No file changes."""
 
 import sys
-import tomllib
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
+
+import msgspec
 
 import zabcheck
 
@@ -13,7 +14,7 @@ SOURCE = Path(zabcheck.__file__).with_name("implementation")
 
 def read_mutants(path=MUTANTS_FILE):
     """Return the (file, old text, new text) edits of each mutant."""
-    return tomllib.loads(path.read_text(encoding="utf-8"))
+    return msgspec.toml.decode(path.read_bytes(), type=dict[str, list[tuple[str, str, str]]])
 
 
 def edit_sources(edits):

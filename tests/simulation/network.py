@@ -7,6 +7,8 @@ from collections import Counter, deque
 from itertools import count
 from types import SimpleNamespace
 
+from tests.simulation.scheduler import STEP
+
 HOST = "127.0.0.1"
 RETRANSMISSION_SECONDS = 0.2
 FIN, RST = object(), object()
@@ -75,6 +77,7 @@ class Socket(asyncio.Transport):
         self._network, self._scheduler, self._loop = network, network.scheduler, process.loop
         self._in_flight, self._received, self._unread_bytes = deque(), deque(), 0
         self._is_closed = self._is_reading_paused = self._is_writing_paused = False
+        self._stalled_until = 0.0
         network.sockets[self] = None
 
     # The transport, which runs in the process.
@@ -165,6 +168,10 @@ class Socket(asyncio.Transport):
         elif isinstance(segment, bytes):
             self._send(RST)
 
+    def stall(self, seconds):
+        """Delay all that this end sends, as the loss of one segment does."""
+        self._stalled_until = self._scheduler.now + seconds
+
     def probe_window(self):
         """Send an empty segment, as a blocked sender does. A machine that has rebooted answers it with RST."""
         self._send(b"")
@@ -188,6 +195,8 @@ class Socket(asyncio.Transport):
     def _deliver(self):
         if self._network.is_blocked(self.machine, self.peer.machine):
             delay = RETRANSMISSION_SECONDS
+        elif self._stalled_until > self._scheduler.now:
+            delay = self._stalled_until - self._scheduler.now + STEP
         else:
             for _ in range(min(self._scheduler.random.choice((1, 100)), len(self._in_flight))):
                 self.peer.receive(self._in_flight.popleft())

@@ -4,7 +4,7 @@ Each fault ends by itself, so any of them can be left out. The first value of ea
 """
 
 import json
-from typing import Literal, get_args
+from typing import Annotated, Literal, get_args
 
 import msgspec
 from hypothesis import HealthCheck, Phase, Verbosity, given, settings
@@ -16,10 +16,11 @@ FAULTS_PER_PLAN = 16
 CLIENTS = ("1", "2", "3")
 
 
+Seconds = Annotated[float, msgspec.Meta(ge=0, le=600)]
 Crash = Literal["kill", "power loss", "kill, then power loss", "stop"]
 Partition = Literal["isolate", "drop outgoing", "drop incoming", "cut one link"]
-Disturbance = Literal["pause", "reset", "slow network", "slow disk", "full disk"]
-SessionEnd = Literal["move session", "abandon session", "close session"]
+Disturbance = Literal["pause", "reset", "stall", "slow network", "slow disk", "full disk"]
+ClientFault = Literal["move session", "stall and move session", "abandon session", "close session", "race"]
 Target = Literal[
     "leader",
     "follower",
@@ -52,9 +53,12 @@ class Setup(Record):
     purges: bool = False
     # Transactions that a leader keeps in memory (commitLogCount). A small value leads to SNAP.
     committed_log_size: int = 500
-    snapshot_size_factor: float = 0.33
+    # Server N takes entry N modulo the length.
+    snapshot_size_factors: Annotated[tuple[float, ...], msgspec.Meta(min_length=1)] = (0.33,)
     preallocated_kilobytes: int = 16
     socket_buffer_bytes: int = 65_536
+    # Whether the server's batches and queues are so small that a light load fills them.
+    has_small_limits: bool = False
     # Whether a power loss may keep a change and lose an earlier one to the same file or directory.
     reorders_writes: bool = False
     # The probability of a crash near the first system call from each place in the server's code. It falls with each
@@ -63,12 +67,12 @@ class Setup(Record):
 
 
 class Fault(Record):
-    kind: Literal[Crash, Partition, Disturbance, SessionEnd]
+    kind: Literal[Crash, Partition, Disturbance, ClientFault]
     # The machines that it affects, as in `Ensemble.select`, or the number of a client.
     target: Target = "leader"
-    seconds: float = 0.01
+    seconds: Seconds = 0.01
     # Seconds until the next fault of the plan.
-    wait: float = 0.01
+    wait: Seconds = 0.01
     # If set, the fault is delayed until some server makes this system call, and `skip` further calls.
     call: Literal["", Call] = ""
     skip: int = 0
@@ -76,7 +80,7 @@ class Fault(Record):
     def __post_init__(self):
         if "caller" in self.target and not self.call:
             raise ValueError(f"the target {self.target!r} needs a call")
-        if self.kind in get_args(SessionEnd) and self.target not in CLIENTS:
+        if self.kind in get_args(ClientFault) and self.target not in CLIENTS:
             raise ValueError(f"the target of {self.kind!r} must be one of {CLIENTS}")
 
 
@@ -108,12 +112,13 @@ SETUPS = st.builds(
     has_log_directory=st.booleans(),
     snap_count=one_of(100_000, 40, 16, 6),
     purges=st.booleans(),
-    committed_log_size=one_of(500, 500, 12, 3),
-    snapshot_size_factor=one_of(0.33, 0.0, -1.0),
+    committed_log_size=one_of(500, 500, 12, 3, 3),
+    snapshot_size_factors=one_of((0.33,), (0.0,), (-1.0,), (0.0, -1.0), (-1.0, 0.0)),
     preallocated_kilobytes=one_of(16, 1),
     socket_buffer_bytes=one_of(65_536, 256),
+    has_small_limits=one_of(False, False, True),
     reorders_writes=st.booleans(),
-    crash_rate=one_of(0.0, 0.05, 0.3),
+    crash_rate=one_of(0.0, 0.0, 0.05, 0.3),
 )
 
 ONE = ("leader", "leader", "follower", "1", "2", "3", "4")
@@ -130,23 +135,32 @@ def faults(kinds, targets, **fields):
 
 
 AT_A_CALL = {"call": CALLS, "skip": one_of(0, 1, 1, 2, 2, 3, 4, 5, 6, 8, 11, 15, 20, 30)}
-FAULTS = st.one_of(
-    st.none(),
+CRASH_FAULTS = [
     faults(CRASHES, MANY),
     faults(CRASHES, ("caller", "caller", "caller and leader", "all"), **AT_A_CALL),
     faults(CRASHES, ("caller",), **AT_A_CALL),
     faults(one_of("pause", "full disk", "isolate", "reset"), ("caller", "caller", "leader"), **AT_A_CALL),
+    faults(one_of("full disk", "slow disk"), MANY),
+]
+NETWORK_FAULTS = [
     faults(one_of(*get_args(Partition), "isolate"), MANY),
     faults(one_of("isolate", "drop outgoing"), ("leader", "minority"), seconds=one_of(1.3, 1.8)),
-    faults(one_of(*get_args(Disturbance), "slow disk"), MANY),
-    faults(one_of(*get_args(SessionEnd), "move session"), CLIENTS),
-)
+    faults(one_of("isolate"), ("follower", "4"), seconds=one_of(1.3, 2.5, 5.0)),
+    faults(one_of("pause", "reset", "stall", "slow network", "slow disk"), MANY),
+]
+CLIENT_FAULTS = [faults(one_of(*get_args(ClientFault), "race", "race"), CLIENTS) for _ in range(2)]
+# Some bugs need many faults of one family, or a process that no crash interrupts (swarm testing).
+FAMILIES = [
+    CRASH_FAULTS + NETWORK_FAULTS + CLIENT_FAULTS,
+    CRASH_FAULTS + NETWORK_FAULTS[:2] + CLIENT_FAULTS[:1],
+    NETWORK_FAULTS + CLIENT_FAULTS,
+]
 
 
 def plans(seed):
     """Return the strategy. The seed is not drawn, because changing it never makes a failure simpler."""
-    fault_lists = st.tuples(*[FAULTS] * FAULTS_PER_PLAN).map(lambda drawn: tuple(filter(None, drawn)))
-    return st.builds(Plan, st.just(seed), SETUPS, fault_lists)
+    tuples = st.one_of([st.tuples(*[st.one_of(st.none(), *family)] * FAULTS_PER_PLAN) for family in FAMILIES])
+    return st.builds(Plan, st.just(seed), SETUPS, tuples.map(lambda drawn: tuple(filter(None, drawn))))
 
 
 def _search(seed, test):

@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections import Counter
-from typing import NamedTuple
+from typing import NamedTuple, get_args
 
 from tests.simulation import system_calls
 from tests.simulation.checks import check_run
@@ -11,9 +11,10 @@ from tests.simulation.clients import SESSION_SECONDS
 from tests.simulation.ensemble import Ensemble
 from tests.simulation.history import write_history
 from tests.simulation.machine import TICK_SECONDS, Machine
-from tests.simulation.messages import Request
+from tests.simulation.messages import EPHEMERAL, Request
+from tests.simulation.plans import ClientFault
 from tests.simulation.scheduler import Process, Scheduler, Thread, call_outside
-from tests.simulation.workload import Workload
+from tests.simulation.workload import SHARED, Workload
 from zabcheck.implementation.clients.opcodes import OpCode
 
 RECOVERY_SECONDS = 30
@@ -75,8 +76,8 @@ class Scenario:
             # Requests are in flight when the fault begins, and more arrive before anyone notices it.
             workload.send_burst(self._random.choice(clients), self._random.choice((1, 2, 6)))
             await asyncio.sleep(self._scheduler.draw_delay(0.002))
-            if fault.kind.endswith(" session"):
-                self._end_connection(clients[int(fault.target) - 1], fault.kind)
+            if fault.kind in get_args(ClientFault):
+                await self._disturb_client(clients[int(fault.target) - 1], fault)
             else:
                 ensemble.inject(fault)
             is_leader_cut_off = fault.kind in ("isolate", "drop outgoing") and fault.target == "leader"
@@ -86,9 +87,8 @@ class Scenario:
         ensemble.disarm()
         await asyncio.sleep(max(ensemble.healthy_at - self._scheduler.now, 0))
         for machine in ensemble.machines:
-            if (
-                machine.has_seen_full_disk
-            ):  # a failed snapshot would stop the server only when the next one is due
+            # A failed snapshot would stop the server only when the next one is due.
+            if machine.has_seen_full_disk:
                 machine.kill(0)
         traffic.cancel()
         for client in clients:
@@ -99,15 +99,28 @@ class Scenario:
             await asyncio.sleep(self._random.expovariate(1 / MEAN_SECONDS_BETWEEN_BURSTS))
             self.workload.send_burst(self._random.choice(clients), self._random.choice((1, 1, 4)))
 
-    def _end_connection(self, client, kind):
-        self._ensemble.log(f"fault: {kind} of client {client.name}")
-        self._ensemble.counts[kind] += 1
-        if kind == "close session":
-            client.send(Request(OpCode.CLOSE_SESSION))
-        elif kind == "abandon session":
-            client.abandon_session()
-        else:
-            client.disconnect()
+    async def _disturb_client(self, client, fault):
+        self._ensemble.log(f"fault: {fault.kind}: client {client.name}")
+        self._ensemble.counts[fault.kind] += 1
+        match fault.kind:
+            case "move session":
+                client.disconnect()
+            case "stall and move session":  # requests reach the old server after the session has moved
+                client.stall(min(fault.seconds, 0.5))
+                self.workload.send_burst(client, 3)
+                client.disconnect()
+            case "abandon session":
+                client.abandon_session()
+            case "close session":
+                client.send(Request(OpCode.CLOSE_SESSION))
+            case "race":  # the session ends while requests for its ephemeral znode are in flight
+                path = self._random.choice(SHARED)
+                client.send(Request(OpCode.DELETE, path))
+                client.send(Request(OpCode.CREATE, path, flags=EPHEMERAL))
+                await asyncio.sleep(0.05)
+                self.workload.send_conflicts(path)
+                await asyncio.sleep(self._random.choice((0, 0.001)))
+                client.send(Request(OpCode.CLOSE_SESSION))
 
     async def _wait_until(self, condition, description):
         deadline = self._scheduler.now + RECOVERY_SECONDS

@@ -54,6 +54,13 @@ class Workload:
         for _ in range(size):
             client.send(self._draw_write() if self.random.random() < 0.6 else self._draw_read())
 
+    def send_conflicts(self, path):
+        """Let each client create, change or delete one znode, all at once."""
+        for client in self.random.sample(self.clients, len(self.clients)):
+            for op in self.random.choices((OpCode.CREATE, OpCode.DELETE, OpCode.SET_DATA), (3, 2, 1), k=2):
+                flags = self.random.choice((0, EPHEMERAL, EPHEMERAL))
+                client.send(Request(op, path, self._draw_value(), flags=flags))
+
     def make_kept_write(self):
         return Request(OpCode.CREATE, f"{KEPT}/{next(self._serials):04}", self._draw_value())
 
