@@ -33,15 +33,17 @@ def run_plan(plan, folder, release=FIXED):
 
 
 def is_accepted(outcome):
-    """Require a pass with evidence. A server that has just restarted many times counts as a crash loop, an outage."""
-    if outcome.verdict != "conforms" or not outcome.holds(GUARANTEES[0]):
+    """Require a pass with evidence, apart from two results that the simulation's own checks decide."""
+    if outcome.verdict == "violates" or not outcome.holds(GUARANTEES[0]):
         return False
-    if outcome.status == "outage":
-        incident = outcome.incident
-        return bool(incident.out) and {*incident.out} <= {
-            c.server for c in incident.complaints if c.about == "stop"
-        }
-    return outcome.status == "healthy"
+    # After a purge of the logs, nothing in the recording may explain why a znode is missing.
+    is_read_in_doubt = {finding.property for finding in outcome.findings} == {"ReadsExplained"}
+    if outcome.verdict == "inconclusive" and not is_read_in_doubt:
+        return False
+    if outcome.status == "outage":  # a server that has just restarted many times counts as a crash loop
+        stopped = {error.server for error in outcome.incident.complaints if error.about == "stop"}
+        return bool(outcome.incident.out) and stopped.issuperset(outcome.incident.out)
+    return outcome.status == ("inconclusive" if is_read_in_doubt else "healthy")
 
 
 def simulate_in_child(plan, folder, release):

@@ -2,14 +2,14 @@
 
 import pytest
 
-from tests.simulation.mutants import edit_sources, read_mutants
+from tests.simulation.mutants import MUTANTS_FILE, edit_sources, read_mutants
 from tests.simulation.test_runs import simulate
 
 MUTANTS = read_mutants()
 
 
 def test_every_mutant_still_applies():
-    for edits in MUTANTS.values():
+    for edits in (MUTANTS | read_mutants(MUTANTS_FILE.with_name("blind_mutants.toml"))).values():
         for path, source in edit_sources(edits).items():
             assert source != path.read_text(encoding="utf-8")
             compile(source, path, "exec")
