@@ -12,6 +12,8 @@ from pathlib import Path
 import msgspec
 
 from tests.simulation.mutants import MUTANTS_FILE, apply_mutant, read_mutants
+from zabcheck.checker import UsageError
+from zabcheck.model.zookeeper.catalog.versions import FIXED, resolve_release
 
 
 def main():
@@ -29,9 +31,7 @@ def main():
     parser.add_argument(
         "--output", type=Path, metavar="DIR", default=Path(".simulation"), help="for failed runs"
     )
-    parser.add_argument(
-        "--release", default="fixed", help="give the server the bugs of this ZooKeeper release"
-    )
+    parser.add_argument("--release", default=FIXED, help="give the server the bugs of this ZooKeeper release")
     parser.add_argument("--mutant", metavar="NAME", help="run this mutant of the server")
     parser.add_argument(
         "--mutants", type=Path, metavar="FILE", default=MUTANTS_FILE, help="where it is defined"
@@ -56,11 +56,9 @@ def main():
     # These import the server, so a mutant must be applied first.
     from tests.simulation.campaign import run_saved_plan, run_seeds  # noqa: PLC0415
     from tests.simulation.plans import Plan  # noqa: PLC0415
-    from zabcheck.checker import UsageError  # noqa: PLC0415
-    from zabcheck.traces.membership.members import build_recorded_ensemble  # noqa: PLC0415
 
     try:
-        build_recorded_ensemble(frozenset({1, 2, 3}), frozenset(), None, options.release)
+        options.release, _ = resolve_release(options.release)
     except UsageError as error:
         parser.error(str(error))
     if not options.plan:

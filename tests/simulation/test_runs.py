@@ -111,3 +111,8 @@ def test_a_bad_plan_is_a_usage_error(plan, tmp_path):
     (tmp_path / "plan.json").write_text(plan)
     result = simulate("--plan", tmp_path / "plan.json", "--output", tmp_path)
     assert (result.returncode, "Traceback" in result.stderr) == (2, False)
+
+
+def test_an_unknown_release_is_a_usage_error(tmp_path):
+    result = simulate("--release", "nope", "--runs", 1, "--no-shrink", "--output", tmp_path)
+    assert (result.returncode, result.stdout, "Traceback" in result.stderr) == (2, "", False)
