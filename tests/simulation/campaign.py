@@ -15,6 +15,7 @@ from rich.progress import MofNCompleteColumn, Progress
 from tests.simulation.mutants import MUTANTS_FILE
 from tests.simulation.plans import draw_plan, shrink_plan
 from tests.simulation.runs import RECORDING, run_plan
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 COVERAGE = ("failover", "TRUNC", "SNAP", "power loss of a quorum", "refusal on a torn log")
 RUNS_PER_LOG_LINE = 100
@@ -77,7 +78,7 @@ def run_saved_plan(plan, options):
     folder = options.output / str(plan.seed)
     failures = run_plan(plan, folder, options.release).failures
     arguments = ["--plan", folder / "plan.json"]
-    arguments += ["--release", options.release] * (options.release != "fixed")
+    arguments += ["--release", options.release] * (options.release != FIXED)
     arguments += ["--mutant", options.mutant] * bool(options.mutant)
     arguments += ["--mutants", options.mutants] * (options.mutants != MUTANTS_FILE)
     console.print(describe_run(failures, folder, arguments))

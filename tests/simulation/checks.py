@@ -11,6 +11,7 @@ from tests.simulation.messages import WRITES
 from tests.simulation.specification import State, Watches
 from zabcheck.formats.keeper_error import ErrorCode
 from zabcheck.formats.transactions import ErrorTxn, MultiTxn, decode_body
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.implementation.clients.opcodes import OpCode
 
 CLOCK_RESOLUTION = 0.002
@@ -41,7 +42,9 @@ def check_syncs(operations):
         if sync.request.op is OpCode.SYNC:
             for other in operations:
                 is_missed = other.end < sync.start and other.zxid > sync.zxid
-                assert not (is_missed and other.zxid >> 32 == sync.zxid >> 32), f"{sync} missed {other}"
+                assert not (is_missed and get_epoch(other.zxid) == get_epoch(sync.zxid)), (
+                    f"{sync} missed {other}"
+                )
 
 
 def has_moved_error(entry):
@@ -108,7 +111,7 @@ class History:
     def _find(self, zxid, observer):
         """Return the index of the state at a committed zxid, or at the start of an epoch."""
         index = bisect_right(self._zxids, zxid) - 1
-        assert self._zxids[index] == zxid or not zxid & 0xFFFFFFFF, (
+        assert self._zxids[index] == zxid or not get_counter(zxid), (
             f"{observer} saw {zxid:#x}, which was lost"
         )
         return index

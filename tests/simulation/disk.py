@@ -82,8 +82,11 @@ class Disk:
         self.root = root
         # For each file that a power loss left with a hole, or with zeros only: that content, and the synced one.
         self._torn_files = {}
+        self._take_all_as_durable()
+
+    def _take_all_as_durable(self):
         self._nodes = {}
-        self._root_node = self._scan(root)
+        self._root_node = self._scan(self.root)
 
     def _scan(self, path):
         if path.is_dir():
@@ -126,8 +129,7 @@ class Disk:
         """Keep what is durable, and the unsynced changes that ``choose_survivors`` returns for each list of them."""
         self._remove(self.root, self._root_node)
         self._restore(self.root, self._root_node, choose_survivors)
-        self._nodes = {}
-        self._root_node = self._scan(self.root)
+        self._take_all_as_durable()
 
     def _remove(self, path, directory):
         for child in path.iterdir():
@@ -167,5 +169,4 @@ class Disk:
             path.write_bytes(durable)
         else:
             path.unlink()
-        self._nodes = {}
-        self._root_node = self._scan(self.root)
+        self._take_all_as_durable()

@@ -5,6 +5,7 @@ from functools import partial
 
 from tests.simulation.machine import QUORUM_PORT
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
+from zabcheck.formats.zxids import get_counter, get_epoch
 
 
 class DurabilityChecks:
@@ -27,7 +28,7 @@ class DurabilityChecks:
         if socket.port // 1000 != QUORUM_PORT // 1000 or socket in self._epochs:
             return
         for packet in self._decoders[socket].feed(data):
-            machine, epoch, counter = socket.machine, packet.zxid >> 32, packet.zxid & 0xFFFFFFFF
+            machine, epoch, counter = socket.machine, get_epoch(packet.zxid), get_counter(packet.zxid)
             if packet.type == "LEADERINFO":
                 self._epochs[socket] = epoch
                 self._check_epoch(machine, packet, "acceptedEpoch", epoch)

@@ -3,7 +3,6 @@
 import sys
 import traceback
 from collections import Counter
-from functools import partial
 from itertools import product
 
 from tests.simulation.durability import DurabilityChecks
@@ -40,7 +39,7 @@ class Ensemble:
         self.network = Network(scheduler, setup.socket_buffer_bytes)
         self.failures, self.lines, self.counts = [], [], Counter()
         self.transactions = AppliedTransactions(self.fail)
-        self.leaders = []
+        self.established_epochs = 0
         # The time at which the last fault so far ends.
         self.healthy_at = 0.0
         # Faults that wait for a system call, and those that count down the later calls of one machine.
@@ -85,7 +84,7 @@ class Ensemble:
             tree = self.transactions.record_tree(machine.id, machine.server.database)
             self.durability.check_visible(*(path for path in tree if path.startswith(f"{KEPT}/")))
             if machine.role == "leader":
-                self.leaders.append(machine.id)
+                self.established_epochs += 1
 
     # Faults
 
@@ -206,4 +205,4 @@ class Ensemble:
     def _block(self, pairs, seconds):
         links = [(sender.id, receiver.id) for sender, receiver in pairs]
         self.network.blocked.update(links)
-        self.scheduler.call_later(seconds, partial(self.network.blocked.subtract, links))
+        self.scheduler.call_later(seconds, self.network.blocked.subtract, links)

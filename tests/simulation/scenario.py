@@ -8,6 +8,7 @@ from typing import NamedTuple, get_args
 from tests.simulation import system_calls
 from tests.simulation.checks import check_run
 from tests.simulation.clients import SESSION_SECONDS
+from tests.simulation.disk import TRACE_DIRECTORY
 from tests.simulation.ensemble import Ensemble
 from tests.simulation.history import write_history
 from tests.simulation.machine import TICK_SECONDS, Machine
@@ -145,9 +146,9 @@ class Scenario:
 
     def _count_events(self):
         ensemble = self._ensemble
-        self.counts += ensemble.counts + Counter(failover=len(ensemble.leaders) - 1)
+        self.counts += ensemble.counts + Counter(failover=ensemble.established_epochs - 1)
         for machine in ensemble.machines:
-            for path in (machine.disk.root / "data/recording").iterdir():
+            for path in (machine.disk.root / "data" / TRACE_DIRECTORY).iterdir():
                 lines = (line for line in path.read_text().splitlines() if '"sync_received"' in line)
                 self.counts.update(json.loads(line)["mode"].upper() for line in lines)
 

@@ -24,13 +24,14 @@ class Workload:
     def __init__(self, random, on_kept):
         self.random, self.clients, self._on_kept = random, [], on_kept
         self._serials, self._versions = count(), {}
+        self._has_parents = False
 
     def add_client(self, name, servers):
         self.clients.append(Client(name, servers, self, is_user=len(self.clients) % 3 != 2))
         return self.clients[-1]
 
     def on_connected(self, client):
-        if "/" not in self._versions:
+        if not self._has_parents:
             parts = tuple(Request(OpCode.CREATE, path) for path in (KEPT, REGISTER, QUEUE, GUARDED))
             client.send(Request(OpCode.MULTI, parts=parts))
         watches = tuple(
@@ -42,7 +43,7 @@ class Workload:
     def on_reply(self, operation):
         request, result = operation.request, operation.result
         if request.op is OpCode.MULTI:
-            self._versions["/"] = 0
+            self._has_parents = True
         if hasattr(result, "version"):
             self._versions[request.path] = result.version
         if request.op is OpCode.CREATE and request.path.startswith(KEPT) and result == request.path:
