@@ -143,7 +143,9 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         bounds=list_main_bounds(problem.scope),
         guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
         assumptions=tuple(
-            r.text for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.ASSUMPTION
+            r.text
+            for r in on_pass
+            if isinstance(r, Remark) and r.kind in (RemarkKind.ASSUMPTION, RemarkKind.MINOR_ASSUMPTION)
         ),
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
         outcomes=frozenset(stats.outcomes - {None}),

@@ -56,7 +56,7 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         *(in_words or describe_bounds(result)),
         *_describe_undecided(result),
         *_explain_vacuity(result),
-        *label_remarks(result, _COUNTED_REMARKS),
+        *label_remarks(result, (*_COUNTED_REMARKS, RemarkKind.MINOR_ASSUMPTION)),
         *_estimate_state_space(result),
         *(Field("Note", note) for note in result.notes),
     )

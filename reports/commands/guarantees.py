@@ -20,6 +20,7 @@ _REMARK_LABELS = {
     RemarkKind.NOT_CHECKED: "Not checked",
     RemarkKind.WARNING: "Warning",
     RemarkKind.ASSUMPTION: "Assumes",
+    RemarkKind.MINOR_ASSUMPTION: "Assumes",
     RemarkKind.DETAIL: "Note",
 }
 

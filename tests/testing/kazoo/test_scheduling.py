@@ -542,11 +542,18 @@ def test_unreached_block_in_imported_module_is_undecided(name: str, source: str,
 def test_pass_lists_its_assumptions(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file, report = tmp_path / "mine.py", tmp_path / "result.json"
     file.write_text("def work(client, me):\n    client.exists('/x')\n")
-    assert main(["check", str(file), "--clients", "1", "--no-cache", "--json", str(report)]) == 0
-    output = " ".join(capsys.readouterr().out.split())
+    command = ["check", str(file), "--clients", "1", "--crashes", "1", "--no-cache", "--json", str(report)]
+    assert main([*command, "--verbose"]) == 0
+    verbose = " ".join(capsys.readouterr().out.split())
+    assert main(command) == 0
+    summary = " ".join(capsys.readouterr().out.split())
     assumptions = json.loads(report.read_text())["assumptions"]
-    assert "sessions are open" in assumptions[0]
-    assert all(text in output for text in assumptions)
+    assert all(text in verbose for text in assumptions)
+    assert any("UUIDs" in text for text in assumptions)
+    topics = "sessions are open", "connection loss", "crashed client", "threads switch", "keeps its session"
+    shown = [text for text in assumptions if text in summary]
+    assert all(topic in text for topic, text in zip(topics, shown, strict=True))
+    assert "--verbose" in summary
 
 
 def test_summary_has_the_faults_requests_and_lines(

@@ -1,10 +1,13 @@
-"""The assumptions under which a check of kazoo code passes. Every pass lists them."""
+"""The assumptions under which a check of kazoo code passes."""
 
 from __future__ import annotations
 
+# A summary shows only the assumptions about sessions, crashes and threads.
 ASSUMPTIONS = (
     "a client's threads switch only where they block, sleep, synchronize or enter exclusive()",
     "clients share nothing but ZooKeeper, and a finished client keeps its session",
+)
+MINOR_ASSUMPTIONS = (
     "more than four children are listed only in the rotations of their sorted order and of its reverse",
     "session ids matter only for equality, also after they are converted to text",
 )

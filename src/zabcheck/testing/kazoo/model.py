@@ -22,7 +22,13 @@ from zabcheck.model.recipes.replica import Replica, Server, answer_read
 from zabcheck.model.recipes.requests import WRITES
 from zabcheck.model.recipes.service import Session, clients
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.assumptions import ASSUMPTIONS, CRASH_ASSUMPTION, FAULT_ASSUMPTION, NO_CRASHES
+from zabcheck.testing.kazoo.assumptions import (
+    ASSUMPTIONS,
+    CRASH_ASSUMPTION,
+    FAULT_ASSUMPTION,
+    MINOR_ASSUMPTIONS,
+    NO_CRASHES,
+)
 from zabcheck.testing.kazoo.exclusion import (
     is_exclusive_across_expiry,
     is_mutually_exclusive,
@@ -223,8 +229,10 @@ def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[]
             yield Remark(RemarkKind.ASSUMPTION, CRASH_ASSUMPTION)
         else:
             yield Remark(RemarkKind.NOT_COVERED, NO_CRASHES)
-        for text in (*ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
+        for text in ASSUMPTIONS:
             yield Remark(RemarkKind.ASSUMPTION, text)
+        for text in (*MINOR_ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
+            yield Remark(RemarkKind.MINOR_ASSUMPTION, text)
 
 
 def _is_settled(client: ClientState) -> bool:
