@@ -88,6 +88,9 @@ def build_counterexample(
         since=violation.since if violation else None,
         when=_get_function_name(prop.when) if violation and prop.when else "",
         cycle_from=violation.cycle_from if violation else None,
+        source_lines=tuple(
+            evaluator.model.locate_violation(evaluator.load_proxy(states[-1]), prop.name, arguments.values())
+        ),
     )
     return dataclasses.replace(
         trace, followed=build_lifecycle(*_replay_with_ignored_fields(evaluator, states, path), trace)

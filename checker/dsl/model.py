@@ -42,7 +42,7 @@ from zabcheck.checker.errors import ContractError, UsageError, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
     from typing import Unpack
 
     from zabcheck.checker.dsl.ensemble_view import EnsembleSpec
@@ -113,6 +113,8 @@ class Model(Generic[C]):
         """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
         self.expects_unfired_transitions = False
         """If true, a result does not warn that most transitions never fired."""
+        self.locate_violation: Callable[[Any, str, Collection[str]], Iterable[str]] = lambda *_: ()
+        """Maps a violating state, the property's name and its rendered arguments to `Trace.source_lines`."""
         self.outcome_field = ""
         """A plain field at the root of the state. `CheckResult.outcomes` has its values in all reached states."""
         self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}

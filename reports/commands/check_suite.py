@@ -74,7 +74,8 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
         summary = join_paragraphs(*explanation)
         details = join_paragraphs(*explanation, _describe_remarks(result), command=command)
         last_transition = result.transitions.get(trace.steps[-1].transition) if trace.steps else None
-        locations += parse_location(last_transition.where) if last_transition else ()
+        lines = (*trace.source_lines, last_transition.where if last_transition else "")
+        locations += tuple(location for line in lines for location in parse_location(line))
     elif status == "failed":
         details = join_paragraphs(_describe_remarks(result), command=command)
     vacuous = name in result.vacuous

@@ -40,6 +40,7 @@ from zabcheck.testing.kazoo.patches import list_assumptions
 from zabcheck.testing.kazoo.process import KazooProcess
 from zabcheck.testing.kazoo.results import ReturningProcess, get_final_task
 from zabcheck.testing.kazoo.signatures import require_hook_signatures
+from zabcheck.testing.kazoo.source_lines import is_installed
 from zabcheck.testing.kazoo.tasks import CHOICE, CONTINUE, RUN, TIMEOUT_ERROR, Choice
 from zabcheck.testing.kazoo.tracked_fields import (
     build_initial_tree,
@@ -77,7 +78,7 @@ from zabcheck.testing.kazoo.transitions import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     Function = Callable[..., object]
 
@@ -163,6 +164,7 @@ def build_kazoo_model(
                 set_task(client, task)
             yield s
 
+    model.locate_violation = partial(_locate_violation, process, after)
     _declare_transitions(model)
     _declare_properties(model, work, get_initial_tree)
     if after:
@@ -233,6 +235,22 @@ def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[]
             yield Remark(RemarkKind.ASSUMPTION, text)
         for text in (*MINOR_ASSUMPTIONS, *list_stat_assumptions(get_tree()), *list_assumptions()):
             yield Remark(RemarkKind.MINOR_ASSUMPTION, text)
+
+
+def _locate_violation(
+    process: KazooProcess, after: Function | None, s: KazooState, name: str, arguments: Collection[str]
+) -> list[str]:
+    """Return the lines at which the property's clients fail, hold a resource or wait, and then their function's."""
+    lines = [locate_function(inspect.unwrap(after))] if after and name == "AsExpected" else []
+    for client in (client for c, client in s.clients.items() if not arguments or c.name in arguments):
+        if client.ended:
+            lines.append(process.failure_lines.get(client.ended, ""))
+        elif name in ("MutualExclusion", "ExclusionAcrossExpiry"):
+            lines += [section.where for section in reversed(client.sections)]
+        else:
+            lines += [getattr(client.task.request, "where", ""), *client.task.origins]
+    own_lines = [line for line in lines if line and not is_installed(line)]
+    return [*own_lines, locate_function(inspect.unwrap(process.function))]
 
 
 def _is_settled(client: ClientState) -> bool:

@@ -91,6 +91,8 @@ class KazooProcess(Process):
 
     def __init__(self, function: Callable[[Any, str], object], modules: ModuleState | None = None) -> None:
         self._modules = modules or ModuleState(function)
+        self.failure_lines: dict[str, str] = {}
+        """``file:line`` of each exception that has ended a replay, by its `Task.place`, which has no directory."""
         super().__init__(function)  # type: ignore[arg-type] # not a generator function
 
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
@@ -131,6 +133,8 @@ class KazooProcess(Process):
         with use_scheduler(scheduler), apply_patches(self._modules, verify=not answers):
             try:
                 last = [_ClientRun(self.function, me, answers, scheduler).replay(expected, recorder)]
+                if scheduler.user_error:
+                    self.failure_lines[last[0].place] = _locate_error(scheduler.user_error)
             except ChoiceNeeded as needed:
                 scheduler.assumed_choices.append(needed)
                 last = []
@@ -145,11 +149,14 @@ class KazooProcess(Process):
         ] + last
 
 
+def _locate_error(error: BaseException) -> str:
+    lines = list(traceback.walk_tb(error.__traceback__))[::-1]
+    return select_own_line(lines) or f"{lines[0][0].f_code.co_filename}:{lines[0][1]}"
+
+
 def format_error(error: BaseException) -> str:
     """Format an exception with the znode that it concerns, and the file and line of the user's code that got it."""
-    lines = list(traceback.walk_tb(error.__traceback__))[::-1]
-    where = select_own_line(lines) or f"{lines[0][0].f_code.co_filename}:{lines[0][1]}"
-    file, _, number = where.rpartition(":")
+    file, _, number = _locate_error(error).rpartition(":")
     path = getattr(error, PATH_ATTRIBUTE, "")
     text = str(error) or linecache.getline(file, int(number)).strip()
     return f"{type(error).__name__}{f' for {path}' if path else ''}: {text} ({Path(file).name}:{number})"
