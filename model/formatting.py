@@ -23,8 +23,11 @@ def format_count(number: float, noun: str = "") -> str:
     digits = f"{number:,.0f}"
     if not noun:
         return digits
-    plural = "ies" if noun.endswith("y") else noun[-1] + ("es" if noun.endswith("sh") else "s")
-    return f"{digits} {noun if digits == '1' else noun[:-1] + plural}"
+    if digits == "1":
+        return f"{digits} {noun}"
+    if noun.endswith("y") and not noun.endswith(("ay", "ey", "oy", "uy")):
+        return f"{digits} {noun[:-1]}ies"
+    return f"{digits} {noun}{'es' if noun.endswith(('s', 'x', 'sh', 'tch', 'rch', 'nch')) else 's'}"
 
 
 def format_server_name(server: object) -> str:
