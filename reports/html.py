@@ -199,8 +199,8 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     if diagram and incident:
         diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=incident[1:])
     reason = "" if incident and outcome.verdict == "conforms" else outcome.reason
-    if outcome.history and outcome.verdict == "violates":
-        reason = ""  # the title names the property
+    if outcome.is_undecided_by_history or (outcome.history and outcome.verdict == "violates"):
+        reason = ""  # the title or the line on the history has it
     return ReportPage(
         verdict=outcome.status.value,
         query=" ".join(names),

@@ -21,6 +21,7 @@ from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notif
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
+from zabcheck.traces.linearizability.outcome import add_history_check, build_skipped_check
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.logs.parser import ServerLogParser
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
@@ -42,6 +43,7 @@ MAX_CONTEXT_EVENTS = 1000
 # After this much silence, events that the parser holds back for a later line are emitted as they are.
 FLUSH_AFTER_SECONDS = 5.0
 UNREAD_BACKLOG = "stopped before the end of the existing logs"
+UNCHECKED_HISTORY = "`--follow` does not check the Jepsen history; omit it, or name only the server logs"
 
 
 class _LiveLog:
@@ -213,4 +215,6 @@ class LiveValidator:
             )
             followers = (joined | {*incident.followers}) - leader.find_learners(LearnerLost).keys()
             outcome = replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))
+        if self.recording.files.has_jepsen_history:
+            outcome = add_history_check(outcome, build_skipped_check(UNCHECKED_HISTORY), 0)
         return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)

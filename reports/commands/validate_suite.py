@@ -77,7 +77,7 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
     return Suite(
         " ".join(names),
         distribute_time(cases, outcome.seconds),
-        tuple(list_other_remarks(outcome)),
+        (*list_other_remarks(outcome), *(f"Not covered: {text}" for text in outcome.not_covered)),
         names[0],
         outcome.status.value,
         format_status_headline(outcome),
@@ -143,7 +143,11 @@ def _build_case(
         return Case(name, status, describe_unchecked(result))
     own_groups = [group for group in groups if any(finding.property == name for finding in group)]
     if not own_groups:
-        return Case(name, "skipped", f"inconclusive: {outcome.reason}")
+        # The property of a history is the last, and has a reason of its own.
+        reason = (
+            outcome.history.doubt if outcome.history and result is outcome.properties[-1] else outcome.reason
+        )
+        return Case(name, "skipped", f"inconclusive: {reason}")
     for group in own_groups:
         if group[0].property == name:
             first = group[0]

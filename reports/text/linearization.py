@@ -7,12 +7,17 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
-from zabcheck.traces.results.linearization import Consistency
+from zabcheck.traces.results.linearization import NIL, Consistency
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.traces.results.linearization import HistoryCheck, LongestPrefix, RegisterOperation
+    from zabcheck.traces.results.linearization import (
+        HistoryCheck,
+        LongestPrefix,
+        RegisterHistory,
+        RegisterOperation,
+    )
 
 MODEL_DESCRIPTIONS = {
     Consistency.LINEARIZABLE: "strict linearizability",
@@ -29,24 +34,16 @@ def describe_history_pass(check: HistoryCheck) -> str:
     )
 
 
-def list_history_fields(check: HistoryCheck) -> Iterator[tuple[str, str]]:
+def list_history_fields(check: HistoryCheck, *, with_verdict: bool) -> Iterator[tuple[str, str]]:
     """Yield the (label, text) pairs on the model, the history, and the options that a violation may call for."""
-    operations, initial = check.history.operations, check.history.initial
-    acknowledged = check.history.acknowledged_count
-    unknown = len(operations) - acknowledged
-    yield "Model", MODEL_DESCRIPTIONS[check.consistency]
-    if operations or check.history.ignored:
-        counts = (
-            format_count(acknowledged, "successful operation"),
-            f"{unknown:,} with unknown outcome" * bool(unknown),
-            f"{check.history.ignored:,} failed or ignored" * bool(check.history.ignored),
-        )
-        registers = format_count(check.history.key_count, "register")
-        start = f"{registers}, initially {abbreviate(initial, MAX_OPERATION_CHARS)}"
-        yield "History", f"{', '.join(filter(None, counts))}; {start}"
+    initial = check.history.initial
+    verdict = f"inconclusive: {check.doubt}" if check.verdict == "inconclusive" else check.verdict
+    if check.history.operations or check.history.ignored or not with_verdict:
+        yield "Model", MODEL_DESCRIPTIONS[check.consistency]
+    if clauses := [verdict] * with_verdict + _describe_size(check.history):
+        yield "History", "; ".join(clauses)
+    yield from (("Not covered", text) for text in check.not_covered)
     if not check.violations:
-        if acknowledged and not any(each.expected and each.is_acknowledged for each in operations):
-            yield "Not covered", "no read or compare-and-set succeeded, so nothing observed the writes"
         return
     first, *others = check.violations
     if others:
@@ -57,10 +54,29 @@ def list_history_fields(check: HistoryCheck) -> Iterator[tuple[str, str]]:
         yield "Note", "each key conforms on its own, but the sessions saw no common order of the writes"
     last_write, source = first.find_writes()
     is_stale_read = first.blocked.written is None and (source or first.blocked.expected == initial)
-    if last_write is None and source is None:
+    if last_write is None and source is None and not check.fails_with_any_initial:
         yield "Note", "if the registers have another initial value, give it with `--initial VALUE`"
     elif is_stale_read and check.consistency is Consistency.LINEARIZABLE:
         yield "Note", "ZooKeeper permits some stale reads; for its model, use `--consistency zookeeper`"
+    if check.fails_with_any_initial and (initial != NIL or (last_write is None and source is None)):
+        yield "Note", "no initial value makes the history valid"
+
+
+def _describe_size(history: RegisterHistory) -> list[str]:
+    """Return the clauses on the operations and the registers, or none if the history was not read."""
+    if not (history.operations or history.ignored):
+        return []
+    unknown = len(history.operations) - history.acknowledged_count
+    counts = (
+        format_count(history.acknowledged_count, "successful operation"),
+        f"{unknown:,} with unknown outcome" * bool(unknown),
+        f"{history.ignored:,} failed or ignored" * bool(history.ignored),
+    )
+    initial = abbreviate(history.initial, MAX_OPERATION_CHARS)
+    return [
+        ", ".join(filter(None, counts)),
+        f"{format_count(history.key_count, 'register')}, initially {initial}",
+    ]
 
 
 def format_operation(operation: RegisterOperation) -> str:

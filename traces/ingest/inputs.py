@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, BinaryIO
 from zabcheck.formats.disk.epoch_files import MYID
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import Source, escape_unprintable, source_from_file, walk_sources
+from zabcheck.traces.readers.jepsen_format import HISTORY_NAME_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -47,13 +48,14 @@ def expand_inputs(names: Iterable[str], read_errors: list[str]) -> Iterator[Sour
 
 
 def _find_dangling_logs(folder: Path) -> Iterator[Source]:
-    """Yield a source that fails to open for each broken link that is named like a log."""
+    """Yield a source that fails to open for each broken link that is named like a log or a history."""
 
     def fail(name: str) -> BinaryIO:
         raise UnreadableError(name, None, "the target of the symbolic link is missing")
 
-    for path in sorted(path for path in folder.rglob("*") if path.suffix in (".log", ".out")):
-        if os.path.islink(path) and not os.path.exists(path):  # noqa: PTH110, PTH114 - pathlib may raise
+    for path in sorted(folder.rglob("*")):
+        is_evidence = path.suffix in (".log", ".out") or HISTORY_NAME_PATTERN.search(path.name)
+        if is_evidence and os.path.islink(path) and not os.path.exists(path):  # noqa: PTH110, PTH114 - pathlib may raise
             name = escape_unprintable(str(path))
             yield Source(name, 0, partial(fail, name))
 

@@ -73,14 +73,15 @@ def read_jepsen_history(source: Source, initial: str | None = None) -> RegisterH
     except RecursionError:
         raise UnreadableError(source.name, None, "a value is nested too deeply") from None
     ignored = sum(entry.type == "invoke" for entry in entries) - len(operations)
-    return RegisterHistory(
-        tuple(operations), NIL if initial is None else _parse_initial(initial, edn), ignored
-    )
+    return RegisterHistory(tuple(operations), parse_initial(initial), ignored)
 
 
-def _parse_initial(text: str, edn: EdnReader) -> str:
+def parse_initial(text: str | None) -> str:
+    """Return the value of ``--initial`` in the form of a history's values. Raise `UsageError` if it is not EDN."""
+    if text is None:
+        return NIL
     try:
-        ((_, value),) = edn.read_values(text)
+        ((_, value),) = EdnReader().read_values(text)
         return _format_value(value)
     except (ValueError, RecursionError):
         raise UsageError(

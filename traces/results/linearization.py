@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import math
 from enum import StrEnum
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from zabcheck.traces.results.outcome import Verdict
 
 # The value of a register that was never written, and of a znode that does not exist.
 NIL = "nil"
@@ -110,4 +113,31 @@ class HistoryCheck(NamedTuple):
     violations: tuple[LongestPrefix, ...] = ()
     """one for each key that violates the model, or one for the order across keys"""
     unfinished: str = ""
-    """the reason why a search stopped, with what remains unchecked"""
+    """the reason why the history was not read or a search stopped, with what remains unchecked"""
+    fails_with_any_initial: bool = False
+    """whether other initial values were tried; `history` then has the one that explains most"""
+
+    @property
+    def doubt(self) -> str:
+        """The reason why the absence of violations proves nothing, or an empty string."""
+        return self.unfinished or "the history has no successful operation" * (
+            not self.history.acknowledged_count
+        )
+
+    @property
+    def verdict(self) -> Verdict:
+        """The verdict on the history alone."""
+        return "violates" if self.violations else "inconclusive" if self.doubt else "conforms"
+
+    @property
+    def not_covered(self) -> tuple[str, ...]:
+        """What the absence of violations does not show. Empty unless the history conforms."""
+        if self.verdict != "conforms":
+            return ()
+        is_observed = any(each.expected and each.is_acknowledged for each in self.history.operations)
+        limits = (
+            "no read or compare-and-set succeeded, so nothing observed the writes" * (not is_observed),
+            "durability, since ZooKeeper's model lets new sessions read any prefix of the writes"
+            * (self.consistency is Consistency.ZOOKEEPER),
+        )
+        return tuple(filter(None, limits))

@@ -3,7 +3,6 @@
 import gzip
 import io
 import json
-import shutil
 from pathlib import Path
 from types import SimpleNamespace
 from xml.etree import ElementTree as ET
@@ -32,7 +31,6 @@ HARD = write_edn(
     "40 ok read :x",
     *(f"{n} ok write {n}" for n in range(40)),
 )
-DISCARDED_WRITE = Path(api.__file__).parent / "recordings/discarded-write.zip"
 
 
 def write(text, name="history.edn"):
@@ -112,15 +110,24 @@ def test_the_folder_of_a_test_is_one_history(zabcheck):
     assert zabcheck("validate", "--each", "store/other", "store/history.edn").status == 1
 
 
-def test_beside_server_logs_a_history_is_checked_on_request():
-    shutil.unpack_archive(DISCARDED_WRITE, "store")
-    write(STALE, "store/history.edn")
-    unchecked = api.validate("store")
-    assert (unchecked.status, unchecked.history) == ("healthy", None)
-    assert any("--consistency" in remark for remark in unchecked.remarks)
-    checked = api.validate("store", consistency="linearizable")
-    assert checked.violates("Linearizability")
-    assert checked.properties[:-1] == unchecked.properties
+def test_a_run_without_a_readable_history_is_not_left_out(zabcheck):
+    write(VALID, "store/first/history.edn")
+    write("binary", "store/first/test.jepsen")
+    assert zabcheck("validate", "store").status == 0
+    write("binary", "store/second/test.jepsen")
+    assert "store/second/test.jepsen" in zabcheck("validate", "store").err
+
+
+@pytest.mark.parametrize("consistency", ["zookeeper", "linearizable"])
+def test_only_a_pass_of_zookeepers_model_disclaims_durability(zabcheck, consistency):
+    for text, is_pass in ((VALID, True), (write_edn("0 invoke read nil", "0 ok read 0"), False)):
+        options = ("--consistency", consistency, "--json", "r.json", "--html", "r.html", "--junit", "r.xml")
+        outputs = (
+            zabcheck("validate", write(text), *options).out,
+            str(json.loads(Path("r.json").read_bytes())["not_covered"]),
+            *(Path(name).read_text(encoding="utf-8") for name in ("r.html", "r.xml")),
+        )
+        assert {"durability, since" in each for each in outputs} == {is_pass and consistency == "zookeeper"}
 
 
 def test_an_unreadable_file_beside_the_history_is_no_pass():
@@ -291,9 +298,10 @@ def test_a_complete_client_history(requests, is_linearizable, is_zookeeper):
     assert strict.status == ("healthy" if is_linearizable else "violation")
 
 
-def test_a_jepsen_history_beside_a_complete_one_is_said_to_be_unchecked():
+def test_an_unchecked_jepsen_history_beside_a_complete_one_is_no_pass():
     outcome = api.validate([write_client_history(*SETS), write(STALE)], complete_history=True)
-    assert any("Jepsen history was not checked" in remark for remark in outcome.remarks)
+    assert (outcome.status, outcome.verdict) == ("inconclusive", "inconclusive")
+    assert "Jepsen history was not checked" in outcome.reason
 
 
 def test_exported_events_are_part_of_a_complete_history(zabcheck):
