@@ -15,7 +15,7 @@ from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
-from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_narration
+from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_choices, capture_narration
 from zabcheck.checker.dsl.values import is_same_value, render, render_change
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.evaluation.evaluator import Evaluator
@@ -93,11 +93,11 @@ def build_counterexample(
         ),
     )
     return dataclasses.replace(
-        trace, followed=build_lifecycle(*_replay_with_ignored_fields(evaluator, states, path), trace)
+        trace, followed=build_lifecycle(*replay_with_ignored_fields(evaluator, states, path), trace)
     )
 
 
-def _replay_with_ignored_fields(
+def replay_with_ignored_fields(
     evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]
 ) -> tuple[Evaluator, Sequence[State]]:
     """Return an evaluator that tracks the ignored fields, and the states of ``path`` with their true values."""
@@ -109,7 +109,7 @@ def _replay_with_ignored_fields(
 
 def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]) -> Trace:
     """Return the trace of a path, without reference to any property."""
-    evaluator, states = _replay_with_ignored_fields(evaluator, states, path)
+    evaluator, states = replay_with_ignored_fields(evaluator, states, path)
     spec = evaluator.model.ensemble_spec
     return Trace(
         property="",
@@ -140,6 +140,7 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
         changes=diff_states(evaluator, before, after),
         choices=path_step.choices,
         sentence=transition.sentence,
+        chosen=list_chosen(evaluator, before, path_step),
         story=capture_narration(lambda: evaluator.take_step(before, path_step)),
         lanes=tuple(name for name in map(evaluator.render_value, concerned) if name in actors_by_name),
         environment=actor is None,
@@ -153,6 +154,15 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
             name for name, candidate in actors_by_name.items() if not evaluator.is_running(after, candidate)
         ),
     )
+
+
+def list_chosen(evaluator: Evaluator, before: State, step: PathStep) -> tuple[str, ...]:
+    """Return the rendered values that the choices of ``step`` select in ``before``."""
+    if not step.choices:
+        return ()
+    with capture_choices() as chosen:
+        evaluator.take_step(before, step)
+    return tuple(chosen)
 
 
 def render_state(evaluator: Evaluator, state: State) -> tuple[tuple[str, str], ...]:

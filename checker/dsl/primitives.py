@@ -18,7 +18,7 @@ from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.conditions import because as because  # noqa: PLC0414 - re-exported
 from zabcheck.checker.dsl.conditions import check_argument
 from zabcheck.checker.dsl.report_data import ImportantNarration
-from zabcheck.checker.dsl.values import encode_canonical
+from zabcheck.checker.dsl.values import encode_canonical, render
 from zabcheck.checker.errors import ContractError, locate_caller
 
 if TYPE_CHECKING:
@@ -133,7 +133,34 @@ def choose(options: Iterable[T]) -> T:
     require(bool(candidates))
     if _step_context is None:
         raise RuntimeError("choose() is only allowed in a transition that the checker runs")
-    return candidates[_step_context.choose(len(candidates))]
+    index = _step_context.choose(len(candidates))
+    if _choice_logs:
+        _choice_logs[-1].append(_render_option(candidates[index], index))
+    return candidates[index]
+
+
+# While choices are captured, the last list has the rendered values that the latest step chose.
+_choice_logs: list[list[str]] = []
+
+
+@contextmanager
+def capture_choices() -> Iterator[list[str]]:
+    """Yield a list that receives the rendered values of the `choose` calls of the block's last step."""
+    _choice_logs.append([])
+    try:
+        yield _choice_logs[-1]
+    finally:
+        _choice_logs.pop()
+
+
+def _render_option(option: object, index: int) -> str:
+    """Render an option before the step can modify it. One that has no readable form is shown by its index."""
+    try:
+        name = getattr(option, "__name__", "") if callable(option) else ""
+        text = name if name.isidentifier() else render(option) or repr(option)
+    except Exception:  # noqa: BLE001 - the search did not call the option's __str__, so it must not fail the step
+        return f"#{index}"
+    return f"#{index}" if " at 0x" in text else text
 
 
 # Sorted members of recently used frozensets, by id(): a step runs once per option, and would sort each time.
@@ -197,9 +224,11 @@ _narration: list[str] = []
 def preserve_step_records() -> Iterator[None]:
     """Save and restore the current step's records, such as its narration, so that another model's steps can run."""
     names, sentences, writes = set(checked_assertions), list(_narration), dict(ignored_writes)
+    logs, _choice_logs[:] = list(_choice_logs), []
     try:
         yield
     finally:
+        _choice_logs[:] = logs
         checked_assertions.clear()
         checked_assertions.update(names)
         _narration[:] = sentences

@@ -17,6 +17,7 @@ from zabcheck.checker.dsl.primitives import (
     BoundReached,
     NotEnabled,
     _add_member,
+    _choice_logs,
     _narration,
     checked_assertions,
     ignored_writes,
@@ -181,18 +182,21 @@ def _attribute_error(declaration: Declaration, error: BaseException | None) -> N
     if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
         return
     if isinstance(error, RecursionError):
-        raise ContractError(
+        converted = ContractError(
             f"{declaration.label} exceeded Python's recursion limit",
             where=declaration.where,
             remedy="check the function for unbounded recursion",
-        ) from error
-    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
-    where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
-    raise ContractError(
-        f"{declaration.label} raised {type(error).__name__}: {error}",
-        where=where,
-        remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
-    ) from error
+        )
+    else:
+        frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
+        converted = ContractError(
+            f"{declaration.label} raised {type(error).__name__}: {error}".removesuffix(": "),
+            where=f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where,
+            remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
+        )
+    if not isinstance(declaration, _Callback):
+        converted.raised_by = declaration
+    raise converted from error
 
 
 @dataclass(frozen=True)
@@ -223,7 +227,7 @@ def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: boo
         states = "the states before and after the step" if is_step else "the state"
         return f"the function must take {states}, then one parameter for each value in a member of over="
     if isinstance(declaration, Transition) and not declaration.is_constraint:
-        return "fix the transition, or disable it in this state with an earlier require()"
+        return "fix the transition, or the earlier step that made the state wrong"
     return "fix the predicate, which must return a result in every reachable state"
 
 
@@ -332,6 +336,8 @@ class Evaluator:
         self.poll = poll
         # Names of the assertions that enabled steps have evaluated.
         self.checked_assertions: set[str] = set()
+        # Whether `require_bound` has disabled a step that liveness may use.
+        self.has_reached_bound = False
         where, subject = model.initial_location, "the @model.initial function"
         roots = model.initial_states(scope)
         root = call_model_function(subject, lambda: next(roots), where)
@@ -415,6 +421,8 @@ class Evaluator:
                 accessor.write(self.schema.failed_index, frozenset())
             checked_assertions.clear()
             _narration.clear()
+            if _choice_logs:
+                _choice_logs[-1].clear()
             previous = set_step_context(self)
             try:
                 run_transition(
@@ -426,11 +434,17 @@ class Evaluator:
             except NotEnabled as disabled:
                 if isinstance(disabled, BoundReached):
                     self._last_bound = disabled
+                    self.has_reached_bound |= instance.name not in self.selection.unreliable
                 continue
             finally:
                 set_step_context(previous)
             self.checked_assertions |= checked_assertions
             yield self._choices.taken, State(accessor.values)
+
+    @property
+    def latest_run(self) -> tuple[tuple[int, ...], State]:
+        """The choices and the field values of the latest run of a transition, even if it raised an exception."""
+        return self._choices.taken, State(self._accessor.values)
 
     def find_bound(self, state: State) -> tuple[Instance, BoundReached] | None:
         """Return a step that liveness may use and `require_bound` disables in ``state``, with the exception."""
@@ -455,8 +469,11 @@ class Evaluator:
                 self._accessor.apply(self.schema.failed_index, _add_member, (prop.name,))
 
     def evaluate(self, state: State, prop: Property, instance: Instance) -> object:
-        """Return a state predicate's result: true, false, or a `because` with the reason."""
-        return evaluate_property(prop, instance, self.load_proxy(state))
+        """Return true, false, or a `because` with the reason. A step property is given a stuttering step."""
+        proxy = self.load_proxy(state)
+        if prop.kind is PropertyKind.STEP:
+            return evaluate_property(prop, instance, proxy, proxy)
+        return evaluate_property(prop, instance, proxy)
 
     def load_proxy(self, state: State) -> Any:
         """Return a read-only proxy of ``state``, valid until the evaluator's next call."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.counterexample.failure import attach_path, find_failing_state
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -22,6 +23,7 @@ from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lasso import LivenessGraph
+    from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.evaluation.evaluator import State
 
 Parent = tuple["State", PathStep] | None
@@ -42,8 +44,8 @@ class InterpretedSearch:
 
     def run(self) -> SearchStats:
         """Search until the state space is exhausted, a property is violated or a limit is hit; then check liveness."""
-        stats = self._stats
-        with self.problem.enable_polling(self._get_progress):
+        stats, evaluator = self._stats, self.problem.evaluator
+        with self.problem.enable_polling(self._get_progress), attach_path(evaluator, self._trace_exception):
             try:
                 self._explore()
             except StopSearch as stop:
@@ -52,7 +54,8 @@ class InterpretedSearch:
             stats.varying_fields = self._find_varying_fields()
             if (index := self.problem.outcome_index) is not None:
                 stats.outcomes = {state[index] for state in self.visited}
-            stats.checked_assertions = self.problem.evaluator.checked_assertions
+            stats.checked_assertions = evaluator.checked_assertions
+            stats.has_reached_bound = evaluator.has_reached_bound
             check_liveness(self.problem, stats, self._build_graph)
         return stats
 
@@ -128,6 +131,11 @@ class InterpretedSearch:
             state, step = parent
             path.append(step)
         return state, path[::-1]
+
+    def _trace_exception(self, function: Declaration) -> tuple[State, list[PathStep]]:
+        """Return the path to the first visited state in which ``function`` raises an exception."""
+        states = list(self.visited)
+        return self.trace_path(states[find_failing_state(self.problem.evaluator, function, states)])
 
     def poll(self) -> None:
         """Enforce the memory and time limits and report progress; may raise `StopSearch`."""

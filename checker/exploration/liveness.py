@@ -3,9 +3,9 @@
 The graph's edges are the steps other than faults, interventions and stuttering. Each engine stores and decomposes the
 graph in its own way. This module selects the counterexample, so both engines report the same one.
 
-A bound, which is `require_bound` or a constraint, never makes a property pass. A property
+A bound is `require_bound` or a constraint. A property
 
-- holds if it does so when a bound merely disables its step;
+- holds if it does so when a bound merely disables its step, although a run beyond the bound may violate it;
 - is violated if it has a counterexample that depends on no bound;
 - is otherwise undecided.
 """

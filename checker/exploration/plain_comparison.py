@@ -10,6 +10,7 @@ import traceback
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 
+from zabcheck.checker.counterexample.builder import list_chosen
 from zabcheck.checker.dsl.assignments import restore_members
 from zabcheck.checker.dsl.primitives import Cell, NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import explain_invalid_value, render
@@ -22,7 +23,7 @@ from zabcheck.checker.evaluation.evaluator import (
     no_poll,
 )
 from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainStates, Scratch
-from zabcheck.checker.result import CopyWarning, format_step_name
+from zabcheck.checker.result import CopyWarning, format_chosen, format_step_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -333,7 +334,7 @@ class PlainComparison:
         """Raise `ContractError` for a function in a state. ``problem`` is a predicate with the function as subject."""
         arguments = ", ".join(map(render, instance.arguments)) if instance else ""
         subject = f"{declared.label} with ({arguments})" if arguments else declared.label
-        message = f"{subject} {problem}, {_describe_path(pair)}"
+        message = f"{subject} {problem}, {_describe_path(self.evaluator, pair)}"
         if not remedy and (
             reordered := self.states.find_reordered_dict(pair.plain, self.evaluator.load_proxy(pair.state))
         ):
@@ -358,12 +359,14 @@ def _describe_value(value: Any) -> str:
     return repr(value) if isinstance(value, str) or explain_invalid_value(value) else render(value)
 
 
-def _describe_path(pair: StatePair) -> str:
+def _describe_path(evaluator: Evaluator, pair: StatePair) -> str:
     """Return the last steps that led to a state."""
     names: list[str] = []
     while pair.parent and pair.step and len(names) < MAX_STEPS_SHOWN:
-        instance = pair.step.instance
-        names.insert(0, format_step_name(instance.name, map(render, instance.arguments), pair.step.choices))
+        instance, chosen = pair.step.instance, list_chosen(evaluator, pair.parent.state, pair.step)
+        names.insert(
+            0, format_step_name(instance.name, map(render, instance.arguments)) + format_chosen(chosen)
+        )
         pair = pair.parent
     if pair.parent:
         names.insert(0, f"{pair.level - 1:,} earlier step{'s' * (pair.level != 2)}")

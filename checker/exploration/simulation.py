@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -91,10 +92,16 @@ class RandomSimulation:
             self._walk_once(SplitMix64(self.simulation.seed, self.walk_count))
 
     def _walk_once(self, random: SplitMix64) -> None:
-        """Take random steps from a random initial state, up to the length limit, a violation or a dead end."""
-        problem, stats, evaluator = self.problem, self.stats, self.problem.evaluator
-        root = state = evaluator.initial[random.draw_below(len(evaluator.initial))]
+        """Take a walk from a random initial state."""
+        evaluator = self.problem.evaluator
+        root = evaluator.initial[random.draw_below(len(evaluator.initial))]
         path: list[PathStep] = []
+        with attach_path(evaluator, lambda _: (root, path)):
+            self._take_steps(random, root, path)
+
+    def _take_steps(self, random: SplitMix64, root: State, path: list[PathStep]) -> None:
+        """Append random steps to the empty ``path``, up to the length limit, a violation or a dead end."""
+        problem, stats, evaluator, state = self.problem, self.stats, self.problem.evaluator, root
         self._record_hits(problem.find_decided(state, stats.hits), root, path)
         while len(path) + 1 < self.simulation.length and not problem.has_violation(stats.hits):
             problem.poll()

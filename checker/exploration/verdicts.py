@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
 EXEMPT_AT_BOUND = "required only from states with spare bounds"
+BOUNDED_LIVENESS = "liveness beyond the bounds: a bound disables a step, which can hide a violation of {}"
 SYMMETRIC = (
     "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
     "permutations of the ids (omit --resume to test all)"
@@ -93,6 +94,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *group_by_reason(RemarkKind.DETAIL, exempt),
         *([Remark(RemarkKind.DETAIL, ASYMMETRIC_START)] if problem.starts_asymmetric else []),
         *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
+        *(_describe_bounded_liveness(problem, holding) if constraints or stats.has_reached_bound else ()),
         *_describe_starvation(hits[p.name] for p in reported),
         *model_remarks,
     )
@@ -225,6 +227,14 @@ def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]
             if problem.is_simulation
             else f"constraint {name} is false in {states} checked but not expanded"
         )
+
+
+def _describe_bounded_liveness(problem: Problem, holding: set[str]) -> Iterator[Remark]:
+    """Yield the remark on the liveness properties that hold, for a search in which a bound disabled a step."""
+    names = tuple(p.name for p in problem.selection.checked if p.kind in LIVENESS_KINDS and p.name in holding)
+    if names:
+        text = f"the check does not cover {BOUNDED_LIVENESS.format(abbreviate_names(list(names)))}"
+        yield Remark(RemarkKind.NOT_COVERED, text, BOUNDED_LIVENESS, names)
 
 
 def _build_property_results(

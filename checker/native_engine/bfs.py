@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
+from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.diagnostics import (
     INTERRUPTED,
     LimitAdvice,
@@ -20,7 +21,7 @@ from zabcheck.checker.diagnostics import (
     StopCause,
     StopReason,
 )
-from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.declarations import Property, PropertyKind
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
@@ -123,7 +124,11 @@ class NativeSearch:
 
     def run(self) -> SearchStats:
         """Search until no state is left, the query is decided or a limit is reached; then check liveness."""
-        with self.problem.enable_polling(self._measure_progress), collect_garbage_rarely():
+        with (
+            self.problem.enable_polling(self._measure_progress),
+            collect_garbage_rarely(),
+            attach_path(self.problem.evaluator, lambda _: self._rebuild_path_to_miss()),
+        ):
             try:
                 self._resume_or_start()
                 self._explore_levels()
@@ -137,6 +142,7 @@ class NativeSearch:
                 self._settle()
             stats = self._build_stats()
             self._check_liveness(stats)
+            stats.has_reached_bound = bool(self.builder.bound_paths)
             self._save_or_discard_progress(stats)
             with suppress(StopSearch):
                 self.builder.recheck_samples()
@@ -405,8 +411,8 @@ class NativeSearch:
         and complete tables, so its order and its path are those of the interpreted engine.
         """
         self._write_final_checkpoint()  # the repetition replaces the search, and can take as long
-        core, session = self.core, self.session
-        for predicate in range(len(self.problem.selection.predicates)):
+        core, session, selection = self.core, self.session, self.problem.selection
+        for predicate in range(len(selection.predicates + selection.step_properties)):
             core.set_active(predicate, False)
         core.start(0, session.memory_limit, True)
         level_starts, total = [0], core.next_level()
@@ -425,6 +431,20 @@ class NativeSearch:
         if position < 0:
             raise ReplayError("the search that rebuilds the trace did not reach its last state")
         return session.decode_path(*core.read_path(level_starts, position))
+
+    def _rebuild_path_to_miss(self) -> tuple[State, list[PathStep]]:
+        """Return the path to the state of the miss whose evaluation raised an exception."""
+        if self.session.current_miss is None:
+            raise ReplayError("the exception was not raised in a state of the search")
+        (tree, ids), selection = self.session.current_miss, self.problem.selection
+        function = self.builder.get_declaration(tree)
+        is_final = isinstance(function, Property) and function.kind is PropertyKind.FINAL
+        # Transitions and the final predicate run in the level that is being expanded, the others in its successors.
+        is_expanded = tree < len(selection.transitions) or is_final
+        self._can_save = False
+        # The path to a successor needs the rest of the level, in which a transition may raise an exception too.
+        with attach_path(self.problem.evaluator, lambda _: self._rebuild_path_to_miss()):
+            return self.rebuild_path(len(self.level_sizes) + (not is_expanded), ids)
 
     def _has_autosave(self) -> bool:
         return self._autosave_path is not None and self._autosave_path.exists()

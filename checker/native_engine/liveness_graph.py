@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
+from zabcheck.checker.counterexample.failure import attach_path, find_failing_state
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
@@ -16,6 +17,7 @@ from zabcheck.checker.native_engine.state_storage import StateStorage
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.native_engine.bfs import NativeSearch
@@ -49,7 +51,8 @@ class NativeGraph:
         with self._limit_memory():
             self._build()
             self._graph.set_labels(labelled)
-        self._run_phase(self._graph.label, "evaluating the liveness predicates")
+        with attach_path(search.problem.evaluator, self._trace_exception):
+            self._run_phase(self._graph.label, "evaluating the liveness predicates")
         self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
         self.is_at_bound = self._graph.is_at_bound
         # The (goal, exempt_bounds) pairs of recoveries whose goal's label has been replaced by its closure.
@@ -72,6 +75,14 @@ class NativeGraph:
                 raise ValueError("the liveness graph and the search have different states")
             compare_states |= reason == _core.STOP_MISMATCH
             del self._graph  # release its memory before the next attempt
+
+    def _trace_exception(self, function: Declaration) -> tuple[State, list[PathStep]]:
+        """Return the path to the first state in which a predicate raises; the core reports misses in any order."""
+        self._graph.set_query(
+            True, 0, None, None, False
+        )  # the core reads states only after some query is set
+        states = map(self.get_state, range(self._level_starts[-1]))
+        return self.defer_path(find_failing_state(self._search.problem.evaluator, function, states))()
 
     def _list_transition_roles(self) -> list[int]:
         """Return the core's fault or fairness code for each transition instance."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
+from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import SHAPE_ERRORS, UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -98,6 +99,8 @@ class NativeSession:
         self.builder = TableBuilder(problem.evaluator, schema, self.core, self.mappings, block_of, layout)
         self._budget = budget or MemoryBudget(options.limits.memory)
         self._committed_records = 0
+        # The tree and the state of the miss that is being resolved.
+        self.current_miss: tuple[int, StateIds] | None = None
 
     def with_layout(self, layout: Layout | None) -> NativeSession:
         """Return an empty session for the same problem and memory budget, to replace this one."""
@@ -182,21 +185,28 @@ class NativeSession:
         """Replay ``journal`` and, if it is empty or partial, evaluate the initial states; register them with the core.
 
         Before it starts, the core needs every predicate's value in every initial state, and the first read of every
-        transition. One initial state is enough for the latter.
+        transition. One initial state is enough for the latter. The final predicate runs only in terminal states.
         """
         if self.problem.options.symmetry:
             self.problem.starts_asymmetric = not has_symmetric_initial_states(self.problem.evaluator)
         self.builder.replay_journal(journal)
-        selection = self.problem.selection
-        properties = range(len(selection.transitions), len(selection.instances))
+        selection, initial = self.problem.selection, self.problem.evaluator.initial
+        properties = [
+            tree
+            for tree, (prop, _) in enumerate(
+                selection.predicates + selection.step_properties, len(selection.transitions)
+            )
+            if prop.kind is not PropertyKind.FINAL
+        ]
         trees = [*properties, *range(len(selection.transitions))]
-        for state in self.problem.evaluator.initial:
-            ids = self.builder.intern_state(state)
-            self.core.add_initial(ids)
-            for tree in trees if is_partial or not journal else ():
-                self.problem.poll()
-                self.builder.memoize(tree, ids)
-            del trees[len(properties) :]
+        with attach_path(self.problem.evaluator, lambda _: (state, [])):
+            for state in initial:
+                ids = self.builder.intern_state(state)
+                self.core.add_initial(ids)
+                for tree in trees if is_partial or not journal else ():
+                    self.problem.poll()
+                    self.builder.memoize(tree, ids)
+                del trees[len(properties) :]
         self._commit_journal()
 
     def resolve_misses(self, next_miss: Any) -> None:
@@ -210,10 +220,11 @@ class NativeSession:
         while (miss := next_miss()) is not None:
             if miss == previous:
                 raise ReplayError("the native engine reported the same table miss twice")
-            previous = miss
+            previous = self.current_miss = miss
             self.problem.poll()
             self.builder.memoize(*miss)
             self._commit_journal()
+        self.current_miss = None
 
     def _commit_journal(self) -> None:
         raise_if_preempted()

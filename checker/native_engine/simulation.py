@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
+from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
 from zabcheck.checker.exploration.simulation import RandomSimulation
 from zabcheck.checker.native_engine.session import NativeSession
+
+if TYPE_CHECKING:
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
 
 
 class NativeSimulation(RandomSimulation):
@@ -35,7 +39,8 @@ class NativeSimulation(RandomSimulation):
                 if self.problem.has_violation(self.stats.hits):
                     break
                 if reason == _core.WALK_MISS:
-                    session.builder.memoize(*core.simulation_miss())
+                    with attach_path(self.problem.evaluator, lambda _: _decode_walk(session)):
+                        session.builder.memoize(*core.simulation_miss())
                     if session.builder.required_layout():
                         return True
                 self.stats.generated = core.statistics()["generated"]
@@ -52,6 +57,11 @@ class NativeSimulation(RandomSimulation):
     def _collect_hits(self, session: NativeSession) -> None:
         """Record newly decided properties, with the current walk as their trace, and stop evaluating them."""
         if decided := [name for name, _ in session.take_hits()]:
-            _, _, initial_index, steps, _ = session.core.current_walk()
-            self._record_hits(decided, *session.decode_path(initial_index, steps))
+            self._record_hits(decided, *_decode_walk(session))
             session.deactivate_properties(self.stats.hits)
+
+
+def _decode_walk(session: NativeSession) -> tuple[State, list[PathStep]]:
+    """Return the initial state and the steps of the core's current walk."""
+    _, _, initial_index, steps, _ = session.core.current_walk()
+    return session.decode_path(initial_index, steps)

@@ -13,13 +13,14 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.counterexample.builder import build_trace, diff_states, render_state
+from zabcheck.checker.counterexample.builder import build_trace, diff_states, list_chosen, render_state
 from zabcheck.checker.counterexample.ensemble_views import EnsembleViewBuilder
 from zabcheck.checker.dsl.declarations import Instance, PropertyKind
 from zabcheck.checker.dsl.primitives import capture_narration
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import evaluate_property
 from zabcheck.checker.exploration.problem import Limits, Options, Problem, StopSearch
+from zabcheck.checker.result import format_chosen
 from zabcheck.checker.run import run_search
 from zabcheck.checker.stepping.ensemble_driver import EnsembleDriver
 from zabcheck.checker.stepping.scenario import prepare_initial_state
@@ -48,6 +49,7 @@ class EnabledStep:
     transition: str
     changes: tuple[FieldChange, ...]
     story: str = ""  # the model's narration, if any
+    label: str = ""  # see `Step.label`
 
 
 @dataclass(frozen=True)
@@ -107,7 +109,7 @@ class Explorer:
         if self._driver and self._views:
             steps = [successor.step for successor in successors[-_PICTURE_STEPS:]]
             view = self._views.build(states[-len(steps) - 1 :], steps)[-1]
-            words = {step.name: step.story or step.name for step in enabled}
+            words = {step.name: step.story or step.label for step in enabled}
             controls = self._driver.list_controls(state, view, words)
         return PathState(
             taken=tuple(path[: len(states) - 1]),
@@ -122,11 +124,14 @@ class Explorer:
         )
 
     def _describe_step(self, state: State, successor: Successor) -> EnabledStep:
+        step = successor.step
+        chosen = list_chosen(self.stepper.evaluator, state, step)
         return EnabledStep(
             successor.name,
-            successor.step.instance.name,
+            step.instance.name,
             diff_states(self.stepper.evaluator, state, successor.state),
             self._narrate(state, successor),
+            self.stepper.format_step(step.instance) + format_chosen(chosen) if chosen else successor.name,
         )
 
     def _narrate(self, state: State, successor: Successor) -> str:

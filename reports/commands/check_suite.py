@@ -104,7 +104,7 @@ def _describe_trace(trace: Trace) -> list[str]:
     )
     if lifecycle and lifecycle.moments:
         return [*format_trace_table(trace.steps, lifecycle, DETAILS_WIDTH, "Counterexample"), *clause_lines]
-    steps = [f"{number}. {step.story or step.name}" for number, step in enumerate(trace.steps, 1)]
+    steps = [f"{number}. {step.story or step.label}" for number, step in enumerate(trace.steps, 1)]
     if lifecycle and lifecycle.turning_point:
         steps[lifecycle.turning_point - 1] += f"  <- {format_root_cause(lifecycle)}"
     return [*steps, *clause_lines, *(f"{field} = {value}" for field, value in trace.evidence)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.result import format_chosen
 from zabcheck.reports.diagram.data import SAME_AS_BASELINE, Arrow, BaselineDiff, Diagram, Row, RowChange
 from zabcheck.reports.text.lifecycle import format_root_cause
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
@@ -97,9 +98,10 @@ class _RowBuilder:
         return sanitize_name(self._labels[label])
 
     def build_row(self, step: Step, remark: str = "") -> Row:
+        arguments = ", ".join(f"{name} = {value}" for name, value in step.arguments.items())
         return Row(
             name=sanitize_name(step.transition),
-            detail=sanitize_line(", ".join(f"{name} = {value}" for name, value in step.arguments.items())),
+            detail=sanitize_line((arguments + format_chosen(step.chosen)).lstrip()),
             sentence=sanitize_line(step.sentence),
             kind="environment" if step.environment else "fault" if step.fault else "step",
             lanes=tuple(self._lanes[lane] for lane in step.lanes),

@@ -83,13 +83,13 @@ const truncate = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text)
 
 function renderEnabledSteps() {
   const filterText = byId("filter").value.toLowerCase();
-  const matching = state.enabled.filter((step) => `${step.name} ${step.story}`.toLowerCase().includes(filterText));
+  const matching = state.enabled.filter((step) => `${step.label} ${step.story}`.toLowerCase().includes(filterText));
   const items = matching.map((step) => {
     const button = createElement("button", "", step.name === cursor.path[cursor.position] ? "next" : "");
     button.title = about.transitions[step.transition] || "";
     button.append(
-      step.story ? createElement("span", step.story, "story") : createElement("span", step.name, "name"),
-      createElement("span", step.story && state.ensemble ? step.name : summarizeChanges(step.changes), "effect"),
+      step.story ? createElement("span", step.story, "story") : createElement("span", step.label, "name"),
+      createElement("span", step.story && state.ensemble ? step.label : summarizeChanges(step.changes), "effect"),
     );
     button.addEventListener("click", () => takeStep(step.name));
     return createListItem(button);

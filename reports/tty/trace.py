@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Lifecycle, ScenarioResult, Step, Trace
 
 
-MAX_SUMMARY_STEPS = 5  # final steps shown in the summary of a trace without a lifecycle
+# The steps that a summary shows at the start and at the end of a trace. Any between them are folded.
+HEAD_STEPS, TAIL_STEPS = 5, 10
 
 
 class FieldLabels:
@@ -52,7 +53,8 @@ class FieldLabels:
 class StepPrinter:
     """Prints the numbered steps of one trace, marking the root cause.
 
-    A step with a description shows its state changes only if ``with_changes`` is set.
+    A step with a description shows its state changes only if ``with_changes`` is set. With ``folds``, one line
+    replaces the middle of a long trace.
     """
 
     def __init__(
@@ -63,27 +65,40 @@ class StepPrinter:
         lifecycle: Lifecycle | None = None,
         *,
         with_changes: bool = False,
+        folds: bool = False,
     ) -> None:
         self._console = console
         self._labels = FieldLabels(name for name, _ in initial)
         self._number_width = len(str(step_count))
         self._lifecycle = lifecycle
         self._with_changes = with_changes
+        # The numbers of the steps that are not printed.
+        self.folded = range(HEAD_STEPS + 1, step_count - TAIL_STEPS + 1) if folds else range(0)
 
     def print_steps(self, steps: Sequence[Step], first: int = 1) -> None:
         """Print ``steps``, numbered from ``first``."""
         for number, step in enumerate(steps, first):
-            prefix = Text(f"{number:>{self._number_width}}  ", style="dim")
+            if number in self.folded:
+                if number == self.folded.start:
+                    omitted = f"{format_count(len(self.folded), 'step')} omitted (--verbose shows all)"
+                    print_with_prefix(self._console, self._format_number("…"), Text(omitted, style="dim"))
+                continue
+            prefix = self._format_number(number)
             if step.story:
                 print_with_prefix(self._console, prefix, Text(sanitize_line(step.story)))
                 prefix = Text(" " * (self._number_width + 2))
             if self._with_changes or not step.story:
-                name = Text(sanitize_name(step.name.removesuffix("()")), style="cyan")
-                print_with_prefix(
-                    self._console, prefix, name.append("  ").append_text(self._format_changes(step))
-                )
+                print_with_prefix(self._console, prefix, _format_call(step) + self._format_changes(step))
             if self._lifecycle and number == self._lifecycle.turning_point:
                 self._print_root_cause(self._lifecycle)
+
+    def print_unfinished_step(self, step: Step, number: int) -> None:
+        """Print a step that an exception ended."""
+        changes = self._format_changes(step) if step.changes else Text()
+        print_with_prefix(self._console, self._format_number(number), _format_call(step) + changes)
+
+    def _format_number(self, number: int | str) -> Text:
+        return Text(f"{number:>{self._number_width}}  ", style="dim")
 
     def _print_root_cause(self, lifecycle: Lifecycle) -> None:
         """Print why the preceding step is the root cause, and the expected behaviour."""
@@ -108,19 +123,28 @@ class StepPrinter:
         return text or Text("no change", style="dim")
 
 
+def _format_call(step: Step) -> Text:
+    """Return a step's label without empty parentheses, and the space that follows it."""
+    label = step.label if step.arguments else step.label.replace("()", "", 1)
+    return Text(sanitize_name(label), style="cyan").append("  ")
+
+
 def print_trace_steps(
-    console: Console, trace: Trace, *, with_changes: bool = False, last: int | None = None
+    console: Console, trace: Trace, *, with_changes: bool = False, folds: bool = False
 ) -> None:
-    """Print all steps of ``trace``, or only the ``last`` few, marking the cycle of a liveness counterexample."""
+    """Print the steps of ``trace`` as `StepPrinter` does, marking the cycle of a liveness counterexample."""
     total = len(trace.steps)
-    printer = StepPrinter(console, trace.initial, total, trace.followed, with_changes=with_changes)
-    first = 0 if last is None else max(total - last, 0)
-    cycle_start = total if trace.cycle_from is None else max(trace.cycle_from, first)
-    printer.print_steps(trace.steps[first:cycle_start], first + 1)
+    printer = StepPrinter(
+        console, trace.initial, total, trace.followed, with_changes=with_changes, folds=folds
+    )
+    cycle_start = total if trace.cycle_from is None else trace.cycle_from
+    if cycle_start in printer.folded:
+        cycle_start = printer.folded[-1]
+    printer.print_steps(trace.steps[:cycle_start])
     if trace.cycle_from is not None:
         if trace.cycle_from == total:
             cycle = "then the system can stay in this state forever"
-        elif trace.cycle_from < first:
+        elif trace.cycle_from < cycle_start:
             cycle = f"steps {trace.cycle_from + 1} to {total} repeat forever:"
         else:
             cycle = "these steps repeat forever:"
@@ -129,7 +153,7 @@ def print_trace_steps(
 
 
 def print_trace_summary(console: Console, trace: Trace, ending: str, title: str = "Counterexample") -> None:
-    """Print the lifecycle of the trace's transaction or lock or else the last steps, followed by ``ending``."""
+    """Print the lifecycle of the trace's transaction or lock or else its steps, followed by ``ending``."""
     total, lifecycle = len(trace.steps), trace.followed
     steps = format_count(total, "step")
     if lifecycle and lifecycle.moments:
@@ -143,23 +167,29 @@ def print_trace_summary(console: Console, trace: Trace, ending: str, title: str 
             print_wrapped(console, Text(ending), indent=0, hanging=2)
         console.print()
         return
-    extent = f"last {MAX_SUMMARY_STEPS} of {steps}" if total > MAX_SUMMARY_STEPS else steps
-    print_wrapped(console, Text(f"{title} ({extent}):"), indent=0)
-    print_trace_steps(console, trace, last=MAX_SUMMARY_STEPS)
+    print_wrapped(console, Text(f"{title} ({steps}):"), indent=0)
+    print_trace_steps(console, trace, folds=True)
     print_wrapped(console, Text(ending), hanging=2)
 
 
 def print_conclusion(console: Console, trace: Trace, sentence: str, conclusion: str, label: str = "") -> None:
     """Print the line from `format_conclusion`, followed by the state fields that the property read."""
-    labels = FieldLabels(name for name, _ in trace.initial)
     line = Text(format_conclusion(trace, sentence, conclusion, label))
     line.stylize("bold", 0, len(label or trace.property))
     console.print()
     print_wrapped(console, line)
-    width = max((len(labels[name]) for name, _ in trace.evidence), default=0)
-    for name, value in trace.evidence:
+    print_fields_of_state(console, trace.evidence, trace.initial, indent=4)
+
+
+def print_fields_of_state(
+    console: Console, fields: Sequence[tuple[str, str]], initial: Iterable[tuple[str, str]], indent: int
+) -> None:
+    """Print ``field = value`` lines, with labels that are unambiguous among the fields of ``initial``."""
+    labels = FieldLabels(name for name, _ in initial)
+    width = max((len(labels[name]) for name, _ in fields), default=0)
+    for name, value in fields:
         fact = Text(f"{labels[name]:<{width}} = ", style="dim").append(sanitize_line(value), style="not dim")
-        print_wrapped(console, fact, indent=4, hanging=2)
+        print_wrapped(console, fact, indent=indent, hanging=2)
 
 
 def summarize_scenario(scenario: ScenarioResult) -> Summary:
@@ -187,15 +217,18 @@ def print_scenario(console: Console, scenario: ScenarioResult) -> None:
         print_wrapped(console, mark.append(expectation.sentence, style="default not bold"), hanging=2)
 
 
+def format_arguments(arguments: dict[str, str]) -> str:
+    """Return the suffix that names the instance of a property; empty if it has no parameters."""
+    return " for " + ", ".join(f"{name} = {value}" for name, value in arguments.items()) if arguments else ""
+
+
 def format_conclusion(trace: Trace, sentence: str, conclusion: str, label: str = "") -> str:
     """Format a sentence like ``Agreement is false for a = s1 after step 4: ...``.
 
     ``conclusion`` is the predicate ("is false") and ``sentence`` the property's description. For liveness, the step
     is the one from which the property is required. ``label`` replaces the property's name.
     """
-    line = f"{label or trace.property} {conclusion}"
-    if trace.arguments:
-        line += " for " + ", ".join(f"{name} = {value}" for name, value in trace.arguments.items())
+    line = f"{label or trace.property} {conclusion}{format_arguments(trace.arguments)}"
     step = len(trace.steps) if trace.since is None else trace.since
     initially = " in the initial state" if trace.since is None else " from the initial state"
     line += f" after step {step}" if step else initially

@@ -11,6 +11,7 @@ from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
+from zabcheck.checker.exploration.verdicts import BOUNDED_LIVENESS
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME, Remark, RemarkKind, ScopeResult
 from zabcheck.model.zookeeper.bounds import describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -188,4 +189,6 @@ def _list_remarks(query: Query, results: Sequence[CheckResult]) -> Iterator[Rema
         if remark.kind is RemarkKind.ASSUMPTION
     )
     gaps = suite.describe_gaps(scopes)
+    if any(remark.brief == BOUNDED_LIVENESS for result in results for remark in result.typed_remarks):
+        gaps += ", or beyond the bounds on rounds and epochs"
     yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {gaps}", gaps)

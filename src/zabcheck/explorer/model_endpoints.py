@@ -116,6 +116,7 @@ class ModelEndpoints(Endpoints):
             "enabled": [
                 {
                     "name": step.name,
+                    "label": sanitize_line(step.label),
                     "transition": step.transition,
                     "story": sanitize_line(step.story),
                     "changes": _serialize_changes(step.changes),

@@ -9,8 +9,9 @@ from typing import NoReturn
 
 import pytest
 
-from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.errors import CheckerError, ContractError
 from zabcheck.reports.text.job_log import escape_lines
+from zabcheck.reports.tty.error_trace import format_error_trace
 
 _PLUGIN_DIR = Path(__file__).parent
 
@@ -45,13 +46,14 @@ def fail_test(claim: str, reason: str, details: str = "", *, undecided: bool = F
 
 
 class fail_on_checker_error:  # noqa: N801 - used like a function
-    """A context manager that turns a `CheckerError` into a one-line test failure."""
+    """A context manager that turns a `CheckerError` into a test failure without a traceback."""
 
     def __enter__(self) -> None:
         pass
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: object) -> None:
         if isinstance(error, CheckerError):
-            raise pytest.fail.Exception(
-                escape_lines(f"{locate_assertion()}: {error}"), pytrace=False
-            ) from None
+            message = f"{locate_assertion()}: {error}"
+            if isinstance(error, ContractError) and error.trace:
+                message += f"\n\n{format_error_trace(error.trace)}"
+            raise pytest.fail.Exception(escape_lines(message), pytrace=False) from None

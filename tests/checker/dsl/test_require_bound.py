@@ -1,4 +1,4 @@
-"""A bound never makes a liveness property pass, and never causes a violation or a deadlock."""
+"""A bound never causes a violation or a deadlock, and a liveness property that holds says if one disabled a step."""
 
 from dataclasses import dataclass
 from itertools import combinations
@@ -11,6 +11,7 @@ from tests.checker.agreement import ENGINES, agree, mask_line_numbers, native, n
 from zabcheck.checker import (
     Cell,
     Id,
+    Limits,
     Model,
     Options,
     Simulation,
@@ -24,6 +25,7 @@ from zabcheck.checker import (
 from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.result import RemarkKind
 
 NODES = 6
 ALL = frozenset(range(NODES))
@@ -130,6 +132,42 @@ def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
     result = agree(model, Scope(), configurations=((1, "exact"),))
     assert verdicts(result) == decide_by_definition(edges, goals, spare, beyond, when) | {"Deadlock": "holds"}
     assert (result.undecided_run is not None) == (result.verdict == "incomplete")
+
+
+def list_bounded(result):
+    """List the properties that the result qualifies with a bound."""
+    return [name for r in result.typed_remarks if r.kind is RemarkKind.NOT_COVERED for name in r.properties]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@settings(max_examples=60)
+@given(EDGES, st.frozensets(NODE, min_size=3), st.frozensets(NODE, max_size=1), SOME_NODES)
+def test_a_property_that_holds_says_whether_a_bound_disabled_a_step(engine, edges, goals, beyond, when):
+    reached = {0}
+    for _ in ALL:
+        reached |= {to for start, to, kind in edges if start in reached - beyond and kind != "bounded"}
+    is_bounded = reached & (beyond | {start for start, _, kind in edges if kind == "bounded"})
+    expected = decide_by_definition(edges, goals, None, beyond, when)
+    result = check(make_walk(edges, goals, beyond=beyond, when=when), engine=engine)
+    assert list_bounded(result) == [name for name in expected if is_bounded and expected[name] == "holds"]
+
+
+@needs_core
+@pytest.mark.parametrize("depth", [2, 3, 4])
+@pytest.mark.parametrize(("kind", "names"), [("bounded", ["can", "will"]), ("plain", [])])
+def test_a_resumed_search_remembers_that_a_bound_disabled_a_step(tmp_path, depth, kind, names):
+    edges = [(0, 5, kind), *((node, node + 1, "plain") for node in range(5))]
+    path = tmp_path / "checkpoint"
+    # The second model is never triggered, so only its resumed search builds a graph.
+    for when in (None, frozenset()):
+        model = make_walk(edges, {5}, when=when)
+        check(model, None, Options(limits=Limits(depth=depth if names else 2), checkpoint=path))
+        result = check(model, None, Options(resume=path))
+        assert list_bounded(result) == list_bounded(check(model)) == names
+        assert [text.endswith("a violation of can, will") for text in result.not_covered] == [True] * bool(
+            names
+        )
+        path.unlink()
 
 
 @pytest.mark.parametrize(("kind", "verdict"), [("plain", "holds"), ("help", "violated")])
