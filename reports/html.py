@@ -30,6 +30,7 @@ from zabcheck.reports.text.status import describe_outcome, list_other_remarks
 from zabcheck.reports.timeline_tables import build_timeline_tables
 from zabcheck.reports.tty.summary import Field
 from zabcheck.traces.results.finding import merge_duplicate_findings
+from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -199,7 +200,8 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
     if diagram and incident:
         diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=incident[1:])
     reason = "" if incident and outcome.verdict == "conforms" else outcome.reason
-    if outcome.is_undecided_by_history or (outcome.history and outcome.verdict == "violates"):
+    cause = outcome.inconclusive_reason and outcome.inconclusive_reason.cause
+    if cause is InconclusiveCause.HISTORY or (outcome.history and outcome.verdict == "violates"):
         reason = ""  # the title or the line on the history has it
     return ReportPage(
         verdict=outcome.status.value,
