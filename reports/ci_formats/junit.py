@@ -53,7 +53,7 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
 
 def _add_test_case(element: ET.Element, suite: Suite, case: Case, resolve: PathResolver) -> None:
     """Append the ``<testcase>`` element of ``case`` to the ``<testsuite>`` ``element``."""
-    location = next(iter(case.locations), Location(suite.subject or suite.name))
+    location = next(iter(case.locations), suite.default_location)
     child = ET.SubElement(
         element,
         "testcase",

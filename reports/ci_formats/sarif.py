@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from zabcheck import __version__
 from zabcheck.reports.ci_formats.sarif_fingerprint import read_fingerprints
-from zabcheck.reports.ci_formats.source_location import Location, make_path_resolver
+from zabcheck.reports.ci_formats.source_location import make_path_resolver
 from zabcheck.reports.json import encode_verbatim
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_text
 
@@ -88,7 +88,7 @@ def _build_result(
     """Build the SARIF result of ``case``. Locations inside the checkout are preferred as the primary location."""
     name = sanitize_text(case.name)
     text = "\n".join(filter(None, (f"{case.message} ({suite.name})", case.details)))
-    locations = case.locations or (Location(suite.subject or suite.name),)
+    locations = case.locations or (suite.default_location,)
     locations = tuple(sorted(locations, key=lambda location: resolve(location).is_absolute()))
     # SARIF requires related locations to be unique.
     first, *others = dict.fromkeys((_format_uri(resolve(location)), location.line) for location in locations)

@@ -49,8 +49,8 @@ class LineFingerprints:
 def read_fingerprints(file: Path) -> LineFingerprints | None:
     """Return the fingerprints of a file, or ``None`` if it is unreadable or too large."""
     try:
-        # Skip devices, which report no size and may never end.
-        if not file.is_file() or file.stat().st_size > _MAX_FILE_BYTES:
+        # Skip devices and the kernel's files, which report no size and may never end.
+        if not file.is_file() or not 0 < file.stat().st_size <= _MAX_FILE_BYTES:
             return None
         return LineFingerprints(file.read_bytes().decode("utf-8", "replace"))
     except OSError:

@@ -36,8 +36,7 @@ def render_github_annotations(suites: Sequence[Suite]) -> str:
 
 
 def _format_title(case: Case) -> str:
-    status = "vacuous" if case.vacuous else _STATUS_WORDING.get(case.status, case.status)
-    return case.title if case.is_warning else f"{case.title}: {status}"
+    return case.title if case.is_warning else f"{case.title}: {_STATUS_WORDING.get(case.kind, case.kind)}"
 
 
 def _format_message(suite: Suite, case: Case) -> str:

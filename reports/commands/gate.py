@@ -13,8 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import PropertyLabels
-from zabcheck.reports.commands.guarantees import describe_vacuous, format_names
+from zabcheck.checker.result import PropertyLabels, format_names
+from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped
@@ -74,6 +74,8 @@ class GateResult:
     assumptions: Sequence[str] = ()
     warning: str = ""  # that the model relies on copying
     unchecked: Sequence[str] = ()  # names of the guarantees for which a recording has too little evidence
+    # The command's `Suite.locations_by_kind`, as (file, line). Files are relative to the gate file's directory.
+    locations: Mapping[str, Sequence[tuple[str, int]]] = field(default_factory=dict)
 
     @property
     def reason_with_hint(self) -> str:
@@ -221,11 +223,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     if unsuccessful and passed:
         console.print()
     for entry in passed:
-        _print_marked_line(
-            console,
-            entry,
-            f"{entry.title}: {entry.result.description}{', as expected' * entry.expects_failure}",
-        )
+        _print_marked_line(console, entry, entry.result.description + ", as expected" * entry.expects_failure)
         not_covered = [Field("Not covered", text) for text in entry.result.not_covered]
         print_fields(console, [*label_warnings(filter(None, [entry.result.warning])), *not_covered])
         if verbose and entry.result.bounds:
@@ -244,21 +242,20 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
-    fields = (
-        Field("Warning", result.warning),
-        Field("Action", result.hint),
-        Field("Check", "" if entry.command else entry.title),
-    )
+    fields = Field("Warning", result.warning), Field("Action", result.hint)
     width = len("Warning" if result.warning else "Action")
     print_fields(console, [field for field in fields if field.text], width)
     print_next_commands(console, [("Rerun", entry.command)] if entry.command else [], width)
 
 
 def _print_marked_line(console: Console, entry: GateEntry, text: str) -> None:
-    """Print ``text`` after the check's status mark and location. In a log, it stays on one line."""
+    """Print ``text`` after the check's status mark, location and title. In a log, it stays on one line."""
     cached = _format_cache_mark(entry.result)
     line = Text.assemble(
-        STATUS_MARKS[entry.result.status], f" {entry.location}  ", sanitize_line(text), cached
+        STATUS_MARKS[entry.result.status],
+        f" {entry.location}  {sanitize_line(entry.title)}: ",
+        sanitize_line(text),
+        cached,
     )
     if console.is_terminal:
         print_wrapped(console, line, indent=0, hanging=2)

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.exit_status import ExitStatus, gate_messages
 from zabcheck.cli.output import print_annotations
 from zabcheck.cli.paths import CommandPaths
 from zabcheck.reports.files.atomic_directory import OutputDirectory
@@ -34,7 +34,7 @@ VERDICT_REPORT_OPTIONS = (*ERROR_REPORT_OPTIONS, "--html", "--charts", "--eviden
 COMMANDS_WITHOUT_INPUT = ("check", "models", "bugs", "releases", "demo", "prove", "gate", "run")
 # No command reads files with these suffixes, so they cannot be a consumed input.
 OUTPUT_ONLY_SUFFIXES = (".xml", ".sarif", ".md", ".html", ".svg")
-LOCATION_PREFIX = re.compile(r"(?P<file>[^:]+):(?P<line>[1-9][0-9]*): ")
+LOCATION_PREFIX = re.compile(r"([^:]+:[1-9][0-9]*): ")
 
 
 class RequestedReports:
@@ -73,16 +73,17 @@ class RequestedReports:
 
     def write_error(self, status: ExitStatus, message: str) -> None:
         """Write ``message`` to each requested report that does not exist yet and whose format can hold an error."""
-        from zabcheck.reports.ci_formats.source_location import Location
+        from zabcheck.reports.ci_formats.source_location import parse_location
         from zabcheck.reports.ci_formats.suite import Case, Suite
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
         from zabcheck.reports.json import encode_with_versions
 
         verdict: Verdict = "mistaken" if status == ExitStatus.BAD_INPUT else "undecided"
         location = LOCATION_PREFIX.match(message)
-        locations = (Location(location["file"], int(location["line"])),) if location else ()
-        case = Case("command", verdict, message, locations=locations)
+        case = Case("command", verdict, message, locations=parse_location(location[1]) if location else ())
         suites = [Suite(self._title, (case,), subject=self._input_name)]
+        if (messages := gate_messages.get()) is not None:
+            messages.setdefault("locations", {}).update(suites[0].locations_by_kind)
         if self._github:
             print_annotations(render_github_annotations(suites))
         cells: dict[str, object] = {"cells": []} if self.paths.command == "gate" else {}

@@ -251,7 +251,9 @@ def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Sui
 
     if (messages := gate_messages.get()) is None:
         return build(command)
-    if (suite := build("")).has_failed:
+    suite = build("")
+    messages["locations"] = suite.locations_by_kind
+    if suite.has_failed:
         explanation = describe_problems(suite)
         summary = next(case.summary for case in suite.cases if case.status == "failed") or explanation
         messages.update(

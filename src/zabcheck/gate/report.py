@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from functools import cached_property
@@ -70,8 +71,8 @@ class GateReport:
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
         warnings = tuple(
-            build_warning(f"{case.name}: {result.warning}", case.locations)
-            for case, (_, result) in zip(cases, self._results, strict=True)
+            build_warning(f"{case.name}: {result.warning}", self._locate(check, result, "warning"))
+            for case, (check, result) in zip(cases, self._results, strict=True)
             if result.warning
         )
         return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path), warnings=warnings)
@@ -129,7 +130,7 @@ class GateReport:
             result.status,
             _format_expected_and_actual(check, result),
             details,
-            (Location(str(self._path), check.line),),
+            self._locate(check, result, _select_kind(check, result)),
             result.seconds,
             f"Expected: {check.expected.description}",
             diagram_path,
@@ -137,11 +138,29 @@ class GateReport:
             is_warning=result.status == "passed" and bool(result.unchecked),
         )
 
+    def _locate(self, check: GateCheck, result: GateResult, kind: str) -> tuple[Location, ...]:
+        """Return the locations that the check's command gives for a `Case.kind`, and then the check's table.
+
+        A redacted recording has only the table, because its paths are secret.
+        """
+        pairs = () if check.alias else result.locations.get(kind, ())
+        locations = (Location(str(self._path.parent / file), line) for file, line in pairs)
+        files = (location for location in locations if os.path.isfile(location.file))  # noqa: PTH113 - never raises
+        return *files, Location(str(self._path), check.line)
+
     def _format_command(self, check: GateCheck, result: GateResult) -> str:
         """Return the command that reproduces a check from the working directory; empty if it cannot be shown."""
         command = result.command if result.explanation else join(("zabcheck", *check.display_arguments))
         command = command and self._cd_prefix + command
         return command if replace_controls(command) == command else ""
+
+
+def _select_kind(check: GateCheck, result: GateResult) -> str:
+    """Return the `Case.kind` of the command's cases that explain a check's result."""
+    is_vacuous = bool(result.vacuous) and check.expected.form == "holds"
+    if is_vacuous and result.status in ("passed", "failed") and not result.explanation:
+        return "vacuous"
+    return result.status
 
 
 def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:
