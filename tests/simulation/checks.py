@@ -1,14 +1,16 @@
 """Checks all that the clients saw against `specification`, in the order of the transactions that survived.
 
-That order is the only input from the servers, apart from timestamps and the errors for sessions that have moved.
+That order is the only input from the servers, apart from timestamps, the errors for sessions that have moved, and
+the times at which sessions expire and containers are deleted.
 """
 
 from bisect import bisect_right
 from collections import Counter, defaultdict
 
-from tests.simulation.clients import SESSION_SECONDS
-from tests.simulation.messages import WRITES
-from tests.simulation.specification import State, Watches
+from tests.simulation.messages import WRITES, encode_request
+from tests.simulation.specification import State
+from tests.simulation.watches import Watches
+from tests.simulation.workload import BOX
 from zabcheck.formats.keeper_error import ErrorCode
 from zabcheck.formats.transactions import ErrorTxn, MultiTxn, decode_body
 from zabcheck.formats.zxids import get_counter, get_epoch
@@ -21,7 +23,7 @@ CLOCK_RESOLUTION = 0.002
 def check_run(transactions, clients):
     """Raise `AssertionError` for the first observation that the final history does not explain."""
     connections = [connection for client in clients for connection in client.connections]
-    history = History(transactions.list_history(transactions.trees[-1][1]), connections)
+    history = History(transactions, connections)
     for tree in transactions.trees:
         history.check_tree(*tree)
     for client in clients:
@@ -57,44 +59,66 @@ def has_moved_error(entry):
 class History:
     """The state after each committed transaction, and the (zxid, result) of each committed request."""
 
-    def __init__(self, entries, connections):
-        self._states, self._results, self._last_xids = [State()], {}, Counter()
-        self._connections, self._operations = defaultdict(list), {}
+    def __init__(self, transactions, connections):
+        self._states, self._results, self._last_serials = [State()], {}, Counter()
+        self._connections, self._operations = defaultdict(list), defaultdict(list)
+        self._requests = transactions.requests
         for connection in connections:
             self._connections[connection.session].append(connection)
-            self._operations |= {(connection.session, op.xid): op for op in connection.operations}
-        for zxid, entry in entries:
+            for operation in connection.operations:
+                self._operations[connection.session, operation.xid].append(operation)
+        for zxid, entry in transactions.list_history(transactions.trees[-1][1]):
             self._states.append(State(self._states[-1], zxid, entry.time))
             self._apply(self._states[-1], entry)
         self._zxids = [state.zxid for state in self._states]
 
     def _apply(self, state, entry):
-        session, operation = entry.session, self._operations.get((entry.session, entry.cxid))
+        session = entry.session
+        if not session:  # the leader's own request
+            if entry.type != OpCode.ERROR:
+                assert decode_body(entry.type, entry.body).path == BOX, (
+                    f"{state.zxid:#x} deletes no container"
+                )
+                state.delete_container(BOX)
+            return
         if entry.type == OpCode.CREATE_SESSION:
             assert session not in state.sessions, f"the id of session {session:#x} is used twice"
-            state.sessions[session] = int(SESSION_SECONDS * 1000)
+            state.sessions[session] = decode_body(entry.type, entry.body).timeout
             return
         if entry.type == OpCode.CLOSE_SESSION and not entry.cxid:
             self._check_expiry(session, entry.time / 1000)
             state.close_session(session)
             return
-        assert operation, f"no client sent the request of transaction {state.zxid:#x}"
+        operation = self._find_operation(state.zxid, entry)
         assert operation.request.op in WRITES, f"{operation} became a transaction"
         assert operation not in self._results, f"{operation} was committed twice"
         is_moved = has_moved_error(entry)
         if is_moved:
             assert len(self._connections[session]) > 1, f"the session of {operation} never moved"
         elif session in state.sessions and operation.request.op is not OpCode.CLOSE_SESSION:
-            assert operation.xid > self._last_xids[session], (
+            assert operation.serial > self._last_serials[session], (
                 f"{operation} was committed after a later request"
             )
-            self._last_xids[session] = operation.xid
+            self._last_serials[session] = operation.serial
         if operation.request.op is OpCode.CLOSE_SESSION:
             result = state.close_session(session)
         else:
             refusal = ErrorCode.SESSION_MOVED if is_moved else None
             result = state.write(operation.request, session, operation.connection.client.is_user, refusal)
         self._results[operation] = state.zxid, result
+
+    def _find_operation(self, zxid, entry):
+        """Return the request of a transaction. Of equal requests on several connections, prefer one that is legal."""
+        operations = [
+            operation
+            for operation in self._operations[entry.session, entry.cxid]
+            if (operation.request.op, encode_request(operation.request)) in self._requests[entry]
+        ]
+        assert operations, f"no client sent the request of transaction {zxid:#x}"
+        last = self._last_serials[entry.session]
+        return min(
+            operations, key=lambda op: (op.zxid != zxid, bool(op.end), op in self._results, op.serial <= last)
+        )
 
     def _check_expiry(self, session, time):
         """Check that a session had its timeout since each handshake, which the leader itself accepts."""
@@ -104,7 +128,7 @@ class History:
         for connection in connections:
             if connection.timeout and connection.answered < time:
                 age = time - connection.start
-                assert age > SESSION_SECONDS - CLOCK_RESOLUTION, (
+                assert age > connection.timeout / 1000 - CLOCK_RESOLUTION, (
                     f"{connection}: expired after only {age:.3f} s"
                 )
 
@@ -125,7 +149,11 @@ class History:
 
     def check_connection(self, connection):
         if connection.timeout:
-            assert connection.timeout == int(SESSION_SECONDS * 1000), f"{connection} got another timeout"
+            timeouts = {state.sessions.get(connection.session) for state in self._states} - {None}
+            assert timeouts, f"{connection} got a session that was lost"
+            assert {connection.timeout, *timeouts} == {connection.client.timeout}, (
+                f"{connection} got another timeout"
+            )
         elif connection.answered:
             assert connection.session, f"{connection} was told that its new session has expired"
             self._check_expiry(connection.session, connection.answered)
@@ -151,7 +179,10 @@ class History:
                 )
             else:
                 assert connection.session in state.sessions, f"{operation} was served without a session"
-                expected = state.read(request, connection.client.is_user)
+                if request.op is OpCode.REMOVE_WATCHES:
+                    expected = watches.remove(request)
+                else:
+                    expected = state.read(request, connection.session, connection.client.is_user)
                 events += watches.on_read(request, expected, state)
             assert operation.result == expected, (
                 f"{operation} gave {operation.result!r}, expected {expected!r}"
@@ -160,6 +191,10 @@ class History:
                 f"the watch events before the reply to {operation} are {operation.events}, expected {events}"
             )
         # The reply to a setWatches may be lost after its events have arrived.
-        if not any(op.request.op is OpCode.SET_WATCHES and not op.end for op in connection.operations):
+        if all(
+            op.end
+            for op in connection.operations
+            if op.request.op in (OpCode.SET_WATCHES, OpCode.SET_WATCHES_2)
+        ):
             unexplained = Counter(connection.events) - Counter(list_events_until(len(self._states)))
             assert not unexplained, f"{connection} got the watch events {list(unexplained)} without a cause"

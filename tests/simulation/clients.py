@@ -16,6 +16,7 @@ from zabcheck.implementation.clients.opcodes import OpCode
 
 CLIENT_PORT = 1000
 SESSION_SECONDS = 2.4
+"""The longest session timeout that the servers grant."""
 EVENT_XID = -1
 
 
@@ -23,6 +24,8 @@ EVENT_XID = -1
 class Operation:
     connection: "Connection"
     xid: int
+    # The position among all requests of the client.
+    serial: int
     request: Request
     start: float
     # The other fields are set by the reply.
@@ -54,26 +57,36 @@ class Connection:
 
 
 class Client:
-    """A client of the given servers. It reports its sessions and replies to ``workload``."""
+    """A client of the given servers, whose ``number`` selects its habits. It reports to ``workload``."""
 
-    def __init__(self, name, servers, workload, *, is_user):
-        self.name, self.servers, self.is_user = name, servers, is_user
+    def __init__(self, name, servers, workload, number):
+        self.name, self.servers, self.is_user = name, servers, number % 3 != 2
+        # kazoo restarts its xids on each connection; the Java client does not.
+        self._restarts_xids = number % 3 != 1
+        self._requested_timeout = (2000, 2400, 60_000)[number % 3]
+        self.timeout = min(self._requested_timeout, int(SESSION_SECONDS * 1000))
         self.connections, self.last_zxid = [], 0
-        self._workload, self._random, self._xids = workload, workload.random, count(1)
+        self._workload, self._random, self._serials = workload, workload.random, count(1)
         self._session, self._password = 0, bytes(16)
         self._writer, self._pending = None, deque()
         self._tasks = [asyncio.create_task(job) for job in (self._stay_connected(), self._ping())]
 
     @property
-    def is_idle(self):
-        """Whether the client is connected and has no request in flight."""
-        return self._writer is not None and not self._pending
+    def is_connected(self):
+        return self._writer is not None and self.connections[-1].server in self.servers
+
+    @property
+    def is_waiting(self):
+        return bool(self._pending)
 
     def send(self, request):
         """Send a request, unless the client is disconnected."""
         if self._writer:
-            operation = Operation(self.connections[-1], next(self._xids), request, time.time())
-            operation.connection.operations.append(operation)
+            connection, serial = self.connections[-1], next(self._serials)
+            xid = len(connection.operations) + 1 if self._restarts_xids else serial
+            connection.operations.append(
+                operation := Operation(connection, xid, serial, request, time.time())
+            )
             self._pending.append(operation)
             header = struct.pack(">ii", operation.xid, request.op)
             self._writer.write(encode_buffer(header + encode_request(request)))
@@ -99,7 +112,7 @@ class Client:
 
     async def _ping(self):
         while True:
-            await asyncio.sleep(SESSION_SECONDS / 3)
+            await asyncio.sleep(self.timeout / 3000)
             self.send(Request(OpCode.PING))
 
     async def _stay_connected(self):
@@ -113,7 +126,7 @@ class Client:
             reader, writer = await asyncio.open_connection(HOST, CLIENT_PORT + server)
         try:
             self.connections.append(connection := Connection(self, server, self._session, time.time()))
-            fields = struct.pack(">iqiq", 0, self.last_zxid, int(SESSION_SECONDS * 1000), self._session)
+            fields = struct.pack(">iqiq", 0, self.last_zxid, self._requested_timeout, self._session)
             writer.write(encode_buffer(fields + encode_buffer(self._password) + b"\0"))
             frame = await self._receive(reader)
             connection.timeout, self._session, self._password = struct.unpack_from(">4xiq4x16s", frame)

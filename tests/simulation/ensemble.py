@@ -5,6 +5,7 @@ import traceback
 from collections import Counter
 from itertools import product
 
+from tests.simulation.contact import ContactCheck
 from tests.simulation.durability import DurabilityChecks
 from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, set_limits
 from tests.simulation.network import RST, Network
@@ -52,6 +53,7 @@ class Ensemble:
         self.voters, self.quorum = self.machines[: setup.voters], setup.voters // 2 + 1
         self.durability = DurabilityChecks(self.voters, self.fail)
         self.network.on_sent = self.durability.check_sent
+        ContactCheck(self)
 
     def log(self, line):
         self.lines.append(f"{self.scheduler.now:10.6f} {line}")
@@ -80,6 +82,8 @@ class Ensemble:
 
     def on_logged(self, machine, line):
         self.log(f"server {machine.id}: {line.partition(': ')[2]}")
+        if "overtook" in line:  # the server's last resort against a client that would wait forever
+            self.fail(f"server {machine.id} mixes up the requests of a session: {line}")
         if " in epoch " in line:
             tree = self.transactions.record_tree(machine.id, machine.server.database)
             self.durability.check_visible(*(path for path in tree if path.startswith(f"{KEPT}/")))
@@ -125,6 +129,7 @@ class Ensemble:
             "leader": [leader],
             "follower": others[:1],
             "followers": others,
+            "spare": [*others[: self.quorum - 1], *self.machines[len(self.voters) :]],
             "minority": [leader, *others[: self.quorum - 2]],
             "quorum": self._random.sample(self.voters, self.quorum),
             "all": self.machines,
@@ -134,17 +139,24 @@ class Ensemble:
 
     def _apply(self, fault, caller):
         machines = self.select(fault.target, caller)
-        others = [machine for machine in self.machines if machine not in machines]
+        others = self._list_others(machines)
         self.log(f"fault: {fault.kind} for {fault.seconds} s: {', '.join(str(m.id) for m in machines)}")
         self.counts[fault.kind] += 1
         self.healthy_at = max(self.healthy_at, self.scheduler.now + 1.5 * fault.seconds)
         match fault.kind:
             case "isolate":
-                self._block([*product(machines, others), *product(others, machines)], fault.seconds)
+                self._isolate(machines, fault.seconds)
             case "drop outgoing":
                 self._block(product(machines, others), fault.seconds)
             case "drop incoming":
                 self._block(product(others, machines), fault.seconds)
+            case (
+                "lag"
+            ):  # a server that has just caught up may have to lead one that is as far behind as it was
+                self._isolate(machines[:1], fault.seconds)
+                self._isolate(machines[1:], fault.seconds + 2.5)
+                self.scheduler.call_later(fault.seconds + 1, self._apply, Fault("kill", "leader", 1.3), None)
+                self.healthy_at = max(self.healthy_at, self.scheduler.now + fault.seconds + 2.5)
             case "cut one link":
                 pair = machines[0], self._random.choice([m for m in self.machines if m is not machines[0]])
                 self._block([pair, pair[::-1]], fault.seconds)
@@ -201,6 +213,13 @@ class Ensemble:
         setattr(machine, field, normal * self._random.choice((10, 50)))
         self.scheduler.call_later(seconds + 1, setattr, machine, field, normal)
         self.healthy_at = max(self.healthy_at, self.scheduler.now + seconds + 1)
+
+    def _list_others(self, machines):
+        return [machine for machine in self.machines if machine not in machines]
+
+    def _isolate(self, machines, seconds):
+        others = self._list_others(machines)
+        self._block([*product(machines, others), *product(others, machines)], seconds)
 
     def _block(self, pairs, seconds):
         links = [(sender.id, receiver.id) for sender, receiver in pairs]

@@ -3,22 +3,25 @@
 import fcntl
 import traceback
 from dataclasses import replace
+from math import inf
 from unittest.mock import patch
 
 from greenlet import getcurrent
 
-from tests.simulation.clients import CLIENT_PORT
+from tests.simulation.clients import CLIENT_PORT, SESSION_SECONDS
 from tests.simulation.disk import Disk
 from tests.simulation.network import FIN, HOST, RST
 from tests.simulation.scheduler import Process, Thread, call_outside
 from zabcheck.checker import UsageError
 from zabcheck.implementation import quorum_server
+from zabcheck.implementation.clients import database
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 
 NETWORK_DELAY, FSYNC_SECONDS = 0.0005, 0.002
 QUORUM_PORT, ELECTION_PORT = 2000, 3000
-TICK_SECONDS = 0.4
+TICK_SECONDS, INIT_LIMIT = 0.4, 4
+CONTAINER_CHECK_MILLISECONDS = 500
 RESTART_SECONDS = 0.3
 SMALL_LIMITS = {
     "clients.connection.FLUSH_THRESHOLD_BYTES": 100,
@@ -48,8 +51,9 @@ def write_configuration(home, sid, setup):
     factors = setup.snapshot_size_factors
     lines = [
         f"tickTime={TICK_SECONDS * 1000:.0f}",
-        "initLimit=4",
+        f"initLimit={INIT_LIMIT}",
         "syncLimit=2",
+        f"maxSessionTimeout={SESSION_SECONDS * 1000:.0f}",
         f"clientPort={CLIENT_PORT + sid}",
         f"dataDir={home}/data",
         *[f"dataLogDir={home}/log"] * setup.has_log_directory,
@@ -125,6 +129,15 @@ class ServerMachine(Machine):
         call_outside(self.disk.lose_power, choose_survivors)
         self._restart_after(seconds)
 
+    def switch_off(self):
+        """Cut the power until `switch_on`."""
+        self.lose_power(0, lambda _: [])
+        self._down_until = inf
+
+    def switch_on(self):
+        self._down_until = 0.0
+        self.start()
+
     def _end_process(self, last_segment):
         if self.is_running:
             self.process.is_alive, self.server = False, None
@@ -180,5 +193,6 @@ def set_limits(setup):
         return replace(configuration, members=replace(configuration.members, window=setup.committed_log_size))
 
     patch.object(quorum_server, "build_peer_configuration", build).start()
+    patch.object(database, "CONTAINER_CHECK_INTERVAL_MS", CONTAINER_CHECK_MILLISECONDS).start()
     for name, value in SMALL_LIMITS.items() if setup.has_small_limits else ():
         patch(f"zabcheck.implementation.{name}", value).start()

@@ -12,8 +12,11 @@ from zabcheck.implementation.clients.opcodes import OpCode
 
 STAT = Struct(">qqqqiiiqiiq")
 MULTI_HEADER = Struct(">i?i")
-WRITES = (OpCode.CREATE, OpCode.DELETE, OpCode.SET_DATA, OpCode.SET_ACL, OpCode.MULTI, OpCode.CLOSE_SESSION)
-EPHEMERAL, SEQUENTIAL = 1, 2
+CREATES = (OpCode.CREATE, OpCode.CREATE_2, OpCode.CREATE_CONTAINER)
+WRITES = (*CREATES, OpCode.DELETE, OpCode.SET_DATA, OpCode.SET_ACL, OpCode.MULTI, OpCode.CLOSE_SESSION)
+EPHEMERAL, SEQUENTIAL, CONTAINER = 1, 2, 4
+# The types of watches, as in removeWatches.
+CHILDREN, DATA, ANY, PERSISTENT, RECURSIVE = 1, 2, 3, 4, 5
 CREATED, DELETED, DATA_CHANGED, CHILDREN_CHANGED = 1, 2, 3, 4
 
 
@@ -22,10 +25,11 @@ class Request(NamedTuple):
     path: str = ""
     data: bytes = b""
     version: int = -1
+    # The flags of a create, or the type of a watch.
     flags: int = 0
     acl: tuple = OPEN_ACL_UNSAFE
     watch: bool = False
-    # The requests of a multi, or the three lists of paths of a setWatches, whose zxid is `version`.
+    # The requests of a multi, or the lists of paths of a setWatches, whose zxid is `version`.
     parts: tuple = ()
 
     def __str__(self):
@@ -50,7 +54,7 @@ class Stat(NamedTuple):
 def encode_request(request):
     path = jute.encode_string(request.path)
     match request.op:
-        case OpCode.CREATE:
+        case op if op in CREATES:
             return client_requests.create(request.path, request.data, request.flags, request.acl)
         case OpCode.DELETE | OpCode.CHECK:
             return client_requests.versioned(request.path, request.version)
@@ -60,13 +64,15 @@ def encode_request(request):
             return client_requests.set_acl(request.path, request.acl, request.version)
         case OpCode.MULTI:
             return client_requests.multi(*((part.op, encode_request(part)) for part in request.parts))
-        case OpCode.EXISTS | OpCode.GET_DATA | OpCode.GET_CHILDREN:
+        case OpCode.EXISTS | OpCode.GET_DATA | OpCode.GET_CHILDREN | OpCode.GET_CHILDREN_2:
             return path + jute.encode_bool(request.watch)
-        case OpCode.SYNC:
+        case OpCode.SYNC | OpCode.GET_ACL | OpCode.GET_EPHEMERALS:
             return path
         case OpCode.ADD_WATCH:
-            return path + jute.encode_int(1)  # persistent and recursive
-        case OpCode.SET_WATCHES:
+            return path + jute.encode_int(request.flags == RECURSIVE)
+        case OpCode.REMOVE_WATCHES:
+            return path + jute.encode_int(request.flags)
+        case OpCode.SET_WATCHES | OpCode.SET_WATCHES_2:
             return jute.encode_long(request.version) + b"".join(map(jute.encode_strings, request.parts))
         case OpCode.AUTH:
             return jute.encode_int(0) + jute.encode_string("digest") + jute.encode_buffer(request.data)
@@ -86,8 +92,14 @@ def _read_result(op, reader):
             return Stat(*reader.unpack(STAT))
         case OpCode.GET_DATA:
             return reader.read_buffer(), Stat(*reader.unpack(STAT))
-        case OpCode.GET_CHILDREN:
+        case OpCode.CREATE_2 | OpCode.CREATE_CONTAINER:
+            return reader.read_string(), Stat(*reader.unpack(STAT))
+        case OpCode.GET_ACL:
+            return reader.read_acl(), Stat(*reader.unpack(STAT))
+        case OpCode.GET_CHILDREN | OpCode.GET_EPHEMERALS:
             return sorted(reader.read_string() for _ in range(reader.read_vector_length()))
+        case OpCode.GET_CHILDREN_2:
+            return _read_result(OpCode.GET_CHILDREN, reader), Stat(*reader.unpack(STAT))
         case OpCode.ERROR:
             return ErrorCode(reader.read_int())
         case OpCode.MULTI:

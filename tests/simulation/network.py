@@ -24,6 +24,7 @@ class Network:
     def __init__(self, scheduler, buffer_bytes):
         self.scheduler, self.buffer_bytes = scheduler, buffer_bytes
         self.on_sent = lambda _socket, _data: None
+        self.on_received = lambda _socket: None
         self.machines = {}
         # The number of partitions that block each (sender, receiver).
         self.blocked = Counter()
@@ -130,6 +131,7 @@ class Socket(asyncio.Transport):
         while self._received and isinstance(self._received[0], bytes):
             data += self._received.popleft()
         if data:
+            self._network.on_received(self)
             self.peer.on_data_read(len(data))
             self.protocol.data_received(data)
             if self._received:

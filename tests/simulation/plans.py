@@ -25,6 +25,7 @@ Target = Literal[
     "leader",
     "follower",
     "followers",
+    "spare",
     "minority",
     "quorum",
     "all",
@@ -67,7 +68,7 @@ class Setup(Record):
 
 
 class Fault(Record):
-    kind: Literal[Crash, Partition, Disturbance, ClientFault]
+    kind: Literal[Crash, Partition, Disturbance, ClientFault, "lag"]
     # The machines that it affects, as in `Ensemble.select`, or the number of a client.
     target: Target = "leader"
     seconds: Seconds = 0.01
@@ -144,8 +145,9 @@ CRASH_FAULTS = [
 ]
 NETWORK_FAULTS = [
     faults(one_of(*get_args(Partition), "isolate"), MANY),
-    faults(one_of("isolate", "drop outgoing"), ("leader", "minority"), seconds=one_of(1.3, 1.8)),
+    faults(one_of("isolate", "drop outgoing"), ("leader", "minority"), seconds=one_of(1.3, 1.8, 1.8, 3.5)),
     faults(one_of("isolate"), ("follower", "4"), seconds=one_of(1.3, 2.5, 5.0)),
+    faults(one_of("lag"), ("spare",), seconds=one_of(1.3, 2.5)),
     faults(one_of("pause", "reset", "stall", "slow network", "slow disk"), MANY),
 ]
 CLIENT_FAULTS = [faults(one_of(*get_args(ClientFault), "race", "race"), CLIENTS) for _ in range(2)]

@@ -15,7 +15,7 @@ from tests.simulation.machine import TICK_SECONDS, Machine
 from tests.simulation.messages import EPHEMERAL, Request
 from tests.simulation.plans import ClientFault
 from tests.simulation.scheduler import Process, Scheduler, Thread, call_outside
-from tests.simulation.workload import SHARED, Workload
+from tests.simulation.workload import BOX, SHARED, Workload
 from zabcheck.implementation.clients.opcodes import OpCode
 
 RECOVERY_SECONDS = 30
@@ -58,19 +58,24 @@ class Scenario:
             ensemble.scheduler.random,
         )
         self.workload, self.counts = Workload(self._random, ensemble.durability.check_visible), Counter()
+        self._server_ids = [machine.id for machine in ensemble.machines]
 
     async def run(self, faults):
         for machine in self._ensemble.machines:
             machine.start()
-        await self._run_faults(faults)
-        await self._wait_until_all_serve()
+        clients = [self.workload.add_client(name, self._server_ids) for name in "abc"]
+        await self._run_faults(faults, clients)
+        await self._wait_until_all_serve(self._ensemble.machines)
         call_outside(self._count_events)
+        await self._check_old_sessions(clients)
+        await self._check_minority_outage(clients)
+        for client in clients:
+            client.stop()
         await self._check_service()
         await self._check_restart()
 
-    async def _run_faults(self, faults):
+    async def _run_faults(self, faults, clients):
         ensemble, workload = self._ensemble, self.workload
-        clients = [workload.add_client(name, [machine.id for machine in ensemble.machines]) for name in "abc"]
         traffic = asyncio.create_task(self._send_traffic(clients))
         await asyncio.sleep(self._random.choice((0, 0.2, 0.8, 0.8)))  # some faults hit the first start
         for fault in faults:
@@ -92,8 +97,6 @@ class Scenario:
             if machine.has_seen_full_disk:
                 machine.kill(0)
         traffic.cancel()
-        for client in clients:
-            client.stop()
 
     async def _send_traffic(self, clients):
         while True:
@@ -131,9 +134,8 @@ class Scenario:
             )
             await asyncio.sleep(0.1)
 
-    async def _wait_until_all_serve(self):
-        """Wait until all servers have served for longer than a timeout that a fault may have started."""
-        machines = self._ensemble.machines
+    async def _wait_until_all_serve(self, machines):
+        """Wait until these servers have served for longer than a timeout that a fault may have started."""
         since = self._scheduler.now
 
         def have_served():
@@ -142,7 +144,7 @@ class Scenario:
                 since = self._scheduler.now
             return self._scheduler.now - since > 3 * TICK_SECONDS
 
-        await self._wait_until(have_served, "all servers serve")
+        await self._wait_until(have_served, "all running servers serve")
 
     def _count_events(self):
         ensemble = self._ensemble
@@ -152,14 +154,51 @@ class Scenario:
                 lines = (line for line in path.read_text().splitlines() if '"sync_received"' in line)
                 self.counts.update(json.loads(line)["mode"].upper() for line in lines)
 
+    async def _check_old_sessions(self, clients):
+        """Check that each server answers the sessions that went through the faults, at the first attempt."""
+
+        async def visit_servers(client):
+            for server in self._random.sample(self._server_ids, len(self._server_ids)):
+                client.servers = [server]
+                client.disconnect()
+                await self._check_answers(client, Request(OpCode.EXISTS, "/kept"), Request(OpCode.SYNC, "/"))
+
+        await asyncio.gather(*map(visit_servers, clients))
+
+    async def _check_answers(self, client, *requests):
+        """Wait until a client is connected to one of its servers, and check that it gets all replies there."""
+        await self._wait_until(lambda: client.is_connected, f"client {client.name} is connected")
+        connection = client.connections[-1]
+        for request in requests:
+            client.send(request)
+        await self._wait_until(lambda: not client.is_waiting, f"client {client.name} has its replies")
+        assert connection.operations[-1].end, f"{connection.operations[-1]} got no reply without a fault"
+
+    async def _check_minority_outage(self, clients):
+        """Check that a quorum commits writes while the other voters are down, and that those catch up later."""
+        ensemble = self._ensemble
+        down = self._random.sample(ensemble.voters, ensemble.quorum - 1)
+        up = [machine for machine in ensemble.machines if machine not in down]
+        ensemble.log(f"servers {', '.join(str(machine.id) for machine in down)} stay down")
+        for machine in down:
+            machine.switch_off()
+        for client in clients:
+            client.servers = [machine.id for machine in up]
+            client.disconnect()
+        await self._wait_until_all_serve(up)
+        await asyncio.gather(
+            *(self._check_answers(each, self.workload.make_kept_write()) for each in clients)
+        )
+        for machine in down:
+            machine.switch_on()
+        await self._wait_until_all_serve(ensemble.machines)
+
     async def _check_service(self):
         """Check that every server answers all requests and keeps an idle session, while abandoned sessions expire."""
         machines, workload = self._ensemble.machines, self.workload
         clients = [workload.add_client(f"final{machine.id}", [machine.id]) for machine in machines]
-        await self._wait_until(
-            lambda: all(client.is_idle for client in clients), "every server accepts a client"
-        )
-        ahead = workload.add_client("ahead", [machine.id for machine in machines])
+        await asyncio.gather(*map(self._check_answers, clients))
+        ahead = workload.add_client("ahead", self._server_ids)
         ahead.last_zxid = max(client.last_zxid for client in clients) + 1000
         for client in clients:
             client.send(workload.make_kept_write())
@@ -185,6 +224,12 @@ class Scenario:
                 f"server {machine.id} has other sessions"
             )
             self._ensemble.transactions.record_tree(machine.id, machine.server.database)
+
+        def has_no_emptied_box():
+            box = machines[0].server.database.tree.nodes.get(BOX)
+            return not box or box.children or not box.stat.cversion
+
+        await self._wait_until(has_no_emptied_box, "the emptied container is deleted")
         for client in clients:
             client.stop()
 

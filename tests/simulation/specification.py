@@ -1,4 +1,4 @@
-"""ZooKeeper's client API as a sequential program: the oracle for replies, watch events and data trees.
+"""ZooKeeper's client API as a sequential program: the oracle for replies and data trees.
 
 It shares no logic with the server, and computes everything from the clients' requests.
 """
@@ -10,6 +10,7 @@ from typing import NamedTuple
 from tests.simulation.messages import (
     CHILDREN_CHANGED,
     CREATED,
+    CREATES,
     DATA_CHANGED,
     DELETED,
     EPHEMERAL,
@@ -63,7 +64,7 @@ class State:
     def list_children(self, path):
         return sorted(name.rpartition("/")[2] for name in self.nodes if get_parent(name) == path != name)
 
-    def read(self, request, is_user):
+    def read(self, request, session, is_user):
         try:
             match request.op:
                 case OpCode.EXISTS:
@@ -74,6 +75,13 @@ class State:
                 case OpCode.GET_CHILDREN:
                     self._get(request.path, READ, is_user)
                     return self.list_children(request.path)
+                case OpCode.GET_CHILDREN_2:
+                    return self.list_children(request.path), self._get(request.path, READ, is_user).stat
+                case OpCode.GET_ACL:
+                    node = self._get(request.path, READ | ADMIN, is_user)
+                    return node.acl, node.stat
+                case OpCode.GET_EPHEMERALS:
+                    return [path for path in self._list_ephemerals(session) if path.startswith(request.path)]
                 case OpCode.SYNC:
                     return request.path
         except RefusedError as error:
@@ -97,8 +105,16 @@ class State:
 
     def close_session(self, session):
         self.sessions.pop(session, None)
-        for path in [path for path, node in self.nodes.items() if node.stat.owner == session]:
+        for path in self._list_ephemerals(session):
             self._remove(path)
+
+    def delete_container(self, path):
+        assert path in self.nodes, f"the missing container {path} is deleted"
+        assert not self.list_children(path), f"the container {path} is deleted, but has children"
+        self._remove(path)
+
+    def _list_ephemerals(self, session):
+        return sorted(path for path, node in self.nodes.items() if node.stat.owner == session)
 
     def _get(self, path, permission, is_user, version=-1):
         require(node := self.nodes.get(path), ErrorCode.NO_NODE)
@@ -110,7 +126,7 @@ class State:
     def _write(self, request, session, is_user):
         path, data, zxid, time = request.path, request.data, self.zxid, self.time
         match request.op:
-            case OpCode.CREATE:
+            case op if op in CREATES:
                 parent = self._get(get_parent(path), CREATE, is_user).stat
                 if request.flags & SEQUENTIAL:  # the number of children that were ever created
                     path += f"{(parent.cversion + parent.child_count) // 2:010}"
@@ -120,7 +136,7 @@ class State:
                 stat = Stat(zxid, zxid, time, time, 0, 0, 0, owner, len(data), 0, zxid)
                 self.nodes[path] = Node(data, request.acl, stat)
                 self._on_child_changed(CREATED, path, request.acl, +1)
-                return path
+                return path if op is OpCode.CREATE else (path, stat)
             case OpCode.DELETE:
                 self._get(get_parent(path), DELETE, is_user)
                 require(
@@ -153,51 +169,3 @@ class State:
             pzxid=self.zxid,
         )
         self.changes += [(event, path, acl), (CHILDREN_CHANGED, name, parent.acl)]
-
-
-class Watches:
-    """The watches of one connection. Its methods return the (event, path) pairs that the client must receive."""
-
-    def __init__(self, is_user):
-        self._is_user = is_user
-        self._data, self._children, self._recursive = set(), set(), set()
-
-    def on_read(self, request, result, state):
-        is_found = not isinstance(result, ErrorCode)
-        if request.watch and (is_found or (request.op is OpCode.EXISTS and result is ErrorCode.NO_NODE)):
-            (self._children if request.op is OpCode.GET_CHILDREN else self._data).add(request.path)
-        if request.op is OpCode.ADD_WATCH:
-            self._recursive.add(request.path)
-        return list(self._restore(*request.parts, request.version, state)) if request.parts else []
-
-    def _restore(self, data, absent, children, zxid, state):
-        for paths, watches, field, event in (
-            (data, self._data, "mzxid", DATA_CHANGED),
-            (children, self._children, "pzxid", CHILDREN_CHANGED),
-        ):
-            for path in paths:
-                if path not in state.nodes:
-                    yield DELETED, path
-                elif getattr(state.nodes[path].stat, field) > zxid:
-                    yield event, path
-                else:
-                    watches.add(path)
-        yield from ((CREATED, path) for path in absent if path in state.nodes)
-        self._data.update(path for path in absent if path not in state.nodes)
-
-    def on_transaction(self, state):
-        return [
-            (event, path)
-            for event, path, acl in state.changes
-            if self._trigger(event, path) and is_allowed(acl, READ, self._is_user)
-        ]
-
-    def _trigger(self, event, path):
-        tables = {CHILDREN_CHANGED: [self._children], DELETED: [self._children, self._data]}.get(
-            event, [self._data]
-        )
-        is_watched = any(path in table for table in tables)
-        for table in tables:
-            table.discard(path)
-        is_below = any(f"{path}/".startswith(f"{root}/") for root in self._recursive)
-        return is_watched or (is_below and event != CHILDREN_CHANGED)

@@ -1,5 +1,7 @@
 """Observes the order in which the servers apply transactions, and the trees that result."""
 
+from collections import defaultdict
+
 from tests.simulation.messages import STAT, Stat
 from tests.simulation.specification import Node
 
@@ -10,6 +12,8 @@ class AppliedTransactions:
     def __init__(self, fail):
         # (server, zxid, znodes, sessions) of each state that clients could see.
         self.trees = []
+        # The (type, body) of the requests behind each transaction, because a cxid may be used again.
+        self.requests = defaultdict(list)
         self._fail, self._applied, self._last = fail, {}, {}
         # The zxid of a new leader's snapshot is the start of its epoch, which names no transaction.
         self._last_in_snapshot = {}
@@ -17,7 +21,11 @@ class AppliedTransactions:
     def observe(self, sid, server):
         database = server.database
         apply, serialize, deserialize = database.apply, database.serialize, database.deserialize
-        self._last[sid] = 0
+        prepare, self._last[sid] = database.prepare, 0
+
+        def on_prepare(request):
+            self.requests[entry := prepare(request)].append((request.type, request.body))
+            return entry
 
         def on_apply(zxid, entry):
             previous, self._last[sid] = self._last[sid], zxid
@@ -37,6 +45,7 @@ class AppliedTransactions:
             self._last[sid] = self._last_in_snapshot.get(zxid, zxid)
 
         database.apply, database.serialize, database.deserialize = on_apply, on_serialize, on_deserialize
+        database.prepare = on_prepare
 
     def record_tree(self, sid, database):
         nodes = {

@@ -3,7 +3,16 @@
 from itertools import count
 
 from tests.simulation.clients import Client
-from tests.simulation.messages import EPHEMERAL, SEQUENTIAL, WRITES, Request
+from tests.simulation.messages import (
+    CHILDREN,
+    CONTAINER,
+    EPHEMERAL,
+    PERSISTENT,
+    RECURSIVE,
+    SEQUENTIAL,
+    WRITES,
+    Request,
+)
 from tests.simulation.specification import ADMIN, READ, USER
 from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE
 from zabcheck.formats.jute import Acl
@@ -12,6 +21,8 @@ from zabcheck.implementation.clients.opcodes import OpCode
 KEPT = "/kept"
 """Its children have unique names, and are never changed or deleted."""
 REGISTER, QUEUE, GUARDED = "/register", "/queue", "/guarded"
+BOX = "/box"
+"""A container."""
 SHARED = ("/queue/a", "/queue/a", "/queue/a/b", "/queue/c")
 ALL_PATHS = (REGISTER, REGISTER, QUEUE, GUARDED, *SHARED)
 # Everyone keeps ADMIN: ZooKeeper checks writes against an ACL only once it is applied, which depends on timing.
@@ -27,17 +38,20 @@ class Workload:
         self._has_parents = False
 
     def add_client(self, name, servers):
-        self.clients.append(Client(name, servers, self, is_user=len(self.clients) % 3 != 2))
+        self.clients.append(Client(name, servers, self, len(self.clients)))
         return self.clients[-1]
 
     def on_connected(self, client):
         if not self._has_parents:
             parts = tuple(Request(OpCode.CREATE, path) for path in (KEPT, REGISTER, QUEUE, GUARDED))
             client.send(Request(OpCode.MULTI, parts=parts))
-        watches = tuple(
-            self.random.sample(ALL_PATHS[1:4] + SHARED[2:], self.random.randint(0, 2)) for _ in range(3)
+        op, lists = self.random.choice(
+            ((OpCode.SET_WATCHES, 3), (OpCode.SET_WATCHES, 3), (OpCode.SET_WATCHES_2, 5))
         )
-        client.send(Request(OpCode.SET_WATCHES, version=client.last_zxid, parts=watches))
+        watches = tuple(
+            self.random.sample(ALL_PATHS[1:4] + SHARED[2:], self.random.randint(0, 2)) for _ in range(lists)
+        )
+        client.send(Request(op, version=client.last_zxid, parts=watches))
         self.send_burst(client, self.random.randint(0, 2))
 
     def on_reply(self, operation):
@@ -71,14 +85,23 @@ class Workload:
 
     def _draw_read(self):
         choice = self.random.choice
-        if self.random.random() < 0.05:
-            return Request(OpCode.ADD_WATCH, QUEUE)
-        op = choice((OpCode.EXISTS, OpCode.GET_DATA, OpCode.GET_CHILDREN))
+        match self.random.randrange(12):
+            case 0:
+                return Request(
+                    OpCode.ADD_WATCH, choice((QUEUE, *ALL_PATHS)), flags=choice((PERSISTENT, RECURSIVE))
+                )
+            case 1:
+                return Request(
+                    OpCode.REMOVE_WATCHES, choice(ALL_PATHS), flags=self.random.randint(CHILDREN, RECURSIVE)
+                )
+            case 2:
+                return Request(choice((OpCode.GET_ACL, OpCode.GET_EPHEMERALS)), choice(ALL_PATHS))
+        op = choice((OpCode.EXISTS, OpCode.GET_DATA, choice((OpCode.GET_CHILDREN, OpCode.GET_CHILDREN_2))))
         return Request(op, choice(ALL_PATHS), watch=choice((True, True, False)))
 
     def _draw_write(self):
         choice = self.random.choice
-        match self.random.randrange(12):
+        match self.random.randrange(14):
             case 0 | 1 | 2:
                 return self.make_kept_write()
             case 3:
@@ -87,6 +110,12 @@ class Workload:
             case 4 | 5:
                 parts = [self._draw_change(is_part=True) for _ in range(self.random.randint(2, 3))]
                 return Request(OpCode.MULTI, parts=tuple(parts))
+            case 6:
+                return Request(OpCode.CREATE_CONTAINER, BOX, flags=CONTAINER)
+            case 7:
+                return Request(
+                    choice((OpCode.CREATE_2, OpCode.DELETE)), f"{BOX}/a", flags=choice((0, EPHEMERAL))
+                )
         return self._draw_change()
 
     def _draw_change(self, *, is_part=False):
