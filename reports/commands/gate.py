@@ -66,7 +66,7 @@ class GateResult:
     vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
     bounds: Mapping[str, Any] = field(default_factory=dict)
     hint: str = ""  # how to fix a check that could not run
-    explanation: str = ""  # of a violation or an outage
+    explanation: str = ""  # of a violation, an outage or an exception in a model
     command: str = ""  # reproduces that from the gate file's directory
     summary: str = ""  # the main part of the explanation
     labels: PropertyLabels = field(default_factory=PropertyLabels)

@@ -89,6 +89,10 @@ def checkout(tmp_path, monkeypatch):
     return root
 
 
+def read_junit(checkout):
+    return ET.parse(checkout / "out.xml")  # noqa: S314 - our own report
+
+
 def run(directory, *arguments):
     """Return a command's standard output, and ``FILE:LINE`` of each of its annotations."""
     with chdir(directory), redirect_stdout(io.StringIO()) as out, redirect_stderr(io.StringIO()) as errors:
@@ -122,7 +126,7 @@ def test_every_report_points_at_the_model_or_recording(checkout):
         for result in results
     ]
     assert [(each[0], each[-1]) for each in places] == list(zip(expected, starts, strict=True))
-    cases = ET.parse(checkout / "out.xml").iter("testcase")
+    cases = read_junit(checkout).iter("testcase")
     assert [f"{case.get('file')}:{case.get('line')}" for case in cases] == expected
 
     # Each failure names its subject, and has a command.
@@ -137,6 +141,14 @@ def test_rerun_command_gives_the_same_line(checkout, number):
     log, annotations = run_gate(checkout, table)
     command = re.search(r"Rerun: +cd ci && zabcheck (.*)", log)[1]
     assert annotations == run(checkout / "ci", *shlex.split(command))[1] == [place]
+
+
+def test_exception_in_a_model_has_its_trace(checkout):
+    log, _ = run_gate(checkout, f'{CHECK}raises.py"\nexpect = "holds"', "--junit", "out.xml")
+    for text in (log, read_junit(checkout).findtext(".//error")):
+        assert "increment()" in text
+        assert "s.count += [][0]" in text
+        assert "cd ci && zabcheck check ../src/raises.py" in text
 
 
 def test_cached_result_keeps_its_line_from_another_directory(checkout):

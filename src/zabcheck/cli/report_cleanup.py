@@ -71,8 +71,11 @@ class RequestedReports:
         for _, file in self._files:
             file.remove()
 
-    def write_error(self, status: ExitStatus, message: str) -> None:
-        """Write ``message`` to each requested report that does not exist yet and whose format can hold an error."""
+    def write_error(self, status: ExitStatus, message: str, trace: str = "") -> None:
+        """Write ``message`` to each requested report that does not exist yet and whose format can hold an error.
+
+        ``trace`` is the run that leads to an exception in a model.
+        """
         from zabcheck.reports.ci_formats.source_location import parse_location
         from zabcheck.reports.ci_formats.suite import Case, Suite
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
@@ -80,9 +83,10 @@ class RequestedReports:
 
         verdict: Verdict = "mistaken" if status == ExitStatus.BAD_INPUT else "undecided"
         location = LOCATION_PREFIX.match(message)
-        case = Case("command", verdict, message, locations=parse_location(location[1]) if location else ())
+        case = Case("command", verdict, message, trace, parse_location(location[1]) if location else ())
         suites = [Suite(self._title, (case,), subject=self._input_name)]
         if (messages := gate_messages.get()) is not None:
+            messages["trace"] = trace
             messages.setdefault("locations", {}).update(suites[0].locations_by_kind)
         if self._github:
             print_annotations(render_github_annotations(suites))

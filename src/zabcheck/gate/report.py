@@ -150,7 +150,8 @@ class GateReport:
 
     def _format_command(self, check: GateCheck, result: GateResult) -> str:
         """Return the command that reproduces a check from the working directory; empty if it cannot be shown."""
-        command = result.command if result.explanation else join(("zabcheck", *check.display_arguments))
+        is_reported = result.explanation and result.status != "mistaken"
+        command = result.command if is_reported else join(("zabcheck", *check.display_arguments))
         command = command and self._cd_prefix + command
         return command if replace_controls(command) == command else ""
 
