@@ -7,8 +7,9 @@ each track. Steps, arguments and state fields may be unobserved.
 `binding`, `json_values` and `free_arguments` resolve the entries against a model. `ordering` and `vector_clocks` split
 them into tracks. `matcher` compares one entry with one state, in which `large_sets` stores the sets and dicts.
 `search` finds a matching run, and `partial_order` does so with fewer interleavings, using `footprints`. If the search
-stalls, `abstraction` may prove that no run matches more. `log_validation` decides the verdict, `log_mismatch` explains
-a rejection, and `log_outcome` builds the `Outcome`. `model_version` replays a trace of another version of the model.
+stalls, `abstraction` may prove that no run matches more. `log_validation` runs the searches, `ambiguity` repeats them
+if a key may have another meaning, `log_mismatch` explains a rejection, and `log_outcome` builds the `Outcome`.
+`model_version` replays a trace of another version of the model.
 
 May import `checker`, msgspec and, within `traces`, the event schema, `results` and `rules.base`.
 """

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.errors import ContractError, UsageError
@@ -26,7 +26,7 @@ from zabcheck.traces.step_matching.binding import EntryBinder
 from zabcheck.traces.step_matching.large_sets import TrieSchema
 from zabcheck.traces.step_matching.log_mismatch import MAX_NODES, explain_mismatch
 from zabcheck.traces.step_matching.matcher import LogMatcher
-from zabcheck.traces.step_matching.ordering import EntryOrder
+from zabcheck.traces.step_matching.ordering import ClockUse, EntryOrder
 from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
 from zabcheck.traces.step_matching.search import POLL_INTERVAL, DovetailingSearch
 
@@ -56,15 +56,25 @@ class Violation:
     reason: str
 
 
-def _needs_restart(error: ContractError) -> bool:
+class Interpretation(NamedTuple):
+    """One way to read the ambiguous keys of a log."""
+
+    omits_ambiguous_arguments: bool = False
+    clock_use: ClockUse = ClockUse.ORDER
+
+
+def needs_restart(error: ContractError) -> bool:
     return isinstance(error, DictOrderError) and error.path not in error.ordered_paths
 
 
 class LogValidation:
     """The validation of one log. After `run`, the attributes hold the result, which is partial if `stop` is set."""
 
-    def __init__(self, query: Query, log: StepLog, options: MatchOptions, poll: Poll) -> None:
+    def __init__(
+        self, query: Query, log: StepLog, options: MatchOptions, poll: Poll, interpretation: Interpretation
+    ) -> None:
         self.query, self.log, self.options, self._poll = query, log, options, poll
+        self.interpretation = interpretation
         self.started = time.monotonic()
         model, scope = query.model, query.varied_scope
         selection = build_selection(model, scope, allows_free_parameters=True)
@@ -85,6 +95,7 @@ class LogValidation:
             self.matcher.evaluator,
             [i for i in selection.transitions if i.name in incomplete],
             is_export=log.is_complete,
+            omits_ambiguous=interpretation.omits_ambiguous_arguments,
         )
         omitted = self._select_unlogged()
         self.unlogged = tuple(name for name in omitted if name not in incomplete)
@@ -105,6 +116,8 @@ class LogValidation:
         self.violated_as_listed: list[str] = []
         self.mismatch: EntryMismatch | None = None
         self.stop = log.stop
+        # Why the verdict may differ under another interpretation, and how to rule that out.
+        self.ambiguity = ""
 
     def _create_matcher(self, *, ignores: bool) -> LogMatcher:
         model, scope = self.query.model, self.query.varied_scope
@@ -142,7 +155,7 @@ class LogValidation:
         ignored = self.matcher.evaluator.schema.ignored
         if any(index in ignored for bound in entries for index, _ in bound.observations):
             self.matcher = self._create_matcher(ignores=False)
-        self.order = EntryOrder(entries, self.options.clock_skew)
+        self.order = EntryOrder(entries, self.options.clock_skew, self.interpretation.clock_use)
         safe = self._create_search(self.order, [prop.name for prop in self.properties])
         self._decide(safe)
         conforms = not (self.stop or self.mismatch or self.violations)
@@ -285,7 +298,7 @@ class LogValidation:
             search.stop = stop
         except ContractError as error:
             # An exhaustive check never expands a violating state, so a transition may well fail there.
-            if not tolerates_errors or _needs_restart(error):
+            if not tolerates_errors or needs_restart(error):
                 raise
             search.stop = StopSearch(error.message)
         self.states += search.states - states_before
@@ -307,7 +320,7 @@ class LogValidation:
                 for name, reason in self.matcher.find_violations(node).items():
                     found.setdefault(name, Violation(name, position, reason))
         except ContractError as error:  # as in `_run_search`, tolerated after a violation
-            if not found or _needs_restart(error):
+            if not found or needs_restart(error):
                 raise
             return found, False
         return found, True

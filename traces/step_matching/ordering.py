@@ -13,13 +13,14 @@ import math
 import re
 from datetime import UTC, datetime
 from decimal import Decimal
-from operator import ge
+from enum import Enum, auto
+from operator import ge, itemgetter
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.traces.log_entry import EntryKind
 from zabcheck.traces.step_matching.json_values import format_logged
-from zabcheck.traces.step_matching.vector_clocks import order_by_clocks
+from zabcheck.traces.step_matching.vector_clocks import order_by_clocks, salvage_pasts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,6 +36,16 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _UNTIMED = Decimal("Infinity")
 
 
+class ClockUse(Enum):
+    """The effect of vector clocks on the order."""
+
+    ORDER = auto()  # usable clocks alone order the lines
+    IGNORE = auto()
+    SALVAGE = (
+        auto()
+    )  # the well-formed clocks of a dropped key order the lines that files and times leave unordered
+
+
 class EntryOrder:
     """The partial order of a log's entries. Times that differ by at most ``clock_skew`` give no order.
 
@@ -42,20 +53,29 @@ class EntryOrder:
     """
 
     def __init__(
-        self, entries: Sequence[BoundEntry], clock_skew: float = 0, *, as_listed: bool = False
+        self,
+        entries: Sequence[BoundEntry],
+        clock_skew: float = 0,
+        clock_use: ClockUse = ClockUse.ORDER,
+        *,
+        as_listed: bool = False,
     ) -> None:
         self._skew = Decimal(str(clock_skew))
         self._first_timed: LogEntry | None = None
         sources: dict[tuple[str, str], list[BoundEntry]] = {}
         for bound in entries if as_listed else sorted(entries, key=lambda bound: bound.entry.seq):
             sources.setdefault((bound.entry.file, "" if as_listed else bound.entry.track), []).append(bound)
-        clocks, self.clock_remark = order_by_clocks(entries)
-        self._pasts = clocks.pasts if clocks else []
+        self._files = list(sources.values())
+        clocks, self.dropped_clocks = order_by_clocks(entries)
+        self.clocks = clocks = clocks if clock_use is ClockUse.ORDER else None
         self.tracks = (
             clocks.tracks
             if clocks
             else [track for lines in sources.values() for track in self._split_file(lines)]
         )
+        self._pasts = clocks.pasts if clocks else []
+        if clock_use is ClockUse.SALVAGE and self.dropped_clocks:
+            self._pasts = salvage_pasts(self.tracks, self.dropped_clocks.key)
         has_actor_tracks = any(track for _, track in sources)
         self._has_header_track = has_actor_tracks and not entries[0].entry.track
         self.has_gaps = any(bound.entry.kind is EntryKind.GAP for bound in entries)
@@ -72,12 +92,29 @@ class EntryOrder:
         self._ranks = clocks.ranks if clocks else line_numbers
 
     @property
-    def uses_clocks(self) -> bool:
-        return bool(self._pasts)
-
-    @property
     def uses_times(self) -> bool:
         return self._first_timed is not None
+
+    def list_unordered_files(self) -> list[str]:
+        """Return the files of a step log whose lines may interleave with those of other files in any way."""
+        if self.clocks or self.dropped_clocks or len(self._files) < 2 or self._ranks:
+            return []
+        return [lines[0].entry.file for lines in self._files if all(b.entry.time is None for b in lines)]
+
+    def find_clock_contradiction(self) -> tuple[BoundEntry, BoundEntry] | None:
+        """Return two lines whose clocks contradict their times or, if those give no order, the order of their file."""
+        if not self.clocks:
+            return None
+        timed, files = [], []
+        for lines in self._files:
+            own = [(time, bound) for bound in lines if (time := _convert_time(bound.entry.time)) is not None]
+            timed += own
+            is_timed = len(own) == len(lines)
+            files.append(
+                list(enumerate([b for _, b in sorted(own, key=itemgetter(0))] if is_timed else lines))
+            )
+        by_time = self.clocks.find_contradiction([sorted(timed, key=itemgetter(0))], self._skew)
+        return by_time or self.clocks.find_contradiction(files)
 
     def _split_file(self, lines: list[BoundEntry]) -> list[list[BoundEntry]]:
         nodes: dict[str, list[int]] = {}
@@ -113,14 +150,14 @@ class EntryOrder:
         if self._has_header_track and not cut[0]:
             return [0]
         ready = [t for t, end in enumerate(self.final_cut) if cut[t] < end]
-        if self._pasts:
-            ready = [t for t in ready if all(map(ge, cut, self._pasts[t][cut[t]]))]
         if self._ranks:
             ready.sort(key=lambda t: self._ranks[id(self.tracks[t][cut[t]])])
         elif len(ready) > 1:
             latest = min(self._next_times[t][cut[t]] for t in ready) + self._skew
             ready = [t for t in ready if (time := self._times[t][cut[t]]) is None or time <= latest]
             ready.sort(key=lambda t: (self._next_times[t][cut[t]], cut[t] / self.final_cut[t]))
+        if self._pasts:  # no track remains only if salvaged clocks contradict the times, which then prevail
+            ready = [t for t in ready if all(map(ge, cut, self._pasts[t][cut[t]]))] or ready
         return ready
 
     def waits_for(self, t: int, position: int, other: int, cut: Cut) -> bool:
@@ -155,4 +192,10 @@ def _convert_time(time: Any) -> Decimal | None:
     except ValueError:
         return None
     elapsed = moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH
-    return Decimal(elapsed.days * 86400 + elapsed.seconds) + Decimal(elapsed.microseconds) / 10**6
+    # `datetime` drops nanoseconds, which would turn different times into a tie.
+    fraction = re.search(r"\.[0-9]{7,}", time.replace(",", "."))
+    return (
+        elapsed.days * 86400
+        + elapsed.seconds
+        + (Decimal(fraction[0]) if fraction else Decimal(elapsed.microseconds) / 10**6)
+    )

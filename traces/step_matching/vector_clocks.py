@@ -9,7 +9,8 @@ from __future__ import annotations
 import json
 import re
 from contextlib import suppress
-from operator import le
+from itertools import accumulate
+from operator import getitem, le
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -17,12 +18,13 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.traces.step_matching.json_values import format_logged
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
+    from decimal import Decimal
 
     from zabcheck.traces.step_matching.binding import BoundEntry
 
 CLOCK_KEY = "vector_clock"
-# Logs also have other clocks under these keys, so they count only if they are evidently vector clocks.
+# These keys may also hold another kind of clock, or the version of a value.
 AMBIGUOUS_CLOCK_KEYS = ("clock", "vc", "vclock", "vectorClock")
 CLOCK_HINT = 'log the counter of each node, such as {"n1": 3, "n2": 1} or [3, 1]'
 NODE_HINT = "a node's counters never decrease; give each thread, and each restart, its own node and counter"
@@ -43,29 +45,83 @@ class _Line(NamedTuple):
 class ClockOrder(NamedTuple):
     """The tracks of a log with vector clocks."""
 
-    tracks: list[list[BoundEntry]]
+    key: str
+    lines: list[list[_Line]]
     # By track and position: the number of lines of each track that happen before the line.
     pasts: list[list[tuple[int, ...]]]
     # By id() of a line: its position in the order to try first.
     ranks: dict[int, int]
 
+    @property
+    def tracks(self) -> list[list[BoundEntry]]:
+        return [[line.bound for line in track] for track in self.lines]
 
-def order_by_clocks(entries: Sequence[BoundEntry]) -> tuple[ClockOrder | None, str]:
-    """Return the order of the vector clocks, if there are any, or else why a key that may hold them is ignored.
+    def find_contradiction(
+        self, sequences: Iterable[Sequence[tuple[Decimal | int, BoundEntry]]], skew: Decimal | int = 0
+    ) -> tuple[BoundEntry, BoundEntry] | None:
+        """Return an earlier and a later line of a sequence, such that the later one's clock is less or equal.
+
+        A sequence is sorted by its numbers, and those that differ by at most ``skew`` give no order. Equal clocks
+        count, because a read has the same version as the write that it returns.
+        """
+        places = {id(line.bound): (t, line) for t, track in enumerate(self.lines) for line in track}
+        for sequence in sequences:
+            greatest: dict[int, _Line] = {}  # by track, among the first `count` lines
+            count = 0
+            for time, bound in sequence:
+                while sequence[count][0] + skew < time:
+                    t, line = places[id(sequence[count][1])]
+                    greatest[t], count = max(greatest.get(t, line), line), count + 1
+                if earlier := next(filter(places[id(bound)][1].is_at_most, greatest.values()), None):
+                    return earlier.bound, bound
+        return None
+
+
+class DroppedClocks(NamedTuple):
+    """A key whose clocks cannot order the lines."""
+
+    key: str
+    problem: str
+
+
+def order_by_clocks(entries: Sequence[BoundEntry]) -> tuple[ClockOrder | None, DroppedClocks | None]:
+    """Return the order of the first key with usable vector clocks, and the first key before it that was dropped.
 
     A clock that is malformed, missing or contradicts another is no error, since released versions accept such a log.
     """
-    remark = ""
+    dropped = None
     for key in (CLOCK_KEY, *AMBIGUOUS_CLOCK_KEYS):
         having = [bound for bound in entries if bound.entry.other_keys.get(key) is not None]
         is_argument = any(bound.entry.arguments is None and key in bound.arguments for bound in having)
-        if is_argument or not any(key == CLOCK_KEY or _get_counters(bound, key) for bound in having):
+        values = (value for bound in having for value in (_get_counters(bound, key) or {}).values())
+        if is_argument or not having or not (key == CLOCK_KEY or any(map(_is_counter, values))):
             continue
         try:
-            return _build_order(entries, key), ""
+            # Beside usable clocks, an ambiguous key that was dropped has another meaning.
+            return _build_order(entries, key), dropped if dropped and dropped.key == CLOCK_KEY else None
         except UsageError as error:
-            remark = f"'{key}' was not used as a vector clock: {error.message}; {error.hint}"
-    return None, remark
+            dropped = dropped or DroppedClocks(key, f"{error.message}; {error.hint}")
+    return None, dropped
+
+
+def salvage_pasts(tracks: list[list[BoundEntry]], key: str) -> list[list[tuple[int, ...]]]:
+    """Return `ClockOrder.pasts` for given tracks from those clocks of a dropped key that are well-formed.
+
+    Each line also inherits the counters of the lines before it in its track, so that the order has no cycle.
+    """
+    logged = [[_get_counters(bound, key) or {} for bound in track] for track in tracks]
+    logged = [[each if all(map(_is_counter, each.values())) else {} for each in track] for track in logged]
+    nodes = list({node: None for track in logged for counters in track for node in counters})
+    lines = []
+    for track, track_counters in zip(tracks, logged, strict=True):
+        own = (tuple(int(counters.get(node, 0)) for node in nodes) for counters in track_counters)
+        clocks = list(accumulate(own, lambda earlier, later: tuple(map(max, earlier, later))))
+        lines.append(list(map(_Line, map(sum, clocks), clocks, range(len(track)), track)))
+    # A line without a clock need not precede the lines that its predecessor does, so a past never ends with one.
+    ends = [
+        list(accumulate((n * bool(c) for n, c in enumerate(track, 1)), max, initial=0)) for track in logged
+    ]
+    return [[tuple(map(getitem, ends, past)) for past in track] for track in _list_pasts(lines)]
 
 
 def _get_counters(bound: BoundEntry, key: str) -> dict[Any, Any] | None:
@@ -131,9 +187,7 @@ def _build_order(entries: Sequence[BoundEntry], key: str) -> ClockOrder:
     is_one_file = entries[0].entry.file == entries[-1].entry.file
     likeliest = entries if is_one_file else [line.bound for line in lines]
     return ClockOrder(
-        [[line.bound for line in track] for track in tracks],
-        [list(zip(*(_count_earlier(track, other) for other in tracks), strict=True)) for track in tracks],
-        {id(bound): rank for rank, bound in enumerate(likeliest)},
+        key, tracks, _list_pasts(tracks), {id(bound): rank for rank, bound in enumerate(likeliest)}
     )
 
 
@@ -168,6 +222,10 @@ def _divide_lines(lines: list[_Line]) -> list[list[_Line]]:
         else:
             tracks.append([line])
     return [track for tracks in writers.values() for track in tracks]
+
+
+def _list_pasts(tracks: list[list[_Line]]) -> list[list[tuple[int, ...]]]:
+    return [list(zip(*(_count_earlier(track, other) for other in tracks), strict=True)) for track in tracks]
 
 
 def _count_earlier(track: list[_Line], other: list[_Line]) -> list[int]:

@@ -121,12 +121,11 @@ def simulate(machine, random):
 
 def save_trace(lines, clocks, random):
     form, is_split, has_node = random.randrange(3), random.random() < 0.5, random.random() < 0.5
-    key = random.choice(("vector_clock", "clock")) if is_split or has_node or not form else "vector_clock"
     files = {}
     for line, clock in random.sample(list(zip(lines, clocks, strict=True)), len(lines)):
         named = {f"n{node}": count for node, count in enumerate(clock) if count}
         logged = line | {
-            key: (clock, named, json.dumps(named))[form],
+            "vector_clock": (clock, named, json.dumps(named))[form],
             "node": f"n{line['node']}" if has_node else None,
         }
         files.setdefault(line["node"] if is_split else 0, []).append(logged | {"time": random.random()})
@@ -228,12 +227,13 @@ def test_equal_clocks_keep_the_order_of_one_node():
         (2, 1, False),
         ("12:00:01", "12:00:00", False),
         ({"wall": 5, "logical": 1}, {"wall": 7, "logical": 0}, True),
-        ({"zone": "UTC"}, {"zone": "UTC"}, True),
+        ({"zone": "UTC"}, {"zone": "UTC"}, False),
         ([2], None, True),
     ],
 )
 def test_another_kind_of_clock_keeps_the_order_of_the_file(first, second, has_remark):
-    assert validate(take(1, clock=first), take(0, clock=second)).verdict == "violates"
+    mismatch = validate(take(1, clock=first), take(0, clock=second))
+    assert mismatch.verdict == ("inconclusive" if has_remark else "violates")
     outcome = validate(take(0, clock=first), take(1, clock=second))
     assert outcome.verdict == "conforms"
     assert any("not used as a vector clock: t.jsonl:" in remark for remark in outcome.remarks) == has_remark
@@ -256,9 +256,10 @@ def test_a_version_or_a_restart_does_not_reorder_the_lines_of_a_node(key):
             *(take(turn, node="a", **{key: {"a": n % 2 + 1}}) for n, turn in enumerate(turns))
         ).verdict
 
-    assert (validate_turns(0, 1, 2), validate_turns(0, 2, 1)) == ("conforms", "violates")
+    assert (validate_turns(0, 1, 2), validate_turns(0, 2, 1)) == ("conforms", "inconclusive")
 
 
 def test_a_hybrid_clock_does_not_make_nodes_concurrent():
     first, second = {"wall": 5, "logical": 1}, {"wall": 7, "logical": 0}
-    assert validate(take(1, node="a", clock=first), take(0, node="b", clock=second)).verdict == "violates"
+    outcome = validate(take(1, node="a", clock=first), take(0, node="b", clock=second))
+    assert (outcome.verdict, outcome.match.next_at) == ("inconclusive", "t.jsonl:1")
