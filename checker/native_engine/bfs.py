@@ -441,6 +441,7 @@ class NativeSearch:
         is_final = isinstance(function, Property) and function.kind is PropertyKind.FINAL
         # Transitions and the final predicate run in the level that is being expanded, the others in its successors.
         is_expanded = tree < len(selection.transitions) or is_final
+        self._settle()
         self._can_save = False
         # The path to a successor needs the rest of the level, in which a transition may raise an exception too.
         with attach_path(self.problem.evaluator, lambda _: self._rebuild_path_to_miss()):

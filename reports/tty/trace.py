@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Lifecycle, ScenarioResult, Step, Trace
 
 
-# The steps that a summary shows at the start and at the end of a trace. Any between them are folded.
-HEAD_STEPS, TAIL_STEPS = 5, 10
+# The steps that a summary shows. Of a longer trace, it shows the first few and the last ones.
+MAX_SUMMARY_STEPS, HEAD_STEPS = 15, 5
 
 
 class FieldLabels:
@@ -73,7 +73,9 @@ class StepPrinter:
         self._lifecycle = lifecycle
         self._with_changes = with_changes
         # The numbers of the steps that are not printed.
-        self.folded = range(HEAD_STEPS + 1, step_count - TAIL_STEPS + 1) if folds else range(0)
+        self.folded = (
+            range(HEAD_STEPS + 1, HEAD_STEPS + 1 + step_count - MAX_SUMMARY_STEPS) if folds else range(0)
+        )
 
     def print_steps(self, steps: Sequence[Step], first: int = 1) -> None:
         """Print ``steps``, numbered from ``first``."""

@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import tempfile
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
@@ -14,6 +15,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, bounded, facts, first_goal, native
+from tests.checker.counterexample.test_failure import compare_with_oracle
+from tests.checker.dsl.test_require_bound import list_bounded, make_walk
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model
 from zabcheck.checker.diagnostics import NoteKind, StopCause
@@ -70,6 +73,13 @@ def check_traces() -> None:
     assert assert_ranks_agree(model, model.scope(5), symmetry=True, witness=first_goal(model)).witness
     with patch.object(block_selection, "SELECT_AFTER_STATES", 2_000):
         assert assert_ranks_agree(model, model.scope(7), workers=2, witness=first_goal(model)).witness
+
+
+def check_errors() -> None:
+    for kind, seed in product(("transition", "step", "invariant", "final", "recoverable"), range(3)):
+        compare_with_oracle(seed, kind)
+    result = assert_ranks_agree(make_walk([(0, 1, "plain"), (1, 2, "bounded")], {1}), None)
+    assert list_bounded(result) == ["can", "will"]
 
 
 def check_checkpoints() -> None:

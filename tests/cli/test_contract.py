@@ -120,14 +120,18 @@ def find_marked_line(path: Path) -> int:
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("fault", BROKEN)
 def test_error_points_to_the_offending_line(
-    zabcheck, model_file, golden_error, fault: str, engine: str
+    zabcheck, model_file, golden, golden_error, fault: str, engine: str
 ) -> None:
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
     path = model_file(BROKEN[fault])
     outcome = zabcheck("check", path, "--engine", engine)
     assert outcome.err.startswith(f"zabcheck: error: {path}:{find_marked_line(path)}: ")
-    golden_error(outcome)
+    if fault in ("exception in transition", "exception in property"):  # a trace follows the error
+        assert (outcome.status, outcome.out) == (2, "")
+        golden(outcome.err)
+    else:
+        golden_error(outcome)
 
 
 @pytest.mark.skipif(not native_available(), reason="only the native engine's memoization detects this")

@@ -23,7 +23,7 @@ REFERENCE, _ = (
     (ROOT / "docs/reference/modeling.md").read_text(encoding="utf-8").split("\n## State operations\n")
 )
 PYTHON = re.findall(r"```python\n(.*?)```", CHAPTER + REFERENCE, re.DOTALL)
-*_, MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
+MESSAGES = "".join(re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)[-2:])
 
 HEADER = """\
 import itertools
@@ -45,10 +45,10 @@ model = Model("m", "a model with a fault", Scope)
 STEP = "@model.initial\ndef initial(scope): return State()\n@model.transition()\ndef step(s):\n    "
 FAULTS = [
     HEADER + STEP + "s.items = [s.n]\n",
-    HEADER + STEP + "s.n = 1 / s.n\n",
     HEADER + STEP + "return s.n == 0\n",
     HEADER + STEP + "s.n = next(COUNTER)\n",
     HEADER + "@model.transition()\ndef step(s):\n    s.n = 1\n",
+    HEADER + STEP + 's.n, s.items = s.n + 1, "ab"[s.n]\n',
 ]
 
 

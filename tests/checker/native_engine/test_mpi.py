@@ -34,7 +34,9 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
 
 
 @pytest.mark.parametrize("ranks", [2, 3])
-@pytest.mark.parametrize("scenario", ["shipped_models", "random_models", "traces", "checkpoints", "owners"])
+@pytest.mark.parametrize(
+    "scenario", ["shipped_models", "random_models", "traces", "errors", "checkpoints", "owners"]
+)
 def test_ranks_agree_with_one_process(scenario: str, ranks: int) -> None:
     process = mpirun(ranks, "tests.checker.on_ranks", f"check_{scenario}")
     assert process.returncode == 0, process.stderr
