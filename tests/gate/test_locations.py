@@ -54,6 +54,7 @@ FILES = {
     "src/copies.py": COPYING_MODEL,
     "src/client.py": "def work(client, me):\n    client.exists('/x')\n    client.create('/x')\n",
     "logs/steps.jsonl": STEP * 3,
+    "logs/early.jsonl": '{"action": "decide_abort"}\n' * 2,
     "logs/broken.jsonl": STEP + "{not JSON}\n" + STEP,
 }
 CHECK, VALIDATE = '[[check]]\nmodel = "../src/', '[[validate]]\nrecordings = "../logs/'
@@ -146,19 +147,24 @@ def test_rerun_command_gives_the_same_line(checkout, number):
 def test_exception_in_a_model_has_its_trace(checkout):
     log, _ = run_gate(checkout, f'{CHECK}raises.py"\nexpect = "holds"', "--junit", "out.xml")
     for text in (log, read_junit(checkout).findtext(".//error")):
-        assert "increment()" in text
+        assert re.search(r"1 +increment", text)
         assert "s.count += [][0]" in text
         assert "cd ci && zabcheck check ../src/raises.py" in text
 
 
-def test_cached_result_keeps_its_line_from_another_directory(checkout):
-    table = f'{VALIDATE}history.edn"\nexpect = "conforms"'
+@pytest.mark.parametrize(
+    ("keys", "place"),
+    [
+        ('history.edn"', "logs/history.edn:6"),
+        ('early.jsonl"\nmodel = "two-phase-commit"', "logs/early.jsonl:2"),
+    ],
+    ids=["history", "step log"],
+)
+def test_cached_result_keeps_its_line_from_another_directory(checkout, keys, place):
+    table = f'{VALIDATE}{keys}\nexpect = "conforms"'
     with mock.patch("zabcheck.gate.cache.make_key", return_value="key"):  # independent of the package's files
         runs = [run_gate(checkout, table, directory=directory) for directory in ("ci", ".")]
-    assert [("(cached)" in log, places) for log, places in runs] == [
-        (False, ["logs/history.edn:6"]),
-        (True, ["logs/history.edn:6"]),
-    ]
+    assert [("(cached)" in log, places) for log, places in runs] == [(False, [place]), (True, [place])]
 
 
 def test_redacted_recording_points_at_its_table(checkout):
