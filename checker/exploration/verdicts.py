@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
 EXEMPT_AT_BOUND = "required only from states with spare bounds"
-BOUNDED_LIVENESS = "liveness beyond the bounds: a bound disables a step, which can hide a violation of {}"
+BOUNDED_LIVENESS = "liveness beyond the bounds: a bound disables a step, which can hide a livelock"
 SYMMETRIC = (
     "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
     "permutations of the ids (omit --resume to test all)"
@@ -233,7 +233,7 @@ def _describe_bounded_liveness(problem: Problem, holding: set[str]) -> Iterator[
     """Yield the remark on the liveness properties that hold, for a search in which a bound disabled a step."""
     names = tuple(p.name for p in problem.selection.checked if p.kind in LIVENESS_KINDS and p.name in holding)
     if names:
-        text = f"the check does not cover {BOUNDED_LIVENESS.format(abbreviate_names(list(names)))}"
+        text = f"for {abbreviate_names(list(names))}, the check does not cover {BOUNDED_LIVENESS}"
         yield Remark(RemarkKind.NOT_COVERED, text, BOUNDED_LIVENESS, names)
 
 

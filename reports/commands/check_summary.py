@@ -101,7 +101,7 @@ def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
     main = set(list_main_properties(result))
     few = remarks if len(remarks) <= _MAX_VACUITY_REASONS else []
     for remark in [remark for remark in remarks if main.intersection(remark.properties)] or few:
-        yield label_remark(remark, result)
+        yield label_remark(remark, result.labels)
 
 
 def describe_verdict(result: CheckResult) -> str:

@@ -13,8 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import PropertyLabels, format_names
-from zabcheck.reports.commands.guarantees import describe_vacuous
+from zabcheck.checker.result import PropertyLabels
+from zabcheck.reports.commands.guarantees import describe_vacuous, format_names
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped

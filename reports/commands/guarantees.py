@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import RemarkKind, format_names
+from zabcheck.checker.result import RemarkKind, abbreviate_names
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Sequence
+    from collections.abc import Container, Iterable, Iterator, Sequence
 
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
 
@@ -78,6 +78,11 @@ def describe_vacuous(names: Sequence[str], labels: PropertyLabels) -> str:
     return f" (vacuous: {format_names(names, labels)})" if names else ""
 
 
+def format_names(names: Iterable[str], labels: PropertyLabels) -> str:
+    """List the labels of some properties. The main properties come first, because a long list is shortened."""
+    return abbreviate_names([labels[name] for name in sorted(names, key=lambda name: name not in labels)])
+
+
 def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> Iterator[Field]:
     """Yield a labelled line for each remark, except those on known bugs, on the bounds, or of an ``omitted`` kind."""
     bug_remarks = set(map(str, result.known_bugs))
@@ -85,13 +90,16 @@ def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> I
     for text in result.remarks:
         if remark := typed.get(text):
             if remark.kind in _REMARK_LABELS and remark.kind not in omitted:
-                yield label_remark(remark, result)
+                yield label_remark(remark, result.labels)
         elif text not in bug_remarks:
             yield Field("Note", text)
 
 
-def label_remark(remark: Remark, result: CheckResult) -> Field:
-    return Field(_REMARK_LABELS[remark.kind], result.format_remark(remark))
+def label_remark(remark: Remark, labels: PropertyLabels) -> Field:
+    text = remark.brief or remark.text
+    if remark.properties:
+        text = text.replace("{}", format_names(remark.properties, labels), 1)
+    return Field(_REMARK_LABELS[remark.kind], text)
 
 
 def list_context(result: CheckResult) -> tuple[str, ...]:

@@ -10,9 +10,9 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.checker.result import format_names
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.commands.guarantees import format_names
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES

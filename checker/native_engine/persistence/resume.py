@@ -146,7 +146,7 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         except ContractError as error:  # the same code wrote the journal without an error
             raise checkpoint.make_corruption_error() from error
     else:
-        TableVerifier(builder, journal).verify(liveness_trees)
+        TableVerifier(builder, journal).verify(liveness_trees, has_header=bool(checkpoint.header))
         session.initialize_tables([])
     if checkpoint.header and progress["value_hash"] != _hash_values(session, journal):
         raise TableMismatchError("the stored values have different names")

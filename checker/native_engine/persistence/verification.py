@@ -16,6 +16,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
 
@@ -113,7 +114,7 @@ class TableVerifier:
         self._partition_once = cache(self._partition)
         self._compare_writes_once = cache(self._compare_writes)
 
-    def verify(self, liveness_trees: range) -> None:
+    def verify(self, liveness_trees: range, *, has_header: bool = False) -> None:
         """Raise `StaleCheckpointError` unless the model agrees with every entry.
 
         ``liveness_trees`` are the stored numbers of the liveness predicates, on which no stored state depends.
@@ -121,7 +122,13 @@ class TableVerifier:
         builder, stored = self._builder, self._stored
         selection, instances = builder.selection, builder.selection.instances
         shift = len(selection.liveness_trees) - len(liveness_trees)
-        if {tree for tree, _, _ in stored.entries} != set(range(len(instances) - shift)):
+        trees = {tree for tree, _, _ in stored.entries}
+        if (
+            has_header
+        ):  # it lists the properties; the final one has no entry until a terminal state is reached
+            predicates = enumerate(selection.predicates, len(selection.transitions))
+            trees |= {tree for tree, (prop, _) in predicates if prop.kind is PropertyKind.FINAL}
+        if trees != set(range(len(instances) - shift)):
             raise TableMismatchError("the transitions or properties differ")
         stored.drop_trees(liveness_trees, shift)
         try:  # stored states refer to values by id, so the values are numbered as before

@@ -19,6 +19,7 @@ from zabcheck.checker import (
     require,
     simulate,
 )
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.exploration import error_search
 
 NODES = (Id("a"), Id("b"), Id("c"))
@@ -275,6 +276,14 @@ def test_the_final_predicate_runs_only_in_terminal_states(engine):
     model = make_counter(2)
     model.final(lambda s: 1 // s.x == 0)
     assert check(model, engine=engine).verdict == "holds"
+
+
+def test_a_search_resumes_before_its_final_predicate_has_run(tmp_path):
+    model, path = make_counter(3), tmp_path / "checkpoint"
+    model.final(lambda s: 1 // s.x == 1)
+    check(model, None, Options(limits=Limits(depth=3), checkpoint=path))
+    result = check(model, None, Options(resume=path))
+    assert (result.verdict, result.search_notes[0].kind) == ("violated", NoteKind.CHECKPOINT_RESUMED)
 
 
 def test_a_step_property_that_raises_only_on_a_stuttering_step():

@@ -155,4 +155,4 @@ def test_liveness_that_holds_at_a_bound_is_qualified(zabcheck, write_model, guar
     outcome = zabcheck("check", path)
     assert (outcome.status, "Not covered: liveness beyond the bounds" in outcome.out) == (0, is_bounded)
     not_covered = json.loads(zabcheck("check", path, "--json", "-").out)["not_covered"]
-    assert [text.endswith("a violation of ends") for text in not_covered] == [True] * is_bounded
+    assert [text.endswith("can hide a livelock") for text in not_covered] == [True] * is_bounded
