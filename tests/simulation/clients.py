@@ -69,19 +69,24 @@ class Client:
         self._workload, self._random, self._serials = workload, workload.random, count(1)
         self._session, self._password = 0, bytes(16)
         self._writer, self._pending = None, deque()
+        self._paused_until = 0.0
         self._tasks = [asyncio.create_task(job) for job in (self._stay_connected(), self._ping())]
 
     @property
+    def is_running(self):
+        return self._writer is not None and time.time() >= self._paused_until
+
+    @property
     def is_connected(self):
-        return self._writer is not None and self.connections[-1].server in self.servers
+        return self.is_running and self.connections[-1].server in self.servers
 
     @property
     def is_waiting(self):
         return bool(self._pending)
 
     def send(self, request):
-        """Send a request, unless the client is disconnected."""
-        if self._writer:
+        """Send a request, unless the client is disconnected or paused."""
+        if self.is_running:
             connection, serial = self.connections[-1], next(self._serials)
             xid = len(connection.operations) + 1 if self._restarts_xids else serial
             connection.operations.append(
@@ -99,6 +104,11 @@ class Client:
     def stall(self, seconds):
         if self._writer:
             self._writer.transport.stall(seconds)
+
+    def pause(self, seconds):
+        """Send nothing and notice no timeout, as during a long garbage collection."""
+        self.send(Request(OpCode.PING))  # its reply renews the timeout
+        self._paused_until = time.time() + seconds
 
     def abandon_session(self):
         if self._writer:
@@ -135,6 +145,7 @@ class Client:
                 return
             connection.session = connection.session or self._session
             self._writer = writer
+            self._paused_until = 0.0
             if self.is_user:
                 self.send(Request(OpCode.AUTH, data=PASSWORD))
             self._workload.on_connected(self)
@@ -146,7 +157,7 @@ class Client:
             self._pending.clear()
 
     async def _receive(self, reader):
-        async with asyncio.timeout(SESSION_SECONDS * 2 / 3):
+        async with asyncio.timeout(max(self._paused_until - time.time(), 0) + SESSION_SECONDS * 2 / 3):
             return await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
 
     def _on_frame(self, connection, frame):

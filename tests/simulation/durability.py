@@ -23,6 +23,13 @@ class DurabilityChecks:
                 self._fail(f"clients can see {path}, but it is durable on only {copies} of the voters")
                 return
 
+    def check_snapshots(self, machine):
+        """Check that a server that starts to serve has no snapshot of discarded transactions."""
+        for path in machine.disk.root.glob("data/version-2/snapshot.*"):
+            zxid = int(path.suffix[1:], 16)
+            if get_counter(zxid) and zxid > machine.server.database.last_zxid:
+                self._fail(f"server {machine.id} serves, but {path.name} is ahead of its tree")
+
     def check_sent(self, socket, data):
         """Check a learner's acknowledgements, and the epoch that a leader proposes."""
         if socket.port // 1000 != QUORUM_PORT // 1000 or socket in self._epochs:

@@ -38,6 +38,7 @@ class Ensemble:
     def __init__(self, scheduler, setup, folder, release):
         self.scheduler, self.setup, self.release = scheduler, setup, release
         self.network = Network(scheduler, setup.socket_buffer_bytes)
+        self.network.rejects, self.network.reset_rate = setup.rejects, setup.reset_rate
         self.failures, self.lines, self.counts = [], [], Counter()
         self.transactions = AppliedTransactions(self.fail)
         self.established_epochs = 0
@@ -87,6 +88,7 @@ class Ensemble:
         if " in epoch " in line:
             tree = self.transactions.record_tree(machine.id, machine.server.database)
             self.durability.check_visible(*(path for path in tree if path.startswith(f"{KEPT}/")))
+            self.durability.check_snapshots(machine)
             if machine.role == "leader":
                 self.established_epochs += 1
 
@@ -100,6 +102,7 @@ class Ensemble:
 
     def disarm(self):
         self._armed, self._countdowns, self._crash_rate = [], [], 0
+        self.network.reset_rate = 0
 
     def on_system_call(self, machine, name):
         if self._crash_rate:
@@ -224,4 +227,7 @@ class Ensemble:
     def _block(self, pairs, seconds):
         links = [(sender.id, receiver.id) for sender, receiver in pairs]
         self.network.blocked.update(links)
+        for socket in list(self.network.sockets) if self.network.rejects else ():
+            if (socket.machine.id, socket.peer.machine.id) in links:
+                socket.receive(RST)
         self.scheduler.call_later(seconds, self.network.blocked.subtract, links)

@@ -5,12 +5,15 @@ import errno
 import os
 from collections import Counter, deque
 from itertools import count
+from math import inf
 from types import SimpleNamespace
 
 from tests.simulation.scheduler import STEP
 
 HOST = "127.0.0.1"
 RETRANSMISSION_SECONDS = 0.2
+MAX_BYTES_BEFORE_RESET = 300
+"""About the length of a handshake and a short synchronization."""
 FIN, RST = object(), object()
 
 
@@ -28,6 +31,10 @@ class Network:
         self.machines = {}
         # The number of partitions that block each (sender, receiver).
         self.blocked = Counter()
+        # Whether a partition refuses new connections, instead of delaying them.
+        self.rejects = False
+        # The probability that a connection is reset within its first `MAX_BYTES_BEFORE_RESET` in one direction.
+        self.reset_rate = 0.0
         # The open sockets, as an ordered set.
         self.sockets = {}
         self._listeners, self._ports = {}, count(40_000)
@@ -52,7 +59,9 @@ class Network:
         here, there = process.machine, self.machines[port % 10]
         here.on_system_call("connect")
         await asyncio.sleep(self.draw_delay(here, there))
-        while self.is_blocked(here, there) or self.is_blocked(there, here):  # noqa: ASYNC110 - SYN is repeated
+        while self.is_blocked(here, there) or self.is_blocked(there, here):
+            if self.rejects:
+                raise make_error(errno.EHOSTUNREACH)
             await asyncio.sleep(RETRANSMISSION_SECONDS)
         server, accept = self._listeners.get(port, (None, None))
         if not (server and server.is_alive):
@@ -78,7 +87,9 @@ class Socket(asyncio.Transport):
         self._network, self._scheduler, self._loop = network, network.scheduler, process.loop
         self._in_flight, self._received, self._unread_bytes = deque(), deque(), 0
         self._is_closed = self._is_reading_paused = self._is_writing_paused = False
-        self._stalled_until = 0.0
+        self._stalled_until, random = 0.0, network.scheduler.random
+        will_reset = random.random() < network.reset_rate
+        self._bytes_before_reset = random.randint(1, MAX_BYTES_BEFORE_RESET) if will_reset else inf
         network.sockets[self] = None
 
     # The transport, which runs in the process.
@@ -93,6 +104,11 @@ class Socket(asyncio.Transport):
             return
         self.machine.on_system_call("send")
         self._network.on_sent(self, bytes(data))
+        if len(data) >= self._bytes_before_reset and self._network.reset_rate:
+            self._send(bytes(data[: self._bytes_before_reset]))
+            self.shut_down(FIN, make_error(errno.ECONNRESET))
+            return
+        self._bytes_before_reset -= len(data)
         random = self._scheduler.random
         split = random.randrange(len(data)) if random.random() < 0.1 else 0
         for piece in filter(None, (data[:split], data[split:])):

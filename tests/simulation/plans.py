@@ -20,7 +20,9 @@ Seconds = Annotated[float, msgspec.Meta(ge=0, le=600)]
 Crash = Literal["kill", "power loss", "kill, then power loss", "stop"]
 Partition = Literal["isolate", "drop outgoing", "drop incoming", "cut one link"]
 Disturbance = Literal["pause", "reset", "stall", "slow network", "slow disk", "full disk"]
-ClientFault = Literal["move session", "stall and move session", "abandon session", "close session", "race"]
+ClientFault = Literal[
+    "move session", "stall and move session", "pause client", "abandon session", "close session", "race"
+]
 Target = Literal[
     "leader",
     "follower",
@@ -65,6 +67,10 @@ class Setup(Record):
     # The probability of a crash near the first system call from each place in the server's code. It falls with each
     # further call from there, so these crashes hit rare paths, such as a truncation.
     crash_rate: float = 0.0
+    # The probability that a new connection breaks during its handshake or synchronization.
+    reset_rate: float = 0.0
+    # Whether a partition resets connections and refuses new ones, instead of dropping their segments.
+    rejects: bool = False
 
 
 class Fault(Record):
@@ -120,6 +126,8 @@ SETUPS = st.builds(
     has_small_limits=one_of(False, False, True),
     reorders_writes=st.booleans(),
     crash_rate=one_of(0.0, 0.0, 0.05, 0.3),
+    reset_rate=one_of(0.0, 0.0, 0.3),
+    rejects=one_of(False, False, True),
 )
 
 ONE = ("leader", "leader", "follower", "1", "2", "3", "4")

@@ -104,8 +104,9 @@ class Scenario:
             self.workload.send_burst(self._random.choice(clients), self._random.choice((1, 1, 4)))
 
     async def _disturb_client(self, client, fault):
-        self._ensemble.log(f"fault: {fault.kind}: client {client.name}")
-        self._ensemble.counts[fault.kind] += 1
+        ensemble = self._ensemble
+        ensemble.log(f"fault: {fault.kind}: client {client.name}")
+        ensemble.counts[fault.kind] += 1
         match fault.kind:
             case "move session":
                 client.disconnect()
@@ -113,6 +114,12 @@ class Scenario:
                 client.stall(min(fault.seconds, 0.5))
                 self.workload.send_burst(client, 3)
                 client.disconnect()
+            case "pause client":  # the session expires on a connection that may have replaced a half-open one
+                client.stall(0.5)
+                client.disconnect()
+                await asyncio.sleep(0.4)
+                client.pause(SESSION_SECONDS + 2 * TICK_SECONDS)
+                ensemble.healthy_at = max(ensemble.healthy_at, self._scheduler.now + 2 * SESSION_SECONDS)
             case "abandon session":
                 client.abandon_session()
             case "close session":
