@@ -15,9 +15,6 @@ if TYPE_CHECKING:
     from types import FrameType
     from typing import Any
 
-    from zabcheck.checker.dsl.declarations import Declaration
-    from zabcheck.checker.result import ErrorTrace
-
 # Frames below this directory are skipped when an error is attributed to a source line.
 CHECKER_DIR = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer to load than a short command
 
@@ -69,12 +66,13 @@ class ContractError(CheckerError):
     Attributes:
         where: ``file:line`` of the offending function or value, or the model's name if there is no line.
         remedy: one sentence that tells the model's author how to fix the error.
-        trace: the run to an exception in a transition or property, if a search or a simulation met one.
+        trace: the `ErrorTrace` to an exception in a transition or property, if a search or a simulation met one.
     """
 
-    trace: ErrorTrace | None = None
-    # The function that raised the exception, and a search's callback that returns the error with its trace.
-    raised_by: Declaration | None = None
+    # `Any` stands for classes of the modules that import this one.
+    trace: Any = None
+    # The `Declaration` that raised the exception, and a search's callback that returns the error with its trace.
+    raised_by: Any = None
     explain: Callable[[], ContractError] | None = None
 
     def __init__(self, what: str, *, where: str, remedy: str) -> None:

@@ -78,9 +78,8 @@ class NativeGraph:
 
     def _trace_exception(self, function: Declaration) -> tuple[State, list[PathStep]]:
         """Return the path to the first state in which a predicate raises; the core reports misses in any order."""
-        self._graph.set_query(
-            True, 0, None, None, False
-        )  # the core reads states only after some query is set
+        # The core reads states only after some query is set.
+        self._graph.set_query(True, 0, None, None, False)
         states = map(self.get_state, range(self._level_starts[-1]))
         return self.defer_path(find_failing_state(self._search.problem.evaluator, function, states))()
 

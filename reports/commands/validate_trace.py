@@ -68,9 +68,8 @@ def _describe_findings(outcome: ModelTraceOutcome) -> Iterator[Field]:
     for number, finding in enumerate(outcome.findings):
         if number:
             yield Field("Also", finding.observed)
-        elif finding.doubt and not isinstance(
-            finding.detail, StepRejected
-        ):  # the headline gives only the doubt
+        elif finding.doubt and not isinstance(finding.detail, StepRejected):
+            # The headline gives only the doubt.
             yield Field("Suspected", finding.observed)
         if isinstance(finding.detail, StepRejected):
             yield from (

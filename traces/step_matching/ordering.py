@@ -41,9 +41,8 @@ class ClockUse(Enum):
 
     ORDER = auto()  # usable clocks alone order the lines
     IGNORE = auto()
-    SALVAGE = (
-        auto()
-    )  # the well-formed clocks of a dropped key order the lines that files and times leave unordered
+    # The well-formed clocks of a dropped key order the lines that files and times leave unordered.
+    SALVAGE = auto()
 
 
 class EntryOrder:

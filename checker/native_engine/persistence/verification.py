@@ -123,9 +123,8 @@ class TableVerifier:
         selection, instances = builder.selection, builder.selection.instances
         shift = len(selection.liveness_trees) - len(liveness_trees)
         trees = {tree for tree, _, _ in stored.entries}
-        if (
-            has_header
-        ):  # it lists the properties; the final one has no entry until a terminal state is reached
+        # The header lists the properties. The final one has no entry until a terminal state is reached.
+        if has_header:
             predicates = enumerate(selection.predicates, len(selection.transitions))
             trees |= {tree for tree, (prop, _) in predicates if prop.kind is PropertyKind.FINAL}
         if trees != set(range(len(instances) - shift)):
