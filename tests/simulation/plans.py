@@ -154,6 +154,7 @@ CRASH_FAULTS = [
 NETWORK_FAULTS = [
     faults(one_of(*get_args(Partition), "isolate"), MANY),
     faults(one_of("isolate", "drop outgoing"), ("leader", "minority"), seconds=one_of(1.3, 1.8, 1.8, 3.5)),
+    faults(one_of("isolate"), ("leader",), seconds=one_of(1.3)),
     faults(one_of("isolate"), ("follower", "4"), seconds=one_of(1.3, 2.5, 5.0)),
     faults(one_of("lag"), ("spare",), seconds=one_of(1.3, 2.5)),
     faults(one_of("pause", "reset", "stall", "slow network", "slow disk"), MANY),
@@ -162,7 +163,7 @@ CLIENT_FAULTS = [faults(one_of(*get_args(ClientFault), "race", "race"), CLIENTS)
 # Some bugs need many faults of one family, or a process that no crash interrupts (swarm testing).
 FAMILIES = [
     CRASH_FAULTS + NETWORK_FAULTS + CLIENT_FAULTS,
-    CRASH_FAULTS + NETWORK_FAULTS[:2] + CLIENT_FAULTS[:1],
+    CRASH_FAULTS + NETWORK_FAULTS[:3] + CLIENT_FAULTS[:1],
     NETWORK_FAULTS + CLIENT_FAULTS,
 ]
 

@@ -120,7 +120,7 @@ class Workload:
 
     def _draw_change(self, *, is_part=False):
         choice = self.random.choice
-        path = choice((REGISTER, choice(SHARED)))
+        path = choice((REGISTER, REGISTER, QUEUE, *SHARED[1:]))
         version = choice((-1, self._versions.get(path, 0)))
         match self.random.randrange(7 + is_part):
             case 0:
