@@ -31,7 +31,7 @@ def main():
     parser.add_argument(
         "--output", type=Path, metavar="DIR", default=Path(".simulation"), help="for failed runs"
     )
-    parser.add_argument("--release", default=FIXED, help="give the server the bugs of this ZooKeeper release")
+    parser.add_argument("--release", default=FIXED, help="give the server the protocol bugs of this release")
     parser.add_argument("--mutant", metavar="NAME", help="run this mutant of the server")
     parser.add_argument(
         "--mutants", type=Path, metavar="FILE", default=MUTANTS_FILE, help="where it is defined"

@@ -7,7 +7,7 @@ from itertools import product
 
 from tests.simulation.contact import ContactCheck
 from tests.simulation.durability import DurabilityChecks
-from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, set_limits
+from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, patch_server
 from tests.simulation.network import RST, Network
 from tests.simulation.plans import Fault
 from tests.simulation.transactions import AppliedTransactions
@@ -48,7 +48,7 @@ class Ensemble:
         self._armed, self._countdowns = [], []
         self._crash_rate, self._calls_by_site = setup.crash_rate, Counter()
         self._random, self._processes = scheduler.random, []
-        set_limits(setup)
+        patch_server(setup)
         sids = range(1, setup.voters + setup.observers + 1)
         self.machines = [ServerMachine(sid, self, folder / f"s{sid}") for sid in sids]
         self.voters, self.quorum = self.machines[: setup.voters], setup.voters // 2 + 1

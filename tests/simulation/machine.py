@@ -17,6 +17,8 @@ from zabcheck.implementation import quorum_server
 from zabcheck.implementation.clients import database
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.peer_configuration import build_peer_configuration
+from zabcheck.model.zookeeper.catalog.client_behavior import get_client_behavior
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 NETWORK_DELAY, FSYNC_SECONDS = 0.0005, 0.002
 QUORUM_PORT, ELECTION_PORT = 2000, 3000
@@ -185,8 +187,8 @@ class ServerMachine(Machine):
             self._ensemble.fail(f"server {self.id} exits without cause: {message}")
 
 
-def set_limits(setup):
-    """Set the limits for which the server has no setting, in this process."""
+def patch_server(setup):
+    """Set what the server has no setting for, in this process."""
 
     def build(*args):
         configuration = build_peer_configuration(*args)
@@ -194,5 +196,7 @@ def set_limits(setup):
 
     patch.object(quorum_server, "build_peer_configuration", build).start()
     patch.object(database, "CONTAINER_CHECK_INTERVAL_MS", CONTAINER_CHECK_MILLISECONDS).start()
+    # The specification describes one client API, so a release changes only the protocol.
+    patch.object(database, "get_client_behavior", lambda _: get_client_behavior(FIXED)).start()
     for name, value in SMALL_LIMITS.items() if setup.has_small_limits else ():
         patch(f"zabcheck.implementation.{name}", value).start()
