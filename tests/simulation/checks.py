@@ -20,7 +20,7 @@ CLOCK_RESOLUTION = 0.002
 """The server reads two clocks, each in whole milliseconds."""
 
 
-def check_run(transactions, clients):
+def check_run(transactions, clients, established):
     """Raise `AssertionError` for the first observation that the final history does not explain."""
     connections = [connection for client in clients for connection in client.connections]
     history = History(transactions, connections)
@@ -31,22 +31,22 @@ def check_run(transactions, clients):
         assert zxids == sorted(zxids), f"client {client.name} saw an older state after a newer one"
     for connection in connections:
         history.check_connection(connection)
-    check_syncs(list_answered(connections))
+    check_syncs(list_answered(connections), established)
 
 
 def list_answered(connections):
     return [operation for connection in connections for operation in connection.operations if operation.end]
 
 
-def check_syncs(operations):
-    """Check that a sync reflects every earlier reply. A deposed leader may still answer, so epochs are separate."""
+def check_syncs(operations, established):
+    """Check that a sync reflects every earlier reply, up to the next epoch: a deposed leader may still answer."""
     for sync in operations:
         if sync.request.op is OpCode.SYNC:
+            end = min(
+                [sync.start, *(time for epoch, time in established.items() if epoch > get_epoch(sync.zxid))]
+            )
             for other in operations:
-                is_missed = other.end < sync.start and other.zxid > sync.zxid
-                assert not (is_missed and get_epoch(other.zxid) == get_epoch(sync.zxid)), (
-                    f"{sync} missed {other}"
-                )
+                assert not (other.end < end and other.zxid > sync.zxid), f"{sync} missed {other}"
 
 
 def has_moved_error(entry):

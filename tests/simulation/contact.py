@@ -24,7 +24,11 @@ class ContactCheck:
         ensemble = self._ensemble
         ensemble.scheduler.call_later(TICK_SECONDS, self._on_tick)
         for machine in ensemble.machines:
-            if machine.role and machine.process.paused_until < ensemble.scheduler.now - TICK_SECONDS:
+            if (
+                machine.role
+                and max(machine.process.paused_until, machine.slow_until)
+                < ensemble.scheduler.now - TICK_SECONDS
+            ):
                 self._ticks[machine] += 1
                 since = self._ticks[machine] - MAX_SILENT_TICKS
                 heard = sum(

@@ -1,6 +1,7 @@
 """The simulated ensemble: it injects a plan's faults, and records what the checks need."""
 
 import sys
+import time
 import traceback
 from collections import Counter
 from itertools import product
@@ -10,6 +11,7 @@ from tests.simulation.durability import DurabilityChecks
 from tests.simulation.machine import FSYNC_SECONDS, NETWORK_DELAY, ServerMachine, patch_server
 from tests.simulation.network import RST, Network
 from tests.simulation.plans import Fault
+from tests.simulation.scheduler import MAX_DELAY_FACTOR
 from tests.simulation.transactions import AppliedTransactions
 from tests.simulation.workload import KEPT
 
@@ -41,7 +43,8 @@ class Ensemble:
         self.network.rejects, self.network.reset_rate = setup.rejects, setup.reset_rate
         self.failures, self.lines, self.counts = [], [], Counter()
         self.transactions = AppliedTransactions(self.fail)
-        self.established_epochs = 0
+        # The time at which each epoch's leader began to serve.
+        self.established = {}
         # The time at which the last fault so far ends.
         self.healthy_at = 0.0
         # Faults that wait for a system call, and those that count down the later calls of one machine.
@@ -90,7 +93,7 @@ class Ensemble:
             self.durability.check_visible(*(path for path in tree if path.startswith(f"{KEPT}/")))
             self.durability.check_snapshots(machine)
             if machine.role == "leader":
-                self.established_epochs += 1
+                self.established[machine.server.peer.epoch] = time.time()
 
     # Faults
 
@@ -213,9 +216,12 @@ class Ensemble:
         return [change for change in changes if self._random.random() < 0.6]
 
     def _slow_down(self, machine, field, normal, seconds):
-        setattr(machine, field, normal * self._random.choice((10, 50)))
+        setattr(machine, field, mean := normal * self._random.choice((10, 50)))
         self.scheduler.call_later(seconds + 1, setattr, machine, field, normal)
-        self.healthy_at = max(self.healthy_at, self.scheduler.now + seconds + 1)
+        machine.slow_until = max(
+            machine.slow_until, self.scheduler.now + seconds + 1 + mean * MAX_DELAY_FACTOR
+        )
+        self.healthy_at = max(self.healthy_at, machine.slow_until)
 
     def _list_others(self, machines):
         return [machine for machine in self.machines if machine not in machines]

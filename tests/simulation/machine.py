@@ -83,6 +83,8 @@ class ServerMachine(Machine):
         # The server is not restarted before this time.
         self._down_until = 0.0
         self.has_seen_full_disk = False
+        # The time by which the last call to a slow disk or network has ended.
+        self.slow_until = 0.0
 
     @property
     def is_running(self):

@@ -42,7 +42,7 @@ def simulate(plan, folder, release):
     try:
         if not ensemble.failures:
             task.result()
-            check_run(ensemble.transactions, scenario.workload.clients)
+            check_run(ensemble.transactions, scenario.workload.clients, ensemble.established)
     except AssertionError as error:
         ensemble.fail(str(error))
     write_history(folder / "history.jsonl", scenario.workload.clients)
@@ -155,7 +155,7 @@ class Scenario:
 
     def _count_events(self):
         ensemble = self._ensemble
-        self.counts += ensemble.counts + Counter(failover=ensemble.established_epochs - 1)
+        self.counts += ensemble.counts + Counter(failover=len(ensemble.established) - 1)
         for machine in ensemble.machines:
             for path in (machine.disk.root / "data" / TRACE_DIRECTORY).iterdir():
                 lines = (line for line in path.read_text().splitlines() if '"sync_received"' in line)

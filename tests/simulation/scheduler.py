@@ -19,6 +19,7 @@ START_TIME = 1.8e9
 """The wall clock at virtual time 0, in seconds since 1970."""
 STEP = 1e-6
 """Seconds that reading the wall clock or polling takes, so that time never stands still."""
+MAX_DELAY_FACTOR = 30
 
 
 class Scheduler:
@@ -37,7 +38,8 @@ class Scheduler:
 
     def draw_delay(self, mean):
         """Return a delay of about ``mean`` seconds. One in twenty is much longer."""
-        return self.random.expovariate(1 / mean) * (20 if self.random.random() < 0.05 else 1)
+        factor = self.random.expovariate(1) * (20 if self.random.random() < 0.05 else 1)
+        return mean * min(factor, MAX_DELAY_FACTOR)
 
     def read_wall_clock(self):
         self.now += STEP
