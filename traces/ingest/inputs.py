@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, BinaryIO
 from zabcheck.formats.disk.epoch_files import MYID
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import Source, escape_unprintable, source_from_file, walk_sources
-from zabcheck.traces.readers.jepsen_format import HISTORY_NAME_PATTERN
+from zabcheck.traces.ingest.unread_histories import is_named_like_history
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -54,7 +54,7 @@ def _find_dangling_logs(folder: Path) -> Iterator[Source]:
         raise UnreadableError(name, None, "the target of the symbolic link is missing")
 
     for path in sorted(folder.rglob("*")):
-        is_evidence = path.suffix in (".log", ".out") or HISTORY_NAME_PATTERN.search(path.name)
+        is_evidence = path.suffix in (".log", ".out") or is_named_like_history(path.name)
         if is_evidence and os.path.islink(path) and not os.path.exists(path):  # noqa: PTH110, PTH114 - pathlib may raise
             name = escape_unprintable(str(path))
             yield Source(name, 0, partial(fail, name))

@@ -103,7 +103,6 @@ def test_the_folder_of_a_test_is_one_history(zabcheck):
     write("0\t:invoke\t:write\t1\n", "store/history.txt")
     write("INFO [main] jepsen.core: Running test\n", "store/jepsen.log")
     write("{:valid? false, :op {:process 1, :type :ok, :f :read, :value 1}}", "store/results.edn")
-    write(VALID, "store/independent/0/history.edn")
     assert "history.edn:8" in zabcheck("validate", "store").out
     write(VALID, "store/other/history.edn")
     assert "separate Jepsen histories" in zabcheck("validate", "store").err

@@ -22,6 +22,11 @@ ENCODING_PATTERNS = {
 }
 
 
+def detect_encoding(head: bytes) -> str | None:
+    """Return the encoding of a file that starts with ``head``, or ``None`` for UTF-8."""
+    return next((name for name, pattern in ENCODING_PATTERNS.items() if pattern.match(head)), None)
+
+
 def open_as_utf8(source: Source) -> BinaryIO:
     """Open a log, converting UTF-16, UTF-32 and CR line ends, and skipping the NUL bytes at its start.
 
@@ -30,7 +35,7 @@ def open_as_utf8(source: Source) -> BinaryIO:
     """
     with source.open() as stream:
         head = stream.read(HEAD_BYTES)
-    encoding = next((name for name, pattern in ENCODING_PATTERNS.items() if pattern.match(head)), None)
+    encoding = detect_encoding(head)
     with ExitStack() as on_error:
         stream = on_error.enter_context(source.open())
         if encoding is None and head.startswith(b"\0"):
