@@ -55,7 +55,8 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
         print_body=partial(_show_steps, outcome=outcome, verbose=verbose) if outcome.findings else None,
         caveats=(
             *label_warnings(outcome.assumptions),
-            *(Field("Note", remark) for remark in outcome.remarks),
+            *(Field("Not covered", text) for text in outcome.not_covered),
+            *(Field("Note", remark) for remark in outcome.remarks if remark not in outcome.not_covered),
         ),
         warnings=outcome.assumptions,
         statistics=Field(

@@ -9,7 +9,7 @@ them into tracks. `matcher` compares one entry with one state, in which `large_s
 `search` finds a matching run, and `partial_order` does so with fewer interleavings, using `footprints`. If the search
 stalls, `abstraction` may prove that no run matches more. `log_validation` runs the searches, `ambiguity` repeats them
 if a key may have another meaning, `log_mismatch` explains a rejection, and `log_outcome` builds the `Outcome`.
-`model_version` replays a trace of another version of the model.
+`model_errors` traces an exception in the model, and `model_version` replays a trace of another version of the model.
 
 May import `checker`, msgspec and, within `traces`, the event schema, `results` and `rules.base`.
 """

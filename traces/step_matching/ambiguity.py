@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import ContractError, UsageError
-from zabcheck.traces.step_matching.log_outcome import ARGUMENT_HINT, decide_verdict, quote_keys
+from zabcheck.traces.step_matching.binding import ARGUMENT_HINT
+from zabcheck.traces.step_matching.log_outcome import decide_verdict, quote_keys
 from zabcheck.traces.step_matching.log_validation import Interpretation, LogValidation, needs_restart
 from zabcheck.traces.step_matching.ordering import ClockUse
 from zabcheck.traces.step_matching.vector_clocks import CLOCK_KEY
@@ -41,14 +42,16 @@ def validate_interpretations(query: Query, log: StepLog, options: MatchOptions, 
     verdict, binder = decide_verdict(validation), validation.binder
     if verdict == "inconclusive":
         return validation
-    if verdict == "violates" and (dropped := validation.order.dropped_clocks):
+    if log.unread_files:
+        validation.ambiguity = (
+            f"a part of the trace was not read: {', '.join(log.unread_files)}; "
+            "save it as plain UTF-8 text, or remove it"
+        )
+    elif doubt := binder.doubt or (verdict == "conforms" and binder.doubt_of_pass):
+        validation.ambiguity = doubt
+    elif verdict == "violates" and (dropped := validation.order.dropped_clocks):
         validation.ambiguity = (
             f"'{dropped.key}' cannot order the lines; correct it, or rename it if it is no vector clock"
-        )
-    elif verdict == "conforms" and binder.key_outside_domain:
-        at, key = binder.key_outside_domain
-        validation.ambiguity = (
-            f"'{key}' in {at} is named like a parameter, but has none of its values; {ARGUMENT_HINT}"
         )
     elif verdict == "violates" and binder.ambiguous_keys:
         # An omitted argument matches any value, so a violation without it holds for every meaning of its key.
@@ -77,12 +80,16 @@ def _locate_failures(validation: LogValidation) -> list[object]:
 def _list_other_orders(validation: LogValidation) -> Iterator[tuple[ClockUse, str]]:
     """Yield each plausible other use of the clocks, with the reason to report if it changes the verdict."""
     order = validation.order
-    if order.clocks and order.clocks.key != CLOCK_KEY and (pair := order.find_clock_contradiction()):
-        reason = (
-            f"'{order.clocks.key}' may be a value's version, as it does not advance from {pair[0].entry.at} "
-            f"to {pair[1].entry.at}; if it is the event's clock, name it '{CLOCK_KEY}', and otherwise 'version'"
-        )
-        yield ClockUse.IGNORE, reason
+    if order.clocks and (key := order.clocks.key) != CLOCK_KEY:
+        hint = f"if it is the event's clock, name it '{CLOCK_KEY}', and otherwise 'version'"
+        # Lines that the key makes concurrent allow more orders, so they can cause a pass, but no violation.
+        run = validation.matching_run if decide_verdict(validation) == "conforms" else []
+        if pair := order.find_clock_contradiction():
+            problem = f"it does not advance from {pair[0].entry.at} to {pair[1].entry.at}"
+            yield ClockUse.IGNORE, f"'{key}' may be a value's version, as {problem}; {hint}"
+        elif pair := order.find_inversion([node.bound for node in run if node.bound]):
+            problem = f"only it lets {pair[1].entry.at} match before {pair[0].entry.at}"
+            yield ClockUse.IGNORE, f"'{key}' may be a timestamp or a value's version, and {problem}; {hint}"
     # Dropping the clocks allows more orders of the tracks, of which only an impossible one may match.
     if order.dropped_clocks and (order.clocks or len(order.tracks) > 1):
         yield (

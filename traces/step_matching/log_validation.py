@@ -26,6 +26,7 @@ from zabcheck.traces.step_matching.binding import EntryBinder
 from zabcheck.traces.step_matching.large_sets import TrieSchema
 from zabcheck.traces.step_matching.log_mismatch import MAX_NODES, explain_mismatch
 from zabcheck.traces.step_matching.matcher import LogMatcher
+from zabcheck.traces.step_matching.model_errors import locate_error
 from zabcheck.traces.step_matching.ordering import ClockUse, EntryOrder
 from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
 from zabcheck.traces.step_matching.search import POLL_INTERVAL, DovetailingSearch
@@ -298,7 +299,11 @@ class LogValidation:
             search.stop = stop
         except ContractError as error:
             # An exhaustive check never expands a violating state, so a transition may well fail there.
-            if not tolerates_errors or needs_restart(error):
+            if needs_restart(error):
+                raise
+            if not tolerates_errors:
+                if search.attempt:
+                    locate_error(error, self.matcher, self.order, *search.attempt)
                 raise
             search.stop = StopSearch(error.message)
         self.states += search.states - states_before

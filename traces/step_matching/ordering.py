@@ -14,16 +14,18 @@ import re
 from datetime import UTC, datetime
 from decimal import Decimal
 from enum import Enum, auto
+from functools import partial
+from itertools import accumulate, pairwise
 from operator import ge, itemgetter
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.traces.log_entry import EntryKind
 from zabcheck.traces.step_matching.json_values import format_logged
-from zabcheck.traces.step_matching.vector_clocks import order_by_clocks, salvage_pasts
+from zabcheck.traces.step_matching.vector_clocks import CLOCK_KEY, order_by_clocks, salvage_pasts
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.traces.log_entry import LogEntry
@@ -94,11 +96,37 @@ class EntryOrder:
     def uses_times(self) -> bool:
         return self._first_timed is not None
 
-    def list_unordered_files(self) -> list[str]:
-        """Return the files of a step log whose lines may interleave with those of other files in any way."""
-        if self.clocks or self.dropped_clocks or len(self._files) < 2 or self._ranks:
-            return []
-        return [lines[0].entry.file for lines in self._files if all(b.entry.time is None for b in lines)]
+    def describe_missing_times(self) -> Iterator[str]:
+        """Yield a sentence for each way in which lines without a time weaken the order of a step log."""
+        if self.clocks or self.dropped_clocks or self._ranks:
+            return
+        places = []
+        for lines in self._files:
+            untimed = [bound.entry for bound in lines if bound.entry.time is None]
+            if len(untimed) == len(lines):
+                places.append(untimed[0].file)
+            elif untimed:
+                places.append(untimed[0].at + f" (and {len(untimed) - 1:,} more)" * (len(untimed) > 1))
+                if len({str(bound.entry.node) for bound in lines}) > 1:
+                    yield f"times did not order the nodes within {untimed[0].file}, because {untimed[0].at} has none"
+        if places and len(self._files) > 1:
+            yield (
+                f"any interleaving of {', '.join(places)} with other files was allowed; "
+                f"to order the lines, log the key 'time' or '{CLOCK_KEY}'"
+            )
+
+    def find_inversion(self, run: Sequence[BoundEntry]) -> tuple[BoundEntry, BoundEntry] | None:
+        """Return an earlier and a later line that ``run`` has in the opposite order.
+
+        Times tell which is earlier. So does the order of a file, if the clocks resemble another kind of clock.
+        """
+        timed = [(time, bound) for bound in run if (time := _convert_time(bound.entry.time)) is not None]
+        pair = _find_descent(timed, self._skew)
+        if pair or not (run and self.clocks and self.clocks.resembles_other_clock()):
+            return pair
+        positions = {id(bound): position for position, bound in enumerate(run)}
+        neighbors = (pair for lines in self._files for pair in pairwise(lines))
+        return next(((a, b) for a, b in neighbors if positions[id(a)] > positions[id(b)]), None)
 
     def find_clock_contradiction(self) -> tuple[BoundEntry, BoundEntry] | None:
         """Return two lines whose clocks contradict their times or, if those give no order, the order of their file."""
@@ -169,6 +197,15 @@ class EntryOrder:
         return tuple(
             step for bound in ready if bound.entry.kind is EntryKind.GAP for step in bound.candidates
         )
+
+
+def _find_descent(
+    timed: list[tuple[Decimal, BoundEntry]], skew: Decimal
+) -> tuple[BoundEntry, BoundEntry] | None:
+    """Return the first line whose time is more than ``skew`` less than that of a preceding line, and that line."""
+    latest = accumulate(timed, partial(max, key=itemgetter(0)))
+    pairs = zip(timed, latest, strict=True)
+    return next(((bound, other) for (time, bound), (limit, other) in pairs if time + skew < limit), None)
 
 
 def _fill_backwards(times: list[Decimal | None]) -> list[Decimal]:

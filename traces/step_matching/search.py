@@ -19,7 +19,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.traces.step_matching.binding import BoundEntry
     from zabcheck.traces.step_matching.matcher import LogMatcher
     from zabcheck.traces.step_matching.ordering import Cut, EntryOrder
 
@@ -47,6 +49,8 @@ class TraceSearch(ABC):
         self.level = -1  # the highest reached
         self.furthest: list[Node] = []
         self.matched_positions: set[TrackPosition] = set()
+        # For reporting an exception in the model: the node that is being examined, and the steps and entry tried there.
+        self.attempt: tuple[Node, Sequence[Instance], BoundEntry | None] | None = None
         # Set by the caller of `run`, if a limit ended it.
         self.stop: StopSearch | None = None
         # Unlike other stops, a state limit leaves the search consistent, so that `run` can be called again.
@@ -83,6 +87,7 @@ class TraceSearch(ABC):
         """Return the successors of ``node`` that match the next entry of track ``t``."""
         cut = node.cut
         bound, advanced = self._order.tracks[t][cut[t]], (*cut[:t], cut[t] + 1, *cut[t + 1 :])
+        self.attempt = node, bound.candidates, bound
         successors = [
             Node(advanced, after, node, step, bound, node.inferred_count)
             for step, after in self._matcher.iter_matches(node.ids, bound)
@@ -149,7 +154,7 @@ class DovetailingSearch(TraceSearch):
             queue = self._queues[level]
             _, _, inferable, node = heapq.heappop(queue)
             if inferable:
-                for step, after in self._matcher.iter_successors(node.ids, inferable):
+                for step, after in self._infer_steps(node, inferable):
                     self._add(Node(node.cut, after, node, step, None, node.inferred_count + 1), level)
             else:
                 for t in self._order.list_ready(node.cut):
@@ -163,9 +168,14 @@ class DovetailingSearch(TraceSearch):
             else:
                 del self._queues[level]
 
+    def _infer_steps(self, node: Node, instances: Sequence[Instance]) -> list[tuple[PathStep, StateIds]]:
+        self.attempt = node, instances, None
+        return list(self._matcher.iter_successors(node.ids, instances))
+
     def _add(self, node: Node, level: int) -> None:
         if (node.cut, node.ids) in self._visited:
             return
+        self.attempt = node, (), node.bound
         if self._required and not self._required.isdisjoint(self._matcher.find_violations(node)):
             self.has_pruned_violation = True
             return

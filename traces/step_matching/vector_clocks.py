@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from contextlib import suppress
-from itertools import accumulate
+from itertools import accumulate, pairwise
 from operator import getitem, le
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -55,6 +55,22 @@ class ClockOrder(NamedTuple):
     @property
     def tracks(self) -> list[list[BoundEntry]]:
         return [[line.bound for line in track] for track in self.lines]
+
+    def resembles_other_clock(self) -> bool:
+        """Return whether the key has the form of a timestamp or a version, which may look like concurrent counters.
+
+        The parts of a timestamp, such as seconds and nanoseconds, ascend lexicographically in each file, and the first
+        is not 0. A version need not have a counter for the node that logs it.
+        """
+        lines = sorted((line for track in self.lines for line in track), key=lambda line: line.number)
+        if all(0 in (_get_counters(line.bound, self.key) or ()) for line in lines):
+            return all(line.clock[0] for line in lines) and all(
+                a.clock <= b.clock for a, b in pairwise(lines) if a.bound.entry.file == b.bound.entry.file
+            )
+        return any(
+            line.bound.entry.node is not None and any(line.clock) and not _counts_nodes(line.bound, self.key)
+            for line in lines
+        )
 
     def find_contradiction(
         self, sequences: Iterable[Sequence[tuple[Decimal | int, BoundEntry]]], skew: Decimal | int = 0

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import bz2
 import json
+import lzma
+import tarfile
 from collections import Counter
 from itertools import combinations, permutations, product
 from pathlib import Path
@@ -31,14 +34,14 @@ class State:
 model = Model("register", "a register whose last value must not be written", Scope)
 model.initial(lambda scope: State())
 model.invariant(name="allowed")(lambda s: s.value != {values}[3])
-domain = lambda scope: [(server, value) for server in (1, 2) for value in {values}]
+domain = lambda scope: [({parameters}) for server in (1, 2) for {name} in {values}]
 
 @model.transition(over=domain)
-def put(s, server, {name}):
+def put(s, {parameters}):
     s.value = {name}
 
 @model.transition(over=domain)
-def get(s, server, {name}):
+def get(s, {parameters}, retries=0):
     require(s.value == {name})
 
 @model.transition(over=lambda scope: {values})
@@ -53,9 +56,10 @@ def _use_empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def save_model(name="value", values=NUMBERS):
-    path = Path(f"{name}_{values[0]}.py")
-    path.write_text(REGISTER.format(name=name, values=values))
+def save_model(name="value", values=NUMBERS, *, is_first=False):
+    path = Path(f"{name}_{values[0]}_{is_first}.py")
+    parameters = f"{name}, server" if is_first else f"server, {name}"
+    path.write_text(REGISTER.format(name=name, values=values, parameters=parameters))
     return str(path)
 
 
@@ -89,55 +93,98 @@ def generate_steps(random, values=NUMBERS):
     return steps
 
 
-def compare_arguments(seed, name, values, model):
+LOG_TEXT = "handled a request"
+
+
+def generate_line(random, action, argument, name, values, is_first):
+    """Return a line, the values that it gives if each key is an argument, and those under any meaning of the keys."""
+    form = random.choice(("in args", "top level", "beside args", "beside args", "absent"))
+    value = argument
+    if form != "in args" and random.random() < 0.15:
+        value = random.choice((LOG_TEXT, argument.upper() if values is WORDS else 7))
+    if form == "top level" and name in ("value", "node"):
+        value = argument  # any other is an input error
+    line = {"action": action} | {
+        "in args": {"args": {name: value}, name: "the logger's own"},
+        "top level": {"server": 1, name: value},
+        "beside args": {"args": {"server": 1}, name: value},
+        "absent": {},
+    }[form]
+    if is_first and name != "node" and random.random() < 0.5:
+        line["node"] = random.choice((argument, *values))
+    omitted = [line["node"]] if is_first and name != "node" and "node" in line else values
+    if form == "absent":
+        return line, omitted, omitted
+    if value not in values:
+        is_loggers = name in ("pid", "time") or (name != "value" and value == LOG_TEXT)
+        return line, omitted if is_loggers and form == "beside args" else [], omitted
+    is_certain = (
+        form == "in args"
+        or (form == "top level" and name in ("value", "source", "node"))
+        or (is_first and line.get("node") == value)
+    )
+    return line, [value], [value] if is_certain else values
+
+
+def compare_arguments(seed, name, values, model, is_first):
     random = Random(seed)
-    lines, strict, lenient = [], [], []
+    lines, strict, lenient, has_other_default = [], [], [], False
     for action, argument in generate_steps(random, values):
-        form = random.choice(("in args", "top level", "beside args", "absent"))
-        is_foreign = form != "in args" and name != "value" and random.random() < 0.15
-        value = "handled a request" if is_foreign else argument
-        lines.append(
-            {"action": action}
-            | {
-                "in args": {"args": {name: value}, name: "the logger's own"},
-                "top level": {name: value},
-                "beside args": {"args": {"server": 1}, name: value},
-                "absent": {},
-            }[form]
-        )
-        is_read = form in ("in args", "top level") or (
-            form == "beside args" and value in values and name != "time"
-        )
-        is_certain = form == "in args" or (
-            form == "top level" and name in ("value", "source") and value in NUMBERS
-        )
-        strict.append([(action, v) for v in ([value] if is_read else values)])
-        lenient.append([(action, v) for v in ([value] if is_certain else values)])
+        line, given, possible = generate_line(random, action, argument, name, values, is_first)
+        if action == "get" and random.random() < 0.2:
+            line["retries"] = random.choice((0, 0, "0", 5))
+            has_other_default |= line["retries"] == 5
+        lines.append(line)
+        strict.append([(action, v) for v in given])
+        lenient.append([(action, v) for v in possible])
     passes = [any(is_legal(steps, values) for steps in product(*each)) for each in (strict, lenient)]
     expected = "conforms" if passes[0] else "inconclusive" if passes[1] else "violates"
+    expected = "inconclusive" if has_other_default else expected
     outcome = zabcheck.validate(save("t.jsonl", *lines), model=model, logged="all")
     assert outcome.verdict == expected, seed
     assert (outcome.violates("Refinement") or outcome.violates("allowed")) == (expected == "violates"), seed
     assert outcome.holds("Refinement") <= (expected != "inconclusive"), seed
-    assert (f"'{name}'" in outcome.reason and "'args'" in outcome.reason) == (expected == "inconclusive"), (
-        seed
+    advice = ("'retries'", "remove the default") if has_other_default else (f"'{name}'", "'args'")
+    assert all(part in outcome.reason for part in advice) == (expected == "inconclusive"), seed
+    is_dismissed = any(line.get(name, values[0]) not in (*values, "the logger's own") for line in lines)
+    assert any(f"'{name}'" in text for text in outcome.not_covered) == (
+        is_dismissed and expected == "conforms"
     )
     return expected
 
 
 ARGUMENT_KEYS = [
-    ("value", NUMBERS),
-    ("source", NUMBERS),
-    ("pid", NUMBERS),
-    ("time", NUMBERS),
-    ("message", WORDS),
+    ("value", NUMBERS, False),
+    ("value", NUMBERS, True),
+    ("source", NUMBERS, False),
+    ("source", NUMBERS, True),
+    ("pid", NUMBERS, True),
+    ("time", NUMBERS, False),
+    ("node", NUMBERS, False),
+    ("message", WORDS, False),
+    ("message", WORDS, True),
 ]
 
 
-@pytest.mark.parametrize(("name", "values"), ARGUMENT_KEYS)
-def test_top_level_arguments_agree_with_brute_force(name, values):
-    model = load_model(save_model(name, values))
-    assert len({compare_arguments(seed, name, values, model) for seed in range(60)}) == 3
+@pytest.mark.parametrize(("name", "values", "is_first"), ARGUMENT_KEYS)
+def test_top_level_arguments_agree_with_brute_force(name, values, is_first):
+    model = load_model(save_model(name, values, is_first=is_first))
+    assert len({compare_arguments(seed, name, values, model, is_first) for seed in range(60)}) == 3
+
+
+def test_a_default_is_compared_beside_an_array_of_arguments():
+    log = save("t.jsonl", {"action": "get", "args": [1, 0], "retries": 5})
+    assert zabcheck.validate(log, model=save_model()).verdict == "inconclusive"
+
+
+def test_a_pass_says_that_the_node_is_no_argument_of_an_environment_step():
+    model = Path(save_model())
+    model.write_text(model.read_text().replace("over=domain", "over=domain, environment=True"))
+    outcome = zabcheck.validate(save("t.jsonl", step("put", 1, node=2)), model=str(model))
+    assert outcome.verdict == "conforms"
+    assert outcome.not_covered[0].startswith("any 'server' was allowed in t.jsonl:1")
+    line = {"action": "put", "args": [1, 1], "node": 2}
+    assert zabcheck.validate(save("t.jsonl", line), model=str(model)).not_covered == ()
 
 
 @pytest.mark.parametrize(
@@ -205,7 +252,8 @@ def has_legal_order(lines, precedes):
 
 
 def is_at_most(first, second):
-    return all(first["clock"][node] <= second["clock"][node] for node in "abc")
+    a, b = (c if isinstance(c, dict) else dict(enumerate(c)) for c in (first["clock"], second["clock"]))
+    return all(count <= b.get(node, 0) for node, count in a.items())
 
 
 def is_earlier(lines, i, j, skew=0):
@@ -222,10 +270,17 @@ def compare_ambiguous_clocks(seed, model):
     random = Random(seed)
     lines, key = generate_clocked_lines(random), random.choice(("clock", "vc", "vclock", "vectorClock"))
     skew = random.choice((0, 0, 1))
-    if random.random() < 0.5:  # each line has the version of its value instead
-        versions = random.sample(NUMBERS, len(NUMBERS))
-        for line in lines:
+    meaning = random.choice(("event", "event", "version", "siblings", "timestamp"))
+    versions, merged = random.sample(NUMBERS, len(NUMBERS)), {}
+    for number, line in enumerate(lines):
+        if meaning == "version":
             line["clock"] = {"a": versions[line["args"]["value"]], "b": 1, "c": 1}
+        elif meaning == "siblings":  # a write has its own version, and a read merges all earlier ones
+            own = {line["node"]: number + 1} if line["action"] == "put" else {}
+            merged |= own
+            line["clock"] = own or dict(merged)
+        elif meaning == "timestamp":
+            line["clock"] = [100 + number, random.randrange(3)]
     outcome = validate_files(lines, model, key, skew)
     by_times = has_legal_order(lines, lambda i, j: is_earlier(lines, i, j, skew))
     if any("was not used" in remark for remark in outcome.remarks):
@@ -246,7 +301,19 @@ def compare_ambiguous_clocks(seed, model):
     by_clocks = has_legal_order(lines, happens_before)
     verdict = "conforms" if by_clocks else "violates"
     assert validate_files(lines, model, "vector_clock", skew).verdict == verdict, seed
-    if by_clocks != by_times and any(is_contradiction(i, j) for i, j in permutations(range(len(lines)), 2)):
+    is_contradicted = any(is_contradiction(i, j) for i, j in permutations(range(len(lines)), 2))
+    is_suspect = meaning == "timestamp" or any(line["node"] not in line["clock"] for line in lines)
+
+    def is_timed_earlier(i, j):
+        return lines[i]["time"] is not None and lines[i]["time"] + skew < lines[j]["time"]
+
+    if by_clocks and not (by_times or is_contradicted or is_suspect):
+        if not has_legal_order(lines, lambda i, j: happens_before(i, j) or is_timed_earlier(i, j)):
+            is_suspect = True
+        elif lines[0]["time"] is not None and outcome.verdict == "inconclusive":
+            # The pass needs another order of lines with equal times, and the run that was found changes others too.
+            return "conforms only by clocks"
+    if by_clocks != by_times and (is_contradicted or (by_clocks and is_suspect)):
         assert outcome.verdict == "inconclusive", seed
         assert f"'{key}'" in outcome.reason, seed
         assert "'vector_clock'" in outcome.reason, seed
@@ -258,7 +325,7 @@ def compare_ambiguous_clocks(seed, model):
 
 def test_ambiguous_clocks_agree_with_brute_force():
     model = load_model(save_model())
-    kinds = Counter(compare_ambiguous_clocks(seed, model) for seed in range(200))
+    kinds = Counter(compare_ambiguous_clocks(seed, model) for seed in range(250))
     assert len(kinds) == 5
 
 
@@ -305,11 +372,91 @@ def test_an_invalid_time_does_not_confirm_a_version():
     assert zabcheck.validate(save("t.jsonl", *lines), model=save_model()).verdict == "inconclusive"
 
 
-def test_a_pass_names_the_files_that_nothing_orders():
-    paths = save("a.jsonl", step("put", 1, time=1)), save("b.jsonl", step("get", 0, ts=2))
-    outcome = zabcheck.validate(paths, model=save_model())
+@pytest.mark.parametrize(
+    ("clocks", "keys", "verdict"),
+    [
+        (([100, 2], [100, 9], [101, 3]), {}, "inconclusive"),
+        (([100, 0], [101, 1], [102, 0]), {"node": "abc"}, "inconclusive"),
+        (([100, 0], [101, 1], [102, 0]), {"node": "abb", "time": (1, 2, 3)}, "inconclusive"),
+        (({"a": 1}, {"b": 1}, {"a": 1, "b": 1}), {"node": "abc"}, "inconclusive"),
+        (({"a": 1}, {"a": 2}, {"a": 1, "b": 1}), {"node": "aab", "time": (1, 2, 3)}, "inconclusive"),
+        (({"a": 1}, {"a": 2}, {"a": 1, "b": 1}), {"node": "aab"}, "conforms"),
+        (({"a": 1}, {"a": 2}, {"a": 1, "b": 1}), {"host": "aab"}, "conforms"),
+        (([1, 0], [2, 0], [1, 1]), {}, "conforms"),
+        (([0, 1], [0, 2], [1, 1]), {}, "conforms"),
+    ],
+)
+def test_a_stale_read_that_only_concurrency_explains(clocks, keys, verdict):
+    def validate(key):
+        steps = step("put", 1), step("put", 2), step("get", 1)
+        lines = (s | {k: v[n] for k, v in (keys | {key: clocks}).items()} for n, s in enumerate(steps))
+        return zabcheck.validate(save("t.jsonl", *lines), model=save_model()).verdict
+
+    assert validate("clock") == verdict
+    assert verdict == "conforms" or keys.get("node") == "abb" or validate("vector_clock") == "conforms"
+
+
+@pytest.mark.parametrize(
+    ("second", "text"),
+    [
+        ([step("get", 0, ts=2)], "any interleaving of logs/b.jsonl with other files"),
+        (
+            [step("get", 0, time=0), step("get", 0, ts=2)],
+            "any interleaving of logs/b.jsonl:2 with other files",
+        ),
+        ([step("get", 0, node=1, time=0), step("get", 0, node=2)], "times did not order the nodes within"),
+    ],
+)
+def test_a_pass_names_the_lines_that_nothing_orders(second, text, capsys):
+    Path("logs").mkdir()
+    save("logs/a.jsonl", step("put", 1, time=1))
+    save("logs/b.jsonl", *second)
+    outcome = zabcheck.validate("logs", model=save_model())
     assert outcome.verdict == "conforms"
-    assert outcome.remarks[0].startswith("any interleaving of b.jsonl with other files was allowed")
+    assert outcome.not_covered[0].startswith(text)
+    Path("zabcheck.toml").write_text(
+        f'[[validate]]\nrecordings = "logs"\nmodel = "{save_model()}"\nexpect = "conforms"\n'
+    )
+    for command in (["validate", "logs", "--model", save_model()], ["gate"]):
+        assert main(command) == 0
+        screen = " ".join(capsys.readouterr().out.split())
+        assert f"Not covered: {text}" in screen
+        assert screen.count(text) == 1
+
+
+STEP = json.dumps(step("get", 2)).encode()
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "is_part"),
+    [
+        ("b.jsonl.xz", lzma.compress(STEP), True),
+        ("b.bz2", bz2.compress(STEP), True),
+        ("b.jsonl.zst", b"damaged", True),
+        ("b.txt", STEP.decode().encode("utf-16"), True),
+        ("b.tar.xz", "archive", True),
+        ("b.jsonl", "broken link", True),
+        ("gc.log.xz", lzma.compress(b"Pause Young 3 ms"), False),
+        (".b.jsonl.xz", lzma.compress(STEP), False),
+        ("README", b"notes", False),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_an_unread_part_of_the_trace_leaves_the_verdict_open(name, content, is_part):
+    path = Path("logs", name)
+    path.parent.mkdir()
+    if content == "archive":
+        with tarfile.open(path, "w:xz") as archive:
+            archive.add(save("b.jsonl", step("get", 2)))
+    elif content == "broken link":
+        path.symlink_to("missing")
+    else:
+        path.write_bytes(content)
+    for action, verdict in (("put", "conforms"), ("get", "violates")):
+        save("logs/a.jsonl", step(action, 1))
+        outcome = zabcheck.validate("logs", model=save_model(), logged="all")
+        assert outcome.verdict == ("inconclusive" if is_part else verdict)
+        assert (name in outcome.reason) == is_part
 
 
 # The parameter's name, the lines, the exit code, and a part of the reason.
