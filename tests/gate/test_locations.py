@@ -176,3 +176,20 @@ def test_warning_on_copying_points_at_the_model(checkout):
     warning = run(checkout, "check", "src/copies.py")[1][-1]
     assert warning.startswith("src/copies.py:")
     assert run_gate(checkout, f'{CHECK}copies.py"\nexpect = "holds"')[1][-1] == warning
+
+
+def test_reports_say_what_the_passes_do_not_cover(checkout):
+    bounded = COUNTER.replace("require", "require_bound")
+    (checkout / "src/counter.py").write_text(bounded + "model.eventually(name='p')(lambda s: s.count > 0)")
+    events = (f"{{:process 0, :type :{kind}, :f :write, :value 1}}\n" for kind in ("invoke", "ok"))
+    (checkout / "logs/history.edn").write_text("".join(events))
+    text = (
+        f'{CHECK}counter.py"\nlimit = [1, 2]\nexpect = "holds"\n{VALIDATE}history.edn"\nexpect = "conforms"'
+    )
+    run_gate(checkout, text, "--junit", "out.xml", "--markdown", "out.md")
+    for report in (read_junit(checkout).findtext(".//system-out"), (checkout / "out.md").read_text()):
+        liveness, history = re.findall(r"(?m)^Not covered: (.*)", report)
+        assert re.fullmatch(
+            r"liveness beyond the bounds.*\(check .*--limit 1.*, check .*--limit 2.*\)", liveness
+        )
+        assert re.search(r"nothing observed the writes.*\(validate \S+history.edn\)", history)

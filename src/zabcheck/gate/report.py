@@ -70,6 +70,13 @@ class GateReport:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
+        names_by_omission: dict[str, list[str]] = {}
+        for case, (_, result) in zip(cases, self._results, strict=True):
+            for text in result.not_covered:
+                names_by_omission.setdefault(text, []).append(case.name)
+        remarks += tuple(
+            f"Not covered: {text} ({', '.join(names)})" for text, names in names_by_omission.items()
+        )
         warnings = tuple(
             build_warning(f"{case.name}: {result.warning}", self._locate(check, result, "warning"))
             for case, (check, result) in zip(cases, self._results, strict=True)
