@@ -17,9 +17,10 @@ from zabcheck.checker.dsl.class_keys import find_classes, has_virtual_members, l
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.conditions import because as because  # noqa: PLC0414 - re-exported
 from zabcheck.checker.dsl.conditions import check_argument
+from zabcheck.checker.dsl.model_exceptions import describe_exception, is_control_flow, locate_exception
 from zabcheck.checker.dsl.report_data import ImportantNarration
 from zabcheck.checker.dsl.values import encode_canonical, render
-from zabcheck.checker.errors import ContractError, locate_caller
+from zabcheck.checker.errors import CheckerError, ContractError, locate_caller
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
@@ -120,7 +121,8 @@ def require_bound(condition: object, name: str = "") -> None:
     if not isinstance(condition, bool):
         check_argument(condition, "require_bound")
     if not condition:
-        raise BoundReached(name)
+        reached_bound[:] = [BoundReached(name)]
+        raise reached_bound[0]
 
 
 def choose(options: Iterable[T]) -> T:
@@ -212,6 +214,9 @@ checked_assertions: set[str] = set()
 # The labels of the ignored fields that the latest step wrote. True if the write changes any value, as `+= 1` does.
 ignored_writes: dict[str, bool] = {}
 
+# Holds the exception of a false `require_bound` in the latest step, even if the model caught it.
+reached_bound: list[BoundReached] = []
+
 
 # Non-empty while narration is captured. A list, so that importing modules see changes.
 _narration_enabled: list[bool] = []
@@ -224,11 +229,11 @@ _narration: list[str] = []
 def preserve_step_records() -> Iterator[None]:
     """Save and restore the current step's records, such as its narration, so that another model's steps can run."""
     names, sentences, writes = set(checked_assertions), list(_narration), dict(ignored_writes)
-    logs, _choice_logs[:] = list(_choice_logs), []
+    bound, logs, _choice_logs[:] = list(reached_bound), list(_choice_logs), []
     try:
         yield
     finally:
-        _choice_logs[:] = logs
+        reached_bound[:], _choice_logs[:] = bound, logs
         checked_assertions.clear()
         checked_assertions.update(names)
         _narration[:] = sentences
@@ -242,7 +247,19 @@ def narrate(sentence: Callable[[], str]) -> None:
     ``sentence`` is called only when a trace is built. It may read any field without affecting the search.
     """
     if _narration_enabled:
-        _narration.append(sentence())
+        _narration.append(_build_message(sentence))
+
+
+def _build_message(build: Callable[[], str]) -> str:
+    """Call a function that only a trace needs. In a user's model, an exception becomes the text, to keep the trace."""
+    try:
+        return build()
+    except BaseException as error:
+        is_shipped = is_shipped_module(getattr(build, "__module__", None) or "")
+        if is_shipped or isinstance(error, CheckerError) or is_control_flow(error):
+            raise
+        where = locate_exception(error) or locate_caller()
+        return f"the message at {where} raised {describe_exception(error)}"
 
 
 def narrate_change(
@@ -308,7 +325,7 @@ class Assertion:
             check_argument(condition, "check")
         if not condition:
             if _narration_enabled:
-                _assertion_details[self.name] = found() if callable(found) else found or ""
+                _assertion_details[self.name] = _build_message(found) if callable(found) else found or ""
             if _step_context is None:
                 raise AssertionError(f"{self.name}: {self.sentence}")
             if self._needs_declaration and self.name not in declared_assertions:

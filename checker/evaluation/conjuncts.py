@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from zabcheck.checker.dsl.class_keys import list_kind_keys
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.model_exceptions import is_control_flow
 from zabcheck.checker.dsl.primitives import SetOf, _sort_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import ATOMIC_TYPES, is_frozen_dataclass
@@ -175,7 +176,9 @@ class ConjunctEvaluator:
         try:
             function = self._rewrite(instance.function)
             result = function and function(self._proxy, *instance.arguments)
-        except Exception:  # noqa: BLE001 - the original function raises it again, unless the split caused it
+        except BaseException as error:  # the original function raises it again, unless the split caused it
+            if is_control_flow(error):
+                raise
             result = False
         finally:
             iteration_logs.pop()

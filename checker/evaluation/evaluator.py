@@ -5,7 +5,6 @@ It defines the meaning of a model. The memoizing evaluators are optimizations, a
 
 from __future__ import annotations
 
-import traceback
 from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from zabcheck.checker.dsl.conditions import because, check_result
 from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind, Transition
+from zabcheck.checker.dsl.model_exceptions import describe_exception, is_control_flow, locate_exception
 from zabcheck.checker.dsl.primitives import (
     BoundReached,
     NotEnabled,
@@ -21,11 +21,12 @@ from zabcheck.checker.dsl.primitives import (
     _narration,
     checked_assertions,
     ignored_writes,
+    reached_bound,
     require,
     set_step_context,
 )
 from zabcheck.checker.dsl.values import Exact, is_same_value, make_unique_renderer, render, render_repr
-from zabcheck.checker.errors import CheckerError, ContractError, is_model_frame, locate_caller
+from zabcheck.checker.errors import CheckerError, ContractError, locate_caller
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
 from zabcheck.checker.evaluation.model_calls import call_property, call_transition
@@ -179,7 +180,7 @@ def _attribute_error(declaration: Declaration, error: BaseException | None) -> N
     """Implement `attribute_errors_to`. Hot paths call this directly, because a ``with`` block costs three calls."""
     if pending_reads:
         pending_reads[0].reject_use()
-    if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
+    if error is None or isinstance(error, (CheckerError, NotEnabled)) or is_control_flow(error):
         return
     if isinstance(error, RecursionError):
         converted = ContractError(
@@ -188,11 +189,11 @@ def _attribute_error(declaration: Declaration, error: BaseException | None) -> N
             remedy="check the function for unbounded recursion",
         )
     else:
-        frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
+        where = locate_exception(error)
         converted = ContractError(
-            f"{declaration.label} raised {type(error).__name__}: {error}".removesuffix(": "),
-            where=f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where,
-            remedy=_suggest_fix(declaration, error, was_entered=bool(frames)),
+            f"{declaration.label} raised {describe_exception(error)}",
+            where=where or declaration.where,
+            remedy=_suggest_fix(declaration, error, was_entered=bool(where)),
         )
     if not isinstance(declaration, _Callback):
         converted.raised_by = declaration
@@ -211,13 +212,13 @@ class _Callback(Declaration):
         return self.location
 
 
-def _suggest_fix(declaration: Declaration, error: Exception, *, was_entered: bool) -> str:
+def _suggest_fix(declaration: Declaration, error: BaseException, *, was_entered: bool) -> str:
     """Return the hint for an exception in model code. ``was_entered`` is false if the call itself failed."""
     if isinstance(error, AttributeError) and error.name:
         public_names = [name for name in dir(error.obj) if not name.startswith("_")]
         if suggestion := format_suggestion(error.name, public_names):
             return suggestion
-    if suggestion := suggest_keyword(error):
+    if isinstance(error, Exception) and (suggestion := suggest_keyword(error)):
         return suggestion
     has_wrong_signature = isinstance(error, TypeError) and not was_entered
     if isinstance(declaration, _Callback):
@@ -266,6 +267,7 @@ def run_transition(
     ``before`` is a read-only proxy of the same state. If a constraint is false, only its self-loop is enabled.
     """
     ignored_writes.clear()
+    reached_bound.clear()
     if constraints or transition.is_constraint:
         false_constraint = find_false_constraint(constraints, before)
         require(false_constraint is (transition if transition.is_constraint else None))
@@ -431,13 +433,13 @@ class Evaluator:
                 if self.selection.step_properties:
                     with attribute_errors_to(transition):
                         self._check_step_properties(state)
-            except NotEnabled as disabled:
-                if isinstance(disabled, BoundReached):
-                    self._last_bound = disabled
-                    self.has_reached_bound |= instance.name not in self.selection.unreliable
+            except NotEnabled:
                 continue
             finally:
                 set_step_context(previous)
+                if reached_bound:
+                    self._last_bound = reached_bound[0]
+                    self.has_reached_bound |= instance.name not in self.selection.unreliable
             self.checked_assertions |= checked_assertions
             yield self._choices.taken, State(accessor.values)
 

@@ -18,11 +18,12 @@ from operator import xor
 from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker import _core
+from zabcheck.checker.dsl.model_exceptions import is_control_flow
 from zabcheck.checker.dsl.primitives import (
-    BoundReached,
     NotEnabled,
     _add_member,
     checked_assertions,
+    reached_bound,
     set_step_context,
 )
 from zabcheck.checker.dsl.values import IdentityCache
@@ -302,7 +303,7 @@ class TableBuilder(ValueInterner):
     add_dependencies = _add_dependencies
 
     def _add_bound(self, path: Path) -> None:
-        """Record a path that ended in a false `require_bound`."""
+        """Record a path that met a false `require_bound`."""
         if path not in self.bound_paths:
             self.journal.append(("bound", path))
             self.bound_paths.add(path)
@@ -370,9 +371,12 @@ class TableBuilder(ValueInterner):
                     )
                     with attribute_errors_to(declared):
                         self._check_step_properties()
-                except NotEnabled as disabled:
-                    if isinstance(disabled, BoundReached) and declared.name not in self.selection.unreliable:
-                        self._add_bound(tuple(tracker.path))
+                    is_enabled = True
+                except NotEnabled:
+                    is_enabled = False
+                if reached_bound and declared.name not in self.selection.unreliable:
+                    self._add_bound(tuple(tracker.path))
+                if not is_enabled:
                     for index in (*tracker.assigned, *tracker.applied):
                         if index in self.partitions.slots:
                             self._add_discarded(tree, index)
@@ -540,7 +544,9 @@ class TableBuilder(ValueInterner):
                     else:
                         self.project_slot(number, value_id)
                 entries = self.core.list_missing_entries(tree, ids)
-        except Exception:  # noqa: BLE001 - see above
+        except BaseException as error:  # see above
+            if is_control_flow(error):
+                raise
             return False
         return entries is not None
 

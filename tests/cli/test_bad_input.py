@@ -134,9 +134,11 @@ def test_prefers_the_model_named_model(zabcheck: Callable[..., Any], counter: Pa
     assert zabcheck("check", counter).status == 0
 
 
-def test_model_cannot_exit_the_process(zabcheck, counter: Path, golden_error) -> None:
+def test_model_cannot_exit_the_process(zabcheck, counter: Path, golden) -> None:
     counter.write_text(counter.read_text() + "    raise SystemExit(0)\n")
-    golden_error(zabcheck("check", counter))
+    outcome = zabcheck("check", counter)
+    assert (outcome.status, outcome.out) == (2, "")
+    golden(outcome.err)
 
 
 def test_prints_result_even_if_report_cannot_be_written(zabcheck, golden_output) -> None:

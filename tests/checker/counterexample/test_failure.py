@@ -1,5 +1,7 @@
 """An exception in a transition or property comes with a shortest trace, which a brute-force explorer confirms."""
 
+import signal
+from asyncio import CancelledError
 from dataclasses import dataclass, field
 from random import Random
 
@@ -20,7 +22,9 @@ from zabcheck.checker import (
     simulate,
 )
 from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.dsl.model_exceptions import is_control_flow
 from zabcheck.checker.exploration import error_search
+from zabcheck.cli.exit_status import CommandStopped
 
 NODES = (Id("a"), Id("b"), Id("c"))
 VALUES = 5
@@ -179,8 +183,7 @@ def compare_with_oracle(seed, kind):
     system = RandomSystem(seed, kind)
     distance = system.find_distance()
     for name, (engine, options) in SEARCHES.items():
-        # The interpreter evaluates `spare_bounds` only if the property fails.
-        if (kind, name) in (("eventually", "symmetry"), ("spare", "interpreted")):
+        if (kind, name) == ("eventually", "symmetry"):
             continue
         model = system.build_model(has_parameters=not (options.symmetry and kind in LIVENESS))
         error = find_error(check, model, None, options, engine=engine)
@@ -302,3 +305,54 @@ def test_the_error_is_kept_if_its_trace_cannot_be_built(engine):
     error = find_error(check, model, engine=engine)
     assert "property 'p' raised ZeroDivisionError" in error.message
     assert error.trace is None
+
+
+class Crash(BaseException):
+    pass
+
+
+@pytest.mark.parametrize("engine", ["interpreted", "native"])
+@pytest.mark.parametrize(
+    "kind", ["transition", "invariant", "goal", "constraint", "recoverable", "step_property"]
+)
+@pytest.mark.parametrize("exception", [SystemExit, CancelledError, GeneratorExit, Crash])
+def test_a_base_exception_has_a_trace(engine, kind, exception):
+    def visit(value):
+        if value == 2:
+            raise exception
+        return True
+
+    def evaluate(s, *_):
+        is_fine = all(visit(getattr(s, name)) for name in "xy")
+        return None if kind == "transition" else is_fine and kind != "goal"
+
+    def split(s):
+        return all(visit(getattr(s, name)) for name in "xy")
+
+    model = make_counter(3)
+    declare = model.constraint if kind == "constraint" else getattr(model, kind)(name="p")
+    declare(split if kind == "invariant" else evaluate)
+    trace = find_error(check, model, engine=engine).trace
+    assert (len(trace.run.steps), trace.frames[-1].code) == (2, "raise exception")
+
+
+@pytest.mark.parametrize("engine", ["interpreted", "native"])
+@pytest.mark.parametrize("exception", [CommandStopped, Crash])
+def test_control_flow_passes_through_a_model(engine, exception):
+    def stop(*_):
+        raise exception
+
+    model = make_counter(1)
+    model.transition(name="p")(
+        stop if exception is CommandStopped else lambda _: signal.raise_signal(signal.SIGUSR1)
+    )
+    previous = signal.signal(signal.SIGUSR1, stop) if exception is Crash else signal.getsignal(signal.SIGUSR1)
+    try:
+        with pytest.raises(exception):
+            check(model, engine=engine)
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+
+
+def test_an_interrupt_is_not_the_fault_of_the_model():
+    assert is_control_flow(KeyboardInterrupt())

@@ -156,3 +156,54 @@ def test_liveness_that_holds_at_a_bound_is_qualified(zabcheck, write_model, guar
     assert (outcome.status, "Not covered: liveness beyond the bounds" in outcome.out) == (0, is_bounded)
     not_covered = json.loads(zabcheck("check", path, "--json", "-").out)["not_covered"]
     assert [text.endswith("can hide a livelock") for text in not_covered] == [True] * is_bounded
+
+
+BOUNDED = """
+@model.transition()
+def count(s):
+    require(s.x < 9)
+    require_bound(s.x < 3)
+    s.x += 1
+
+model.eventually(name="ends")(lambda s: s.x == 3)
+"""
+
+
+@pytest.mark.parametrize("engine", ["native", "interpreted"])
+@pytest.mark.parametrize("handler", ["return", "require(False)"])
+@pytest.mark.parametrize(("goal", "status"), [(3, 0), (9, 3)])
+def test_a_caught_bound_is_still_a_bound(zabcheck, write_model, engine, handler, goal, status):
+    caught = f"try: require_bound(s.x < 3)\n    except Exception: {handler}"
+    path = write_model(BOUNDED.replace("require_bound(s.x < 3)", caught).replace("== 3", f"== {goal}"))
+    outcome = zabcheck("check", path, "--engine", engine, "--property", "ends")
+    assert outcome.status == status
+    assert (
+        "the bound at model.py:24" if status else "Not covered: liveness beyond the bounds"
+    ) in outcome.out
+
+
+@pytest.mark.parametrize("engine", ["native", "interpreted"])
+@pytest.mark.parametrize("kind", ["fault", "intervention"])
+def test_a_bound_on_a_step_that_liveness_never_uses_is_a_budget(zabcheck, write_model, engine, kind):
+    step = f"model.transition(name='step', {kind}=True)(lambda s: require_bound(False))"
+    outcome = zabcheck("check", write_model(BOUNDED.replace("s.x < 9", "s.x < 3") + step), "--engine", engine)
+    assert (outcome.status, "Not covered" in outcome.out) == (0, False)
+
+
+def test_a_sweep_states_each_limit_once(zabcheck, tmp_path):
+    path = tmp_path / "model.py"
+    path.write_text(HEADER.replace("pass", "n: int = option(1, 'n')").replace("choose", "option") + BOUNDED)
+    outcome = zabcheck("check", path, "--n", "1..3")
+    assert (outcome.status, outcome.out.count("Not covered: liveness beyond the bounds")) == (0, 1)
+
+
+@pytest.mark.parametrize("engine", ["native", "interpreted"])
+@pytest.mark.parametrize("call", ["safe.check(s.x < 2, {})", "narrate({}); safe.check(s.x < 2)"])
+def test_an_exception_in_a_message_keeps_the_violation(zabcheck, write_model, engine, call):
+    step = call.format("lambda: f'{s.x / 0}'")
+    source = "from zabcheck.checker import narrate\nsafe = model.assertion('Safe', 'It is safe.')"
+    path = write_model(source + COUNTER.replace("s.x += 1", f"s.x += 1; {step}"))
+    outcome = zabcheck("check", path, "--engine", engine, "--verbose")
+    text = " ".join(outcome.out.split())
+    assert (outcome.status, "violates Safe" in text) == (1, True)
+    assert re.search(r"the message at .*py:24 raised ZeroDivisionError", text)

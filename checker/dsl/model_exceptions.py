@@ -1,0 +1,32 @@
+"""Tells the exceptions of a model's code from those that only pass through it, and describes them."""
+
+from __future__ import annotations
+
+import signal
+import traceback
+
+from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.errors import is_model_frame
+
+
+def is_control_flow(error: BaseException) -> bool:
+    """Return whether ``error`` is an interrupt, zabcheck's own unwinding, or a timeout from a signal handler.
+
+    Anything else that the model's code raises is its failure, even `SystemExit`.
+    """
+    if isinstance(error, Exception):
+        return False
+    if isinstance(error, KeyboardInterrupt) or is_shipped_module(type(error).__module__):
+        return True
+    handlers = {getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()}
+    return not handlers.isdisjoint(frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__))
+
+
+def describe_exception(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}".removesuffix(": ")
+
+
+def locate_exception(error: BaseException) -> str:
+    """Return ``file:line`` of the innermost frame in the model, or ``""`` if the model's code was not entered."""
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_model_frame(f.filename, f.name)]
+    return f"{frames[-1].filename}:{frames[-1].lineno}" if frames else ""
