@@ -86,9 +86,8 @@ class InterpretedGraph:
     def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> int | None:
         goals = self._find_satisfying_states(liveness.goal)
         if liveness.spare is not None and not liveness.needs_spare:
-            self._find_satisfying_states(
-                liveness.spare
-            )  # to report its exceptions, as the native engine does
+            # Evaluated only to report its exceptions, as the native engine does.
+            self._find_satisfying_states(liveness.spare)
         exempt = self._states_at_bound if exempt_bounds else set()
         triggered = set(range(len(self._states))).intersection(
             *(self._find_satisfying_states(trigger) for trigger in liveness.triggers if trigger is not None)
