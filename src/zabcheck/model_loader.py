@@ -15,6 +15,7 @@ from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import Model
+from zabcheck.checker.dsl.model_exceptions import is_control_flow
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
@@ -208,7 +209,9 @@ def _import_file(path: Path) -> ModuleType:
         exec(code, vars(module))  # noqa: S102 - running the user's model is the point
     except CheckerError:
         raise
-    except (Exception, SystemExit) as error:
+    except BaseException as error:
+        if is_control_flow(error):
+            raise
         raise UsageError(
             f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}",
             hint=suggest_keyword(error) or _suggest_decorator_call(error),

@@ -141,6 +141,13 @@ def test_model_cannot_exit_the_process(zabcheck, counter: Path, golden) -> None:
     golden(outcome.err)
 
 
+def test_base_exception_during_the_import_is_an_input_error(zabcheck, tmp_path: Path) -> None:
+    (model := tmp_path / "cancelled.py").write_text("import asyncio\nraise asyncio.CancelledError\n")
+    outcome = zabcheck("check", model)
+    assert (outcome.status, outcome.out) == (2, "")
+    assert "cancelled.py:2: importing the model raised" in outcome.err
+
+
 def test_prints_result_even_if_report_cannot_be_written(zabcheck, golden_output) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--json", "/dev/full")
     assert outcome.status == 2
