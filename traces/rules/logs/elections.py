@@ -163,11 +163,12 @@ class ElectionRule(Rule):
     def _on_vote_timeout(self, event: VoteTimeout) -> None:
         """Let a non-voter count its votes again, as `resend_vote` does. A voter does so when its own vote arrives."""
         replay = self._replays.get(event.server)
-        for state in replay.states:
+        for state in tuple(replay.states):
             if state.electable_leader is None and event.server not in state.server.voters:
                 resend_vote((after := state.copy()).server, NULL_OUTBOX)
                 if (leader := after.electable_leader) is not None:
                     replay.electable_leaders.add(leader)
+                    replay.states.append(after)  # it ignores later votes, so it may end in an earlier round
 
     def _start_from_first_vote(self, replay: ElectionReplay, event: Notified) -> None:
         """Start the replay from the server's first own vote, which reveals its epoch and possibly its round.
