@@ -57,6 +57,24 @@ def test_an_observer_may_have_adopted_a_lower_round(voters, expected):
     assert is_supported(story) == expected
 
 
+@pytest.mark.parametrize(("voters", "expected"), [((1, 2), True), ((1,), False)])
+def test_an_observer_ignores_a_later_round_after_a_timeout_has_found_a_quorum(voters, expected):
+    story = Story()
+    add_start(story, 4, 0)
+    vote(story, LOG, 3, 3, 0, 0)
+    vote(story, LOG, 2, 3, 0, 0, state="following")
+    story.add(LOG, VoteTimeout, milliseconds=200)
+    vote(story, LOG, 1, 1, 0, 0, round=2)
+    story.add(LOG, RoleTaken, role="observing", leader=3)
+    story.add(LOG, Left, role="observing")
+    story.add(LOG, Looking)
+    story.add(LOG, ElectionBegan, zxid=0)
+    for sid in voters:
+        vote(story, LOG, sid, 2, 0, 0, round=2)
+    story.add(LOG, RoleTaken, role="observing", leader=2)
+    assert is_supported(story) == expected
+
+
 @pytest.mark.parametrize(("voters", "is_violation"), [((1, 2, 3), True), ((3,), False)])
 def test_the_header_decides_whether_one_vote_was_a_quorum(voters, is_violation):
     story = Story()
