@@ -1,7 +1,8 @@
 """Collects the evidence that a server had a transaction: its votes, its snapshots, its log files and its disk.
 
 A transaction that a DIFF or SNAP may have brought does not count. That leader may have had a later epoch, which it
-never established.
+never established. Neither does a copy that the transaction's own leader removed: a leader truncates the proposals that
+it has not committed from a learner that rejoins, and sends them again.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from zabcheck.traces.event import (
     Started,
     SyncInputs,
     SyncReceived,
+    SyncSent,
 )
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.location import is_from_text_log
@@ -58,6 +60,10 @@ class Observation(NamedTuple):
     time: float  # see `EpochOrder.stamp`
 
 
+# A server, its process (-1 in its leader's log), an epoch, a proof and the liveness.
+Key = tuple[int, int, int, Proof, bool]
+
+
 class Observations(Rule):
     """Keeps the last transaction of each epoch that each process shows."""
 
@@ -66,8 +72,11 @@ class Observations(Rule):
         self._order = order
         self._disk_rule = disk_rule
         self._processes: Counter[int] = Counter()  # by server; a new process may reuse zxids
-        # By server, process (-1 in its leader's log), epoch, proof and liveness, the one with the highest zxid.
-        self._latest: dict[tuple[int, int, int, Proof, bool], Observation] = {}
+        self._latest: dict[Key, Observation] = {}  # the one with the highest zxid
+        # The zxid of the TRUNC or SNAP that removed an observed transaction.
+        self._removed_to: dict[Key, int] = {}
+        # The learner, epoch and zxid of each TRUNC or SNAP that a leader sent while it served.
+        self._rejoins: set[tuple[int, int, int]] = set()
         self._last_votes: dict[int, int] = {}  # by server
         self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
         # By server, the zxids that a DIFF or SNAP offered.
@@ -83,6 +92,7 @@ class Observations(Rule):
             SnapshotTaken: self._on_snapshot_taken,
             Applied: self._on_applied,
             SyncInputs: self._on_sync_inputs,
+            SyncSent: self._on_sync_sent,
             SyncReceived: self._on_sync_received,
         }
 
@@ -124,8 +134,22 @@ class Observations(Rule):
         self._observe_data_tree(event, event.last_processed)
         self._observe(event, event.peer_last, Proof.LOGGED, event.learner)
 
+    def _on_sync_sent(self, event: SyncSent) -> None:
+        history = self.context.histories.get(event.server)
+        epoch = history.current.epoch
+        if event.mode != "diff" and history.is_serving and epoch is not None and event.zxid is not None:
+            self._rejoins.add((event.learner, epoch, int(event.zxid)))
+            self._mark_removed(event.learner, event.zxid, is_leaders_log=True)
+
+    def _mark_removed(self, sid: int, zxid: int, *, is_leaders_log: bool) -> None:
+        for key, each in self._latest.items():
+            if each.server == sid and each.zxid > zxid and (each.event.server != sid) == is_leaders_log:
+                self._removed_to.setdefault(key, int(zxid))
+
     def _on_sync_received(self, event: SyncReceived) -> None:
         sid = event.server or 0
+        if event.mode != "diff":
+            self._mark_removed(sid, event.zxid, is_leaders_log=False)
         if event.mode != "trunc" and not is_unset(event.zxid):
             had = self._last_votes.get(sid, make_zxid(get_epoch(event.zxid)))
             self._synchronized[sid].add_range(had + 1, event.zxid + 1)
@@ -150,7 +174,9 @@ class Observations(Rule):
             return
         is_live = learner is None and self.context.histories.get(sid).has_served_since_start
         key = sid, self._processes[sid] if learner is None else -1, get_epoch(zxid), proof, is_live
-        if key not in self._latest or self._latest[key].zxid < zxid:
+        known = self._latest.get(key)
+        if known is None or known.zxid < zxid or (known.zxid == zxid and key in self._removed_to):
+            self._removed_to.pop(key, None)
             self._latest[key] = Observation(int(zxid), proof, is_live, sid, event, self._order.stamp(event))
 
     def _list_disk_observations(self) -> Iterator[Observation]:
@@ -168,8 +194,12 @@ class Observations(Rule):
         # A leader's line about a learner may be read before that learner's earlier synchronizations.
         logged = (
             each
-            for each in self._latest.values()
-            if each.server == each.event.server or each.zxid not in self._synchronized[each.server]
+            for key, each in self._latest.items()
+            if (each.server == each.event.server or each.zxid not in self._synchronized[each.server])
+            and (
+                each.proof is Proof.APPLIED
+                or (each.server, get_epoch(each.zxid), self._removed_to.get(key)) not in self._rejoins
+            )
         )
         observations = (*logged, *self._list_disk_observations())
         for each in sorted(observations, key=lambda each: each[:3], reverse=True):
