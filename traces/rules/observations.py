@@ -25,7 +25,6 @@ from zabcheck.traces.event import (
     Started,
     SyncInputs,
     SyncReceived,
-    SyncSent,
 )
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.location import is_from_text_log
@@ -75,7 +74,7 @@ class Observations(Rule):
         self._latest: dict[Key, Observation] = {}  # the one with the highest zxid
         # The zxid of the TRUNC or SNAP that removed an observed transaction.
         self._removed_to: dict[Key, int] = {}
-        # The learner, epoch and zxid of each TRUNC or SNAP that a leader sent while it served.
+        # The learner, the epoch and a possible zxid of each TRUNC or SNAP by which a leader removes its own proposals.
         self._rejoins: set[tuple[int, int, int]] = set()
         self._last_votes: dict[int, int] = {}  # by server
         self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
@@ -92,7 +91,6 @@ class Observations(Rule):
             SnapshotTaken: self._on_snapshot_taken,
             Applied: self._on_applied,
             SyncInputs: self._on_sync_inputs,
-            SyncSent: self._on_sync_sent,
             SyncReceived: self._on_sync_received,
         }
 
@@ -132,24 +130,20 @@ class Observations(Rule):
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         self._observe_data_tree(event, event.last_processed)
-        self._observe(event, event.peer_last, Proof.LOGGED, event.learner)
-
-    def _on_sync_sent(self, event: SyncSent) -> None:
-        history = self.context.histories.get(event.server)
-        epoch = history.current.epoch
-        if event.mode != "diff" and history.is_serving and epoch is not None and event.zxid is not None:
-            self._rejoins.add((event.learner, epoch, int(event.zxid)))
-            self._mark_removed(event.learner, event.zxid, is_leaders_log=True)
-
-    def _mark_removed(self, sid: int, zxid: int, *, is_leaders_log: bool) -> None:
-        for key, each in self._latest.items():
-            if each.server == sid and each.zxid > zxid and (each.event.server != sid) == is_leaders_log:
-                self._removed_to.setdefault(key, int(zxid))
+        history, epoch = self.context.histories.get(event.server), get_epoch(event.peer_last)
+        if history.is_serving and history.current.epoch == epoch and event.peer_last > event.last_processed:
+            self._rejoins |= {
+                (event.learner, epoch, zxid) for zxid in (event.max_committed, event.last_processed)
+            }
+        else:
+            self._observe(event, event.peer_last, Proof.LOGGED, event.learner)
 
     def _on_sync_received(self, event: SyncReceived) -> None:
         sid = event.server or 0
         if event.mode != "diff":
-            self._mark_removed(sid, event.zxid, is_leaders_log=False)
+            for key, each in self._latest.items():
+                if each.server == each.event.server == sid and each.zxid > event.zxid:
+                    self._removed_to.setdefault(key, int(event.zxid))
         if event.mode != "trunc" and not is_unset(event.zxid):
             had = self._last_votes.get(sid, make_zxid(get_epoch(event.zxid)))
             self._synchronized[sid].add_range(had + 1, event.zxid + 1)
