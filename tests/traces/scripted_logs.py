@@ -45,7 +45,20 @@ class Ensemble:
             self._vote(leader, leader, *followers)
         log.say("QuorumPeer", "LEADING")
         for sid in followers:
-            self._synchronize(leader, sid, epoch, zxid, completes)
+            had, thread = self.state[sid][1], f"LearnerHandler-/10.0.0.{sid}:5"
+            inputs = (
+                f"maxCommittedLog={zxid:#x} minCommittedLog={min(had, zxid):#x} lastProcessedZxid={zxid:#x}"
+            )
+            log.say("LearnerHandler", f"Follower sid: {sid} : info : x", thread=thread)
+            text = f"Synchronizing with Learner sid: {sid} {inputs} peerLastZxid={had:#x}"
+            log.say("LearnerHandler", text, thread=thread)
+            sync = "Truncating log to get in sync with" if had > zxid else "Getting a diff from"
+            self.logs[sid].say("QuorumPeer", "FOLLOWING")
+            self.logs[sid].say("Learner", f"{sync} the leader {zxid:#x}")
+            self.logs[sid].say("Learner", "Learner received NEWLEADER message")
+            self.state[sid] = (epoch if completes else self.state[sid][0], zxid)
+            if completes:
+                self.logs[sid].say("Learner", "Learner received UPTODATE message")
         if completes:
             self.state[leader] = epoch, zxid
             quorum = ",".join(
@@ -53,25 +66,6 @@ class Ensemble:
             )
             zxid_text = f"starting up and setting last processed zxid: {epoch << 32:#x}"
             log.say("Leader", f"Have quorum of supporters, sids: [[{quorum}]]; {zxid_text}")
-
-    def rejoin(self, leader, sid, committed):
-        """Synchronize a follower with a leader that already serves."""
-        self.step()
-        self._synchronize(leader, sid, self.state[leader][0], committed, True)
-
-    def _synchronize(self, leader, sid, epoch, zxid, completes):
-        log, had, thread = self.logs[leader], self.state[sid][1], f"LearnerHandler-/10.0.0.{sid}:5"
-        inputs = f"maxCommittedLog={zxid:#x} minCommittedLog={min(had, zxid):#x} lastProcessedZxid={zxid:#x}"
-        log.say("LearnerHandler", f"Follower sid: {sid} : info : x", thread=thread)
-        text = f"Synchronizing with Learner sid: {sid} {inputs} peerLastZxid={had:#x}"
-        log.say("LearnerHandler", text, thread=thread)
-        sync = "Truncating log to get in sync with" if had > zxid else "Getting a diff from"
-        self.logs[sid].say("QuorumPeer", "FOLLOWING")
-        self.logs[sid].say("Learner", f"{sync} the leader {zxid:#x}")
-        self.logs[sid].say("Learner", "Learner received NEWLEADER message")
-        self.state[sid] = (epoch if completes else self.state[sid][0], zxid)
-        if completes:
-            self.logs[sid].say("Learner", "Learner received UPTODATE message")
 
     def write(self, last, leader, *followers, opens_files=True):
         for sid in (leader, *followers):

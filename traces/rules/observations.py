@@ -2,7 +2,8 @@
 
 A transaction that a DIFF or SNAP may have brought does not count. That leader may have had a later epoch, which it
 never established. Neither does a copy that the transaction's own leader removed: a leader truncates the proposals that
-it has not committed from a learner that rejoins, and sends them again.
+it has not committed from a learner that rejoins, and sends them again. That copy still counts if the leader has only a
+text log, which does not show whether it counted the learner's ACK and committed the transaction.
 """
 
 from __future__ import annotations
@@ -131,7 +132,8 @@ class Observations(Rule):
     def _on_sync_inputs(self, event: SyncInputs) -> None:
         self._observe_data_tree(event, event.last_processed)
         history, epoch = self.context.histories.get(event.server), get_epoch(event.peer_last)
-        if history.is_serving and history.current.epoch == epoch and event.peer_last > event.last_processed:
+        is_own_epoch = history.is_serving and history.current.epoch == epoch
+        if is_own_epoch and event.peer_last > event.last_processed and not is_from_text_log(event):
             self._rejoins |= {
                 (event.learner, epoch, zxid) for zxid in (event.max_committed, event.last_processed)
             }

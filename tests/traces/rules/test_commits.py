@@ -103,24 +103,6 @@ def test_snapshot_proves_a_commit_only_while_the_server_serves(is_serving, tmp_p
     assert ensemble.validate(tmp_path).has_lost == is_serving
 
 
-@pytest.mark.parametrize("has_crashed", [True, False])
-@pytest.mark.parametrize("logs_it_again", [True, False])
-def test_proposal_that_its_own_leader_truncated_is_not_committed(has_crashed, logs_it_again, tmp_path):
-    """Server 2 logs a proposal but rejoins before it acknowledges it. Epoch 2 then starts without that proposal."""
-    ensemble = serve()
-    ensemble.write(ONE + 6, 3, 2)
-    (ensemble.start if has_crashed else ensemble.look)(2)
-    ensemble.rejoin(3, 2, committed=ONE + 5)
-    if logs_it_again:
-        ensemble.write(ONE + 6, 3, 2)
-        ensemble.look(2)
-    ensemble.look(3)
-    ensemble.start(1, 2, zxid=ONE + 5)
-    ensemble.elect(2, 2, 1)
-    outcome = ensemble.validate(tmp_path)
-    assert (outcome.has_lost, outcome.probably_lost) == (logs_it_again, None)
-
-
 def interrupt_diff():
     """Only server 3 logs a proposal in epoch 1. Server 2 gets it from a DIFF, and epoch 4 legally omits it."""
     ensemble = serve()
