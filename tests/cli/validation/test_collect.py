@@ -139,9 +139,12 @@ def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
     commands = (hosts / "commands").read_text().splitlines()
     first_probe = next(index for index, command in enumerate(commands) if "/dev/tcp" in command)
     assert sum("dynamic.next" in command for command in commands[:first_probe]) == 3
-    # The epochs are read first, to detect an election during the copy. Nothing else may delay the probes.
-    reads = [command for command in commands[:first_probe] if "version-2" in command]
-    assert ["for file in acceptedEpoch currentEpoch;" in command for command in reads] == [True] * 3
+    # Each member reads its epochs first, to detect an election during the copy. Nothing else may delay its probe.
+    for member in MEMBERS:
+        own = [command for command in commands if command.startswith(f"{member} ")]
+        probe = next(index for index, command in enumerate(own) if "/dev/tcp" in command)
+        reads = [command for command in own[:probe] if "version-2" in command]
+        assert ["for file in acceptedEpoch currentEpoch;" in command for command in reads] == [True]
 
 
 def test_finds_the_other_hosts_and_keeps_the_user_name(zabcheck, hosts):
