@@ -23,7 +23,7 @@ def is_control_flow(error: BaseException) -> bool:
 
 
 def describe_exception(error: BaseException) -> str:
-    return f"{type(error).__name__}: {error}".removesuffix(": ")
+    return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
 
 
 def locate_exception(error: BaseException) -> str:

@@ -15,7 +15,7 @@ from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import Model
-from zabcheck.checker.dsl.model_exceptions import is_control_flow
+from zabcheck.checker.dsl.model_exceptions import describe_exception, is_control_flow
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
@@ -213,7 +213,7 @@ def _import_file(path: Path) -> ModuleType:
         if is_control_flow(error):
             raise
         raise UsageError(
-            f"{_locate_error(error, path)}: importing the model raised {_format_exception(error)}",
+            f"{_locate_error(error, path)}: importing the model raised {describe_exception(error)}",
             hint=suggest_keyword(error) or _suggest_decorator_call(error),
         ) from error
     finally:
@@ -263,7 +263,7 @@ def _compile_file(path: Path) -> CodeType:
     except SyntaxError as error:
         raise UsageError(f"{path}:{error.lineno or 1}: {error.msg}") from error
     except (ValueError, RecursionError, MemoryError) as error:
-        raise UsageError(f"{path}:1: invalid Python source ({_format_exception(error)})") from error
+        raise UsageError(f"{path}:1: invalid Python source ({describe_exception(error)})") from error
 
 
 def _suggest_decorator_call(error: BaseException) -> str:
@@ -282,7 +282,3 @@ def _locate_error(error: BaseException, path: Path) -> str:
         frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == str(path)
     ]
     return f"{path}:{lines[-1] if lines else 1}"
-
-
-def _format_exception(error: BaseException) -> str:
-    return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
