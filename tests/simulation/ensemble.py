@@ -156,9 +156,8 @@ class Ensemble:
                 self._block(product(machines, others), fault.seconds)
             case "drop incoming":
                 self._block(product(others, machines), fault.seconds)
-            case (
-                "lag"
-            ):  # a server that has just caught up may have to lead one that is as far behind as it was
+            case "lag":
+                # A server that has just caught up may have to lead one that is as far behind as it was.
                 self._isolate(machines[:1], fault.seconds)
                 self._isolate(machines[1:], fault.seconds + 2.5)
                 self.scheduler.call_later(fault.seconds + 1, self._apply, Fault("kill", "leader", 1.3), None)

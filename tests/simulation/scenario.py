@@ -15,7 +15,7 @@ from tests.simulation.machine import TICK_SECONDS, Machine
 from tests.simulation.messages import EPHEMERAL, Request
 from tests.simulation.plans import ClientFault
 from tests.simulation.scheduler import Process, Scheduler, Thread, call_outside
-from tests.simulation.workload import BOX, SHARED, Workload
+from tests.simulation.workload import BOX, KEPT, SHARED, Workload
 from zabcheck.implementation.clients.opcodes import OpCode
 
 RECOVERY_SECONDS = 30
@@ -168,7 +168,7 @@ class Scenario:
             for server in self._random.sample(self._server_ids, len(self._server_ids)):
                 client.servers = [server]
                 client.disconnect()
-                await self._check_answers(client, Request(OpCode.EXISTS, "/kept"), Request(OpCode.SYNC, "/"))
+                await self._check_answers(client, Request(OpCode.EXISTS, KEPT), Request(OpCode.SYNC, "/"))
 
         await asyncio.gather(*map(visit_servers, clients))
 

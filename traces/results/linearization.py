@@ -131,7 +131,7 @@ class HistoryCheck(NamedTuple):
 
     @property
     def not_covered(self) -> tuple[str, ...]:
-        """What the absence of violations does not show. Empty unless the history conforms."""
+        """The limitations of the verdict. Empty unless the history conforms."""
         if self.verdict != "conforms":
             return ()
         is_observed = any(each.expected and each.is_acknowledged for each in self.history.operations)

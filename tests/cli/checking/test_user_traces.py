@@ -1,4 +1,4 @@
-"""What ``check`` prints for a user's model: long traces, chosen values, exceptions and bounded liveness."""
+"""The output of ``check`` for a user's model: long traces, chosen values, exceptions and bounded liveness."""
 
 import json
 import re
