@@ -69,16 +69,28 @@ class ContractError(CheckerError):
         trace: the `ErrorTrace` to an exception in a transition or property, if a search or a simulation met one.
     """
 
-    # `Any` stands for classes of the modules that import this one.
+    # `Any` stands for a class of a module that imports this one.
     trace: Any = None
-    # The `Declaration` that raised the exception, and a search's callback that returns the error with its trace.
-    raised_by: Any = None
-    explain: Callable[[], ContractError] | None = None
 
     def __init__(self, what: str, *, where: str, remedy: str) -> None:
         super().__init__(f"{where}: {what}", hint=remedy)
         self.where = where
         self.remedy = remedy
+
+
+class DeclarationError(ContractError):
+    """An exception in a transition, property or constraint, to which a search can find a trace.
+
+    Attributes:
+        raised_by: the `Declaration` that raised the exception.
+        explain: a search's callback that returns the error with its trace.
+    """
+
+    explain: Callable[[], ContractError] | None = None
+
+    def __init__(self, what: str, *, where: str, remedy: str, raised_by: Any) -> None:
+        super().__init__(what, where=where, remedy=remedy)
+        self.raised_by = raised_by
 
 
 class PremiseError(CheckerError):

@@ -20,7 +20,7 @@ from zabcheck.checker.counterexample.builder import (
 )
 from zabcheck.checker.dsl.declarations import Property, PropertyKind, Transition
 from zabcheck.checker.dsl.primitives import capture_choices
-from zabcheck.checker.errors import ContractError, is_model_frame
+from zabcheck.checker.errors import ContractError, DeclarationError, is_model_frame
 from zabcheck.checker.evaluation.evaluator import find_false_constraint
 from zabcheck.checker.result import ErrorTrace, SourceFrame, Step
 
@@ -46,16 +46,17 @@ class _Failure(NamedTuple):
 def attach_path(
     evaluator: Evaluator, build_path: Callable[[Declaration], tuple[State, list[PathStep]]]
 ) -> Iterator[None]:
-    """Give an exception of the model a `ContractError.explain`, unless an inner block has done so.
+    """Give an exception of the model a `DeclarationError.explain`, unless an inner block has done so.
 
     ``build_path`` takes the function that failed, and returns the initial state and the steps to the state in which
     it did. It is called only if the error is reported.
     """
     try:
         yield
-    except ContractError as error:
-        if (function := error.raised_by) and not error.explain:
-            error.explain = lambda: _explain(evaluator, function, *build_path(function))
+    except DeclarationError as error:
+        if not error.explain:
+            function = error.raised_by
+            error.explain = lambda: replay_error(evaluator, function, *build_path(function))
         raise
 
 
@@ -70,7 +71,7 @@ def find_failing_state(evaluator: Evaluator, function: Declaration, states: Iter
 def _find_failure(evaluator: Evaluator, function: Declaration, state: State) -> _Failure | None:
     """Return the first exception that ``function`` itself raises in ``state``."""
     for failure in _iterate_failures(evaluator, function, state):
-        if failure.error.raised_by and failure.error.raised_by.label == function.label:
+        if isinstance(failure.error, DeclarationError) and failure.error.raised_by.label == function.label:
             return failure
     return None
 
@@ -102,7 +103,9 @@ def _iterate_failures(evaluator: Evaluator, function: Declaration, state: State)
                 yield _Failure(error, instance)
 
 
-def _explain(evaluator: Evaluator, function: Declaration, root: State, path: list[PathStep]) -> ContractError:
+def replay_error(
+    evaluator: Evaluator, function: Declaration, root: State, path: list[PathStep]
+) -> ContractError:
     """Replay ``path``, and return the error that its last state raises, with its trace."""
     states = replay_path(evaluator, root, path)
     run = build_trace(evaluator, states, path)
@@ -112,9 +115,10 @@ def _explain(evaluator: Evaluator, function: Declaration, root: State, path: lis
         failure = _find_failure(evaluator, function, last) or next(
             _iterate_failures(evaluator, function, last), None
         )
-    if failure is None or (raised_by := failure.error.raised_by) is None:
+    if failure is None or not isinstance(failure.error, DeclarationError):
         raise ReplayError(f"{function.label} did not raise the exception again")
     error, instance, is_step = failure
+    raised_by = failure.error.raised_by
     step, arguments = None, evaluator.render_arguments(instance) if instance else {}
     if instance and is_step:
         choices, after = evaluator.latest_run

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.builder import replay_path
-from zabcheck.checker.counterexample.failure import attach_path
+from zabcheck.checker.counterexample.failure import replay_error
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
-from zabcheck.checker.errors import CheckerError, ContractError
+from zabcheck.checker.errors import CheckerError, ContractError, DeclarationError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.traces.step_matching.large_sets import TrieSchema
@@ -17,6 +17,7 @@ from zabcheck.traces.step_matching.large_sets import TrieSchema
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.result import ErrorTrace
     from zabcheck.traces.step_matching.binding import BoundEntry
@@ -41,14 +42,14 @@ def locate_error(
     else:
         ready = [order.tracks[t][node.cut[t]].entry.at for t in order.list_ready(node.cut)]
         place = f"before {ready[0]}" if ready else "after the last line"
-    function = error.raised_by
+    function = error.raised_by if isinstance(error, DeclarationError) else None
     if isinstance(function, Property) and function.kind is PropertyKind.STEP and node.parent and node.step:
         instances, node = [node.step.instance], node.parent
     run = node.list_run()
     if function:
         with suppress(CheckerError):
             error.trace = run_within_limits(
-                lambda: _build_trace(error, matcher, run, instances), lambda _: None
+                lambda: _build_trace(function, matcher, run, instances), lambda _: None
             )
     if error.trace and (omitted := sum(bool(each.step) for each in run) - len(error.trace.run.steps)):
         place += f"; the trace omits the first {omitted:,} steps"
@@ -56,8 +57,8 @@ def locate_error(
 
 
 def _build_trace(
-    error: ContractError, matcher: LogMatcher, run: list[Node], instances: Sequence[Instance]
-) -> ErrorTrace | None:
+    function: Declaration, matcher: LogMatcher, run: list[Node], instances: Sequence[Instance]
+) -> ErrorTrace:
     original = matcher.evaluator
     # Another instance of the transition may fail too, and one with free parameters is in no selection.
     selection = replace(original.selection, transitions=tuple(instances))
@@ -65,7 +66,5 @@ def _build_trace(
     root = evaluator.initial[original.initial.index(matcher.memoized.decode_state(run[0].ids))]
     path = [node.step for node in run if node.step]
     start = replay_path(evaluator, root, path[:-MAX_TRACE_STEPS])[-1]
-    with suppress(ContractError), attach_path(evaluator, lambda _: (start, path[-MAX_TRACE_STEPS:])):
-        raise error
-    explain, error.explain = error.explain, None
-    return explain().trace if explain else None
+    trace: ErrorTrace = replay_error(evaluator, function, start, path[-MAX_TRACE_STEPS:]).trace
+    return trace
