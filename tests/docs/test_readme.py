@@ -22,7 +22,7 @@ def test_every_dependency_has_its_reason() -> None:
     groups = chain(file["project"]["optional-dependencies"].values(), file["dependency-groups"].values())
     wanted = [*file["project"]["dependencies"], *chain(*groups)]
     names = {re.split(r"[=<>~\[; ]", item)[0] for item in wanted} - {"zabcheck"}
-    table = (ROOT / "docs/development/dependencies.md").read_text(encoding="utf-8")
+    table = (ROOT / "docs/development/releasing.md").read_text(encoding="utf-8")
     documented = {
         name
         for cell in re.findall(r"^\| ([a-z0-9, -]+) \|", table, re.MULTILINE)
