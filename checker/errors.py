@@ -71,6 +71,7 @@ class ContractError(CheckerError):
 
     # `Any` stands for a class of a module that imports this one.
     trace: Any = None
+    _origin: ErrorOrigin | None = None
 
     def __init__(self, what: str, *, where: str, remedy: str) -> None:
         super().__init__(f"{where}: {what}", hint=remedy)
@@ -78,19 +79,27 @@ class ContractError(CheckerError):
         self.remedy = remedy
 
 
-class DeclarationError(ContractError):
-    """An exception in a transition, property or constraint, to which a search can find a trace.
+class ErrorOrigin:
+    """What a search needs to build the trace to an exception in a transition, property or constraint.
 
     Attributes:
-        raised_by: the `Declaration` that raised the exception.
+        function: the `Declaration` that raised the exception.
         explain: a search's callback that returns the error with its trace.
     """
 
-    explain: Callable[[], ContractError] | None = None
+    def __init__(self, function: Any) -> None:
+        self.function = function
+        self.explain: Callable[[], ContractError] | None = None
 
-    def __init__(self, what: str, *, where: str, remedy: str, raised_by: Any) -> None:
-        super().__init__(what, where=where, remedy=remedy)
-        self.raised_by = raised_by
+
+def set_origin(error: ContractError, function: Any) -> None:
+    """Record the `Declaration` that raised ``error``. This is no method, because `ContractError` is public."""
+    error._origin = ErrorOrigin(function)  # noqa: SLF001
+
+
+def get_origin(error: BaseException) -> ErrorOrigin | None:
+    """Return the origin of an exception in a transition, property or constraint, and ``None`` for other errors."""
+    return error._origin if isinstance(error, ContractError) else None  # noqa: SLF001
 
 
 class PremiseError(CheckerError):

@@ -20,7 +20,7 @@ from zabcheck.checker.counterexample.builder import (
 )
 from zabcheck.checker.dsl.declarations import Property, PropertyKind, Transition
 from zabcheck.checker.dsl.primitives import capture_choices
-from zabcheck.checker.errors import ContractError, DeclarationError, is_model_frame
+from zabcheck.checker.errors import ContractError, get_origin, is_model_frame
 from zabcheck.checker.evaluation.evaluator import find_false_constraint
 from zabcheck.checker.result import ErrorTrace, SourceFrame, Step
 
@@ -46,17 +46,17 @@ class _Failure(NamedTuple):
 def attach_path(
     evaluator: Evaluator, build_path: Callable[[Declaration], tuple[State, list[PathStep]]]
 ) -> Iterator[None]:
-    """Give an exception of the model a `DeclarationError.explain`, unless an inner block has done so.
+    """Give an exception of the model an `ErrorOrigin.explain`, unless an inner block has done so.
 
     ``build_path`` takes the function that failed, and returns the initial state and the steps to the state in which
     it did. It is called only if the error is reported.
     """
     try:
         yield
-    except DeclarationError as error:
-        if not error.explain:
-            function = error.raised_by
-            error.explain = lambda: replay_error(evaluator, function, *build_path(function))
+    except ContractError as error:
+        if (origin := get_origin(error)) and not origin.explain:
+            function = origin.function
+            origin.explain = lambda: replay_error(evaluator, function, *build_path(function))
         raise
 
 
@@ -71,7 +71,7 @@ def find_failing_state(evaluator: Evaluator, function: Declaration, states: Iter
 def _find_failure(evaluator: Evaluator, function: Declaration, state: State) -> _Failure | None:
     """Return the first exception that ``function`` itself raises in ``state``."""
     for failure in _iterate_failures(evaluator, function, state):
-        if isinstance(failure.error, DeclarationError) and failure.error.raised_by.label == function.label:
+        if (origin := get_origin(failure.error)) and origin.function.label == function.label:
             return failure
     return None
 
@@ -115,10 +115,10 @@ def replay_error(
         failure = _find_failure(evaluator, function, last) or next(
             _iterate_failures(evaluator, function, last), None
         )
-    if failure is None or not isinstance(failure.error, DeclarationError):
+    if failure is None or (origin := get_origin(failure.error)) is None:
         raise ReplayError(f"{function.label} did not raise the exception again")
     error, instance, is_step = failure
-    raised_by = failure.error.raised_by
+    raised_by = origin.function
     step, arguments = None, evaluator.render_arguments(instance) if instance else {}
     if instance and is_step:
         choices, after = evaluator.latest_run

@@ -26,7 +26,7 @@ from zabcheck.checker.dsl.primitives import (
     set_step_context,
 )
 from zabcheck.checker.dsl.values import Exact, is_same_value, make_unique_renderer, render, render_repr
-from zabcheck.checker.errors import CheckerError, ContractError, DeclarationError, locate_caller
+from zabcheck.checker.errors import CheckerError, ContractError, locate_caller, set_origin
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
 from zabcheck.checker.evaluation.model_calls import call_property, call_transition
@@ -189,9 +189,10 @@ def _attribute_error(declaration: Declaration, error: BaseException | None) -> N
         line = locate_exception(error)
         what = f"{declaration.label} raised {describe_exception(error)}"
         where, remedy = line or declaration.where, _suggest_fix(declaration, error, was_entered=bool(line))
-    if isinstance(declaration, _Callback):
-        raise ContractError(what, where=where, remedy=remedy) from error
-    raise DeclarationError(what, where=where, remedy=remedy, raised_by=declaration) from error
+    converted = ContractError(what, where=where, remedy=remedy)
+    if not isinstance(declaration, _Callback):
+        set_origin(converted, declaration)
+    raise converted from error
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.errors import SHAPE_ERRORS, CheckerError, ContractError, DeclarationError
+from zabcheck.checker.errors import SHAPE_ERRORS, CheckerError, ContractError, get_origin
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
 
@@ -46,9 +46,10 @@ def add_trace(error: ContractError, problem: Problem, search: Callable[[Problem]
 
 def _explain(error: ContractError) -> ContractError:
     """Call the error's ``explain``, and drop it, because it keeps the search alive."""
-    if not (isinstance(error, DeclarationError) and error.explain):
+    origin = get_origin(error)
+    if not (origin and origin.explain):
         return error
-    explain, error.explain = error.explain, None
+    explain, origin.explain = origin.explain, None
     try:
         return run_within_limits(explain, lambda _: error, grace=RESULT_GRACE, caps_allocations=False)
     except (CheckerError, MemoryError, *SHAPE_ERRORS) as other:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.counterexample.builder import replay_path
 from zabcheck.checker.counterexample.failure import replay_error
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
-from zabcheck.checker.errors import CheckerError, ContractError, DeclarationError
+from zabcheck.checker.errors import CheckerError, ContractError, get_origin
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.traces.step_matching.large_sets import TrieSchema
@@ -42,7 +42,7 @@ def locate_error(
     else:
         ready = [order.tracks[t][node.cut[t]].entry.at for t in order.list_ready(node.cut)]
         place = f"before {ready[0]}" if ready else "after the last line"
-    function = error.raised_by if isinstance(error, DeclarationError) else None
+    function = origin.function if (origin := get_origin(error)) else None
     if isinstance(function, Property) and function.kind is PropertyKind.STEP and node.parent and node.step:
         instances, node = [node.step.instance], node.parent
     run = node.list_run()
