@@ -15,6 +15,14 @@ Terms:
 - *journal*: the list of table updates, from which a new core can rebuild the tables.
 - *phase*: one call into the core, during which Python does not run.
 
+The representation of a state can change during a search:
+
+- `block_selection` merges blocks. The states and evaluations are kept, and the frontier is encoded again.
+- `owner_selection` chooses or drops the blocks that assign states to MPI ranks. The states are explored again.
+- `table_builder` requires a new layout if a set outgrows its parts, if a step property reads a field that the leaves
+  do not watch, or if splitting an invariant over sets or with symmetry saves no evaluations. The states are explored
+  again, and `journal_migration` keeps the evaluations that the change does not affect.
+
 May import `errors`, `diagnostics`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker,
 the compiled `_core`, `zabcheck.atomic_write`, and lazily mpi4py and platformdirs.
 """

@@ -6,6 +6,9 @@ and `root_cause` selects the first faulty step. `copies` finds the files that st
 `repair` and `resync` decide whether a server can be repaired or reset safely, and `start_order` in which order
 stopped servers should start. `explain` runs these steps, and then `advice`, which alone chooses the operator's action.
 
+`happens_before` orders single events for display, so it corrects smaller clock offsets than `history.clocks` does for
+the rules, and also those of captures and clients.
+
 May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results`, `disruptions`,
 `restart` and `rule_engine`.
 """

@@ -1,5 +1,9 @@
 """Model checks the restart of a stopped ensemble from its real data directories.
 
+The directories become the initial state of the preset ``restart``, whose size does not grow with the logs. Whenever the
+running servers have settled, a step stores the leader and the harm in the model's ``outcome_field``. The engines
+collect its values, which are then grouped by the first quorum.
+
 ===========  ==============================================================================
 `disks`      what each server would recover, as found and after the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart

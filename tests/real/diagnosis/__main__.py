@@ -3,6 +3,14 @@
 `record` runs maintenance and faults on real servers, and saves their files, roles and trees. It uses Debian's release
 and those in ZOOKEEPER_JARS. `score` validates degraded views of each recording, and exits with 1 if a target is missed.
 `operate` and `score-operator` do the same for a random operator, whose actions may lose transactions.
+
+As root, `record` gives each server its own network namespace, which needs unshare, nsenter, ip, tc and nft. Otherwise
+the servers run on loopback, and it lists the faults that it leaves out. TLS needs openssl.
+
+FOLDER/SEED is the recording during the fault, and FOLDER/SEED-after the one after recovery. `operate` writes
+FOLDER/SEED/evidence. The file injected.txt says what was done and when.
+
+The campaign is an oracle, so its truth and visibility rules must not depend on the validator's answers.
 """
 
 from __future__ import annotations

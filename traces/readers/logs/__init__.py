@@ -16,5 +16,9 @@ known message.
 `routine_lines` and `templates` to merge those about clients, and `boundaries` to find each server's first and last.
 `scans` stores the result, and `scan_workers` runs several scans at once.
 
+A scan gives the same results as `ServerLog.read_lines`, which parses every line: the keywords are derived from the
+message patterns and the warning levels, merged lines keep each warning's time and location, and a template matches
+only records that differ in numbers that do not identify the server. Nothing is skipped in a layout without levels.
+
 May import `formats`, msgspec, hyperscan and, within `traces`, the event schema, `results` and `supervision`.
 """
