@@ -4,6 +4,12 @@ As in Paxos, the proof rests on quorum intersection. No quorum has acknowledged,
 transaction that a later epoch omits (`discarded`), or the NEWLEADER of an epoch whose initial history a later epoch
 contradicts (`void`): every quorum has a server that left the epoch without acknowledging. The other conjuncts
 restrict the reachable histories, logs and ACKEPOCH reports.
+
+To exclude an unreachable counterexample, add a conjunct and check it with ``zabcheck prove --obligation NAME``. Then
+run the whole proof, because every obligation assumes the new conjunct. The obligations are decidable because
+quantifiers alternate in one direction only: from epochs and transactions to quorums, and from quorums to servers.
+"For every server there is an epoch" would close a cycle; use a relation (`accepted`) or a history variable
+(`discarded`) instead.
 """
 
 from __future__ import annotations

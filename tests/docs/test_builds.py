@@ -1,4 +1,4 @@
-"""The table of results in the guide to testing builds."""
+"""The table of results of `zabcheck bugs --jars` among the findings."""
 
 import re
 from pathlib import Path
@@ -6,13 +6,14 @@ from pathlib import Path
 from zabcheck.conformance.builds.schedule import load_schedules
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 
-PAGE = (Path(__file__).parents[2] / "docs/guides/builds.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/found/README.md").read_text(encoding="utf-8")
 
 
 def test_table_has_every_testable_bug_and_agrees_with_the_catalog():
-    rows = re.findall(
-        r"^\| (\S+) \| [^|]+ \| ((?:not )?reproduced) \| ((?:not )?reproduced) \|$", PAGE, re.MULTILINE
+    groups = re.findall(
+        r"^\| ([^|]+) \| ((?:not )?reproduced) \| ((?:not )?reproduced) \|$", PAGE, re.MULTILINE
     )
+    rows = [(bug.strip("`"), *results) for bugs, *results in groups for bug in bugs.split(", ")]
     testable = {schedule.bug for schedule in load_schedules()}
     assert sorted(row[0] for row in rows) == sorted(testable)
     for column, release in enumerate(("3.8.0", "3.9.5"), 1):

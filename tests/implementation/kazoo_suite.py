@@ -3,7 +3,7 @@
     .venv-dev/bin/pip install "kazoo[test]==2.11.0" "pyOpenSSL<24.3"
     .venv-dev/bin/python -m tests.implementation.kazoo_suite
 
-docs/reference/server.md lists the tests that fail, and why. Arguments are passed to pytest.
+docs/accuracy.md says how many tests fail, and why. Arguments are passed to pytest.
 """
 
 from __future__ import annotations
