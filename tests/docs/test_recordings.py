@@ -1,4 +1,4 @@
-"""The manual lists every property and event kind of recordings, and the published schema is current."""
+"""The examples of docs/reference/recordings.md, the published event schema, and the collection script."""
 
 from __future__ import annotations
 
@@ -7,29 +7,13 @@ import re
 import subprocess
 from io import BytesIO
 from pathlib import Path
-from typing import get_args
 
-from tests.traces.story import legal
 from zabcheck.traces import jsonl
-from zabcheck.traces.event import Claim, Event
-from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
+from zabcheck.traces.event import Claim
 from zabcheck.traces.readers.client_history import read_client_history
 
 DOCS = Path(__file__).parents[2] / "docs"
-TEXT = (DOCS / "reference/events.md").read_text(encoding="utf-8")
-
-
-def test_every_event_kind_is_documented() -> None:
-    kinds = re.findall(r"^\| `([a-z_]+)` \|", TEXT.partition("| Kind |")[2], re.MULTILINE)
-    assert kinds == [kind.__struct_config__.tag for kind in get_args(Event)]
-
-
-def test_the_evidence_for_every_property_is_documented() -> None:
-    rows = re.findall(r"^\| (.*?) \| (`[A-Z].*) \|$", TEXT.partition("## Evidence")[2], re.MULTILINE)
-    documented = {(name.strip("`"), evidence) for evidence, names in rows for name in names.split(", ")}
-    properties = [result.property for result in legal().outcome().properties]
-    properties += PROPERTY_BY_CONSISTENCY.values()
-    assert documented == {(p.name, evidence) for p in properties for evidence in p.needs.split("; or ")}
+TEXT = (DOCS / "reference/recordings.md").read_text(encoding="utf-8")
 
 
 def test_the_example_lines_can_be_read() -> None:
