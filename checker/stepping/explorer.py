@@ -100,6 +100,12 @@ class Explorer:
         self.model = model
         self._scope = model.varied(scope, variants)
 
+    @property
+    def default_root(self) -> int:
+        """The index of the initial state to open if there is no trace."""
+        spec = self.model.ensemble_spec
+        return spec.get_explorer_root(self._scope) % len(self.stepper.initial) if spec else 0
+
     def describe_state(self, root: int, path: Sequence[str]) -> PathState:
         """Describe the state that ``path`` reaches from the initial state with index ``root``."""
         states, successors, stopped = self._follow_path(root, path)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Page
 
 IMAGE = Path(__file__).parents[1] / "images/explorer.png"
-STEPS = ("leader_process_request(1)", "crash(1)", "learner_notice_end(2, 1)", "learner_notice_end(3, 1)")
+STEPS = ("leader_process_request(3)", "crash(3)", "learner_notice_end(1, 3)", "learner_notice_end(2, 3)")
 WIDTH, HEIGHT = 1280, 800
 # Grayscale antialiasing keeps the PNG files small.
 CHROMIUM_ARGUMENTS = (

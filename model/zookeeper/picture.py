@@ -146,6 +146,15 @@ def _get_explorer_options(scope: Scope) -> dict[str, int]:
     return options | {"reduced": False} if shows_all_votes else options
 
 
+def _get_explorer_root(scope: Scope) -> int:
+    """Open a serving ensemble where the highest id leads, because all its servers started with the whole log.
+
+    A low id wins only if the others start with a shorter log. If they catch up by SNAP, their committedLog is empty,
+    so the next leader sends SNAP even to a follower that is one write behind.
+    """
+    return -1 if scope.start == "serving" else 0
+
+
 model.ensemble_spec = EnsembleSpec(
     describe_ensemble,
     GUARANTEE_CLAIMS,
@@ -164,4 +173,5 @@ model.ensemble_spec = EnsembleSpec(
         "leader_lose_quorum": "resign",
     },
     get_explorer_options=_get_explorer_options,
+    get_explorer_root=_get_explorer_root,
 )

@@ -53,19 +53,19 @@ def test_clicks_on_the_picture_get_a_proposal_of_a_crashed_leader_truncated(page
         tab = open_picture(page, server)
         idle = tab.get_by_role("button", name="Run until idle")
         assert not tab.is_visible("#state")
-        shown = click_button(tab, 1, "write")
-        assert shown["servers"]["1"]["log"][-1] == ("2.1", "on disk", False, False)
-        shown = click_button(tab, 1, "crash")
+        shown = click_button(tab, 3, "write")
+        assert shown["servers"]["3"]["log"][-1] == ("2.1", "on disk", False, False)
+        shown = click_button(tab, 3, "crash")
         assert [message[-1] for message in shown["lost"]] == ["PROPOSAL 2.1"] * 2
+        click_button(tab, 1, "next step")
         click_button(tab, 2, "next step")
-        click_button(tab, 3, "next step")
-        shown = click_and_wait(tab, tab.locator(".inbox[data-server='2'] [role=button]"))
-        assert shown["servers"]["2"]["vote"] == ("2", "1.1", "3")
+        shown = click_and_wait(tab, tab.locator(".inbox[data-server='1'] [role=button]"))
+        assert shown["servers"]["1"]["vote"] == ("2", "1.1", "2")
         shown = click_and_wait(tab, idle)
-        assert [each["role"] for each in shown["servers"].values()] == ["DOWN", "FOLLOWING", "LEADING"]
-        assert click_button(tab, 1, "restart")["servers"]["1"]["log"][-1][:2] == ("2.1", "on disk")
+        assert [each["role"] for each in shown["servers"].values()] == ["FOLLOWING", "LEADING", "DOWN"]
+        assert click_button(tab, 3, "restart")["servers"]["3"]["log"][-1][:2] == ("2.1", "on disk")
         shown = click_and_wait(tab, idle)
-        assert shown["removed"]["1"] == {("2.1", "truncated")}
+        assert shown["removed"]["3"] == {("2.1", "truncated")}
         assert [each["log"] for each in shown["servers"].values()] == [[("1.1", "on disk", True, True)]] * 3
         assert shown["guarantees"] == {"CommittedSurvives": "holds", "UncommittedDiscarded": "holds"}
         assert page.axe() == []
@@ -79,15 +79,15 @@ def test_clicks_on_the_picture_get_a_proposal_of_a_crashed_leader_truncated(page
 def test_five_servers_fit_1280_pixels(page):
     with serve(load_endpoints(["failover", "--servers", "5", "--history", "7"])[0]) as server:
         tab = open_picture(page, server)
-        shown = click_and_wait(tab, tab.locator(".link[data-between='1 2'] [role=button]"))
-        assert shown["partitions"] == {("1", "2")}
-        for sid, label in ((1, "write"), (1, "crash"), (2, "next step"), (3, "next step"), (4, "next step")):
+        shown = click_and_wait(tab, tab.locator(".link[data-between='2 5'] [role=button]"))
+        assert shown["partitions"] == {("2", "5")}
+        for sid, label in ((5, "write"), (5, "crash"), (2, "next step"), (3, "next step"), (4, "next step")):
             click_button(tab, sid, label)
             assert tab.evaluate(FIND_OVERFLOW) == []
         picture = tab.locator(".picture svg")
         assert picture.bounding_box()["width"] == float(picture.get_attribute("width"))
         assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
-        tab.locator(".link[data-between='1 2'] [role=button]").press("Enter")
+        tab.locator(".link[data-between='2 5'] [role=button]").press("Enter")
         wait_for_position(tab, "step 7 of 7")
         assert read_picture(get_svg(tab))["partitions"] == set()
         assert page.axe() == []
@@ -110,10 +110,18 @@ def test_a_walkthrough_opens_by_name_and_can_be_left(page):
         assert not tab.is_visible("#resume")
 
 
+@pytest.mark.parametrize(("address", "leader"), [("", "3"), ("#0:", "1"), ("#0.1:", "2")])
+def test_an_address_names_its_initial_state(page, address, leader):
+    with serve(load_endpoints(["failover"])[0]) as server:
+        tab = page.open(server.address + address)
+        tab.wait_for_selector(".picture svg")
+        assert read_picture(get_svg(tab))["servers"][leader]["role"] == "LEADING"
+
+
 def test_quick_repetitions_of_a_button_are_all_taken(page):
     with serve(load_endpoints(["failover"])[0]) as server:
         tab = open_picture(page, server)
-        write = '[data-step="leader_process_request(1)"]'
+        write = '[data-step="leader_process_request(3)"]'
         tab.eval_on_selector(
             write, "b => [1, 2, 3].map(() => b.dispatchEvent(new Event('click', {bubbles: true})))"
         )

@@ -1,9 +1,11 @@
 """The controls of the ensemble picture, and running until the servers are idle."""
 
+import re
 from random import Random
 
 import pytest
 
+from tests.explorer.conftest import call_api, serve
 from tests.model import two_phase_commit
 from zabcheck.checker import UsageError
 from zabcheck.checker.stepping.explorer import Explorer
@@ -99,6 +101,20 @@ def test_an_isolated_leader_is_replaced():
     path = run(explorer, click(explorer, click(explorer, [], "partition", "1", "2"), "partition", "1", "3"))
     roles = [server.role for server in explorer.describe_state(0, path).view.servers]
     assert roles == ["LOOKING", "FOLLOWING", "LEADING"]
+
+
+@pytest.mark.parametrize("servers", [3, 5])
+def test_explore_opens_where_a_follower_one_write_behind_receives_diff(servers):
+    with serve(load_endpoints(["failover", "--servers", str(servers)])[0]) as server:
+        root = call_api(server, "about")[1]["start"]["root"]
+        path = [
+            f"leader_process_request({servers})",
+            f"learner_process_proposal(1, {servers})",
+            f"crash({servers})",
+        ]
+        steps = call_api(server, "idle", root=root, path=path)[1]["steps"]
+    syncs = [step for step in steps if re.match("learner_process_(diff|trunc|snap)", step)]
+    assert sorted(syncs) == [f"learner_process_diff({sid}, 1)" for sid in range(2, servers)]
 
 
 def test_a_run_stops_at_the_first_violation():
