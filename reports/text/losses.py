@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.traces.results.losses import LostTransactions, TransactionCopy
-    from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
+    from zabcheck.traces.results.outcome import MissingEvidence, Outcome, PropertyOutcome
 
 MAX_LISTED_WRITES = 3
 
@@ -105,9 +105,20 @@ def _describe_comparisons(result: PropertyOutcome) -> str:
     count = format_count(result.comparisons, "comparison")
     if result.verdict == "holds":
         return f"holds in {count}"
-    return (
-        f"passed {count}, but other evidence could show a violation" if result.comparisons else "not checked"
-    )
+    if not result.comparisons:
+        return "not checked"
+    if missing := join_with_and(_list_missing(result.missing)):
+        return f"passed {count}, but the recording lacks {missing}"
+    return f"passed {count}, but a problem in this report may violate it"
+
+
+def _list_missing(missing: MissingEvidence) -> Iterator[str]:
+    if sids := missing.server_logs:
+        yield f"the log{'s' * (len(sids) > 1)} of {format_servers(sids)}"
+    if sids := missing.transaction_logs:
+        yield f"the transaction logs of {format_servers(sids)}"
+    if epochs := missing.epochs:
+        yield f"the leader's DEBUG log of epoch{'s' * (len(epochs) > 1)} {join_with_and(epochs)}"
 
 
 def describe_unchecked(result: PropertyOutcome) -> str:

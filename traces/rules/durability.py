@@ -19,6 +19,7 @@ from zabcheck.traces.results.details.disks import (
 )
 from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
+from zabcheck.traces.results.outcome import MissingEvidence
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.commits import CommitTracker
 from zabcheck.traces.rules.disks.disk_consistency import LOG_GAP_BUG
@@ -27,7 +28,7 @@ from zabcheck.traces.rules.observations import Observations
 from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
@@ -109,23 +110,22 @@ class DurabilityRule(Rule):
             )
         )
 
-    def has_all_histories(self) -> bool:
-        """Return whether every voter has a log and a disk. A commit or a kept proposal may appear in only one."""
-        observed = self.context.gaps.log_tracks.keys() & self._disk_rule.get_final_histories().keys()
-        return observed >= set(self.members.for_zxid(UNSET).voters)
-
-    def has_unwitnessed_end(self) -> bool:
-        """Return whether an epoch may have had commits that a restore removed, and that no log would show."""
-        return not self._epochs_with_logged_proposals.issuperset(self.commits.list_unwitnessed_epochs())
-
-    def has_unexplained_omission(self) -> bool:
-        """Return whether an epoch omits a server's last transaction, and no log would show a commit of it."""
-        return any(
-            get_epoch(vote.zxid) not in self._epochs_with_logged_proposals
-            and get_counter(vote.zxid)
-            and self._epoch_rule.initial_histories.find_omitting(vote.zxid)
-            for vote in self._epoch_rule.list_initial_votes()
+    def find_missing_evidence(self, guarantee: str) -> MissingEvidence:
+        """Return what a guarantee needs to hold. A commit or a kept proposal may appear in only one log or disk."""
+        voters = set(self.members.for_zxid(UNSET).voters)
+        epochs = set(self._list_uncertain_epochs() if guarantee == COMMIT_DURABILITY else ())
+        return MissingEvidence(
+            server_logs=tuple(sorted(voters.difference(self.context.gaps.log_tracks))),
+            transaction_logs=tuple(sorted(voters.difference(self._disk_rule.get_final_histories()))),
+            epochs=tuple(sorted(epochs - self._epochs_with_logged_proposals)),
         )
+
+    def _list_uncertain_epochs(self) -> Iterator[int]:
+        """Yield the epochs whose last commits a restore may have removed, or a later epoch may have omitted."""
+        yield from self.commits.list_unwitnessed_epochs()
+        for vote in self._epoch_rule.list_initial_votes():
+            if get_counter(vote.zxid) and self._epoch_rule.initial_histories.find_omitting(vote.zxid):
+                yield get_epoch(vote.zxid)
 
     def _check_epochs_activated(self, finals: Mapping[int, DiskHistory]) -> None:
         """Check that some leader activated each epoch that has records on disk."""

@@ -8,6 +8,7 @@ import pytest
 from tests.traces.outages import ServerLog
 from tests.traces.scripted_logs import ONE, TWO, restore_repeatedly, serve
 from zabcheck import validate
+from zabcheck.reports.text.losses import list_guarantee_fields
 from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.details.kinds import FindingKind
@@ -74,6 +75,24 @@ def test_tail_of_the_leader_alone_is_not_committed(tmp_path):
     ensemble.start(3)
     outcome = ensemble.validate(tmp_path)
     assert (outcome.findings, outcome.has_lost, get_comparisons(outcome)) == ((), False, 1)
+
+
+@pytest.mark.parametrize(
+    ("tail", "with_disk", "text"),
+    [
+        (5, (1, 2, 3), "holds in"),
+        (5, (2,), "but the recording lacks the transaction logs of servers 1 and 3"),
+        (9, (1, 2, 3), "but the recording lacks the leader's DEBUG log of epoch 1"),
+    ],
+)
+def test_undecided_guarantee_names_the_missing_evidence(tmp_path, tail, with_disk, text):
+    ensemble = serve()
+    ensemble.write(ONE + tail, 3)
+    ensemble.look(1, 2)
+    ensemble.elect(2, 2, 1)
+    ensemble.start(3)
+    outcome = ensemble.validate(tmp_path, dict.fromkeys(with_disk, range(ONE + 1, ONE + 6)))
+    assert text in next(list_guarantee_fields(outcome))[1]
 
 
 @pytest.mark.parametrize(
