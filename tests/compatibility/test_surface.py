@@ -45,10 +45,15 @@ def format_names(names):
 
 
 def test_the_page_lists_the_recorded_commands_and_routes(recorded, pytestconfig):
-    rows = {"Commands, with [all their flags](results.md)": format_names(recorded["commands"])}
+    """For the commands, the page links to the reference of the command line."""
+    assert "](cli.md)" in PAGE.read_text(encoding="utf-8")
+    commands = re.findall(r"(?m)^## `zabcheck (\w+)`", PAGE.with_name("cli.md").read_text(encoding="utf-8"))
+    assert set(commands) == set(recorded["commands"])
+    rows = {}
     for subject, routes in recorded.items():
         if match := re.fullmatch(r"explorer (\w+) POST", subject):
             rows[f"Explorer, for a {match[1]}"] = f"`GET /`; `POST` to {format_names(routes)}"
+    assert rows
     page = PAGE.read_text(encoding="utf-8")
     if pytestconfig.getoption("rewrite"):
         for title, items in rows.items():
