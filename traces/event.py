@@ -9,7 +9,8 @@ interleaved in frame order.
 Zxids, rounds and session ids are integers here and hexadecimal strings in JSON (``0x100000003``), as in ZooKeeper's
 logs. The upper 32 bits of a zxid are the epoch. ``None`` means that a field was not observed.
 
-Tags and field names are part of the file format. Class docstrings are copied to ``docs/event.schema.json``.
+Tags and field names are part of the file format. Class docstrings are copied to ``docs/event.schema.json``, and their
+first paragraphs to ``docs/reference/events.md``.
 """
 
 from __future__ import annotations
@@ -86,7 +87,7 @@ class Base(
 
 
 class Recording(Base, tag="recording"):
-    """The header of a stored recording, which describes the recorded ensemble."""
+    """The header: the schema, and the release and membership, or the model with its version, bounds and variants."""
 
     schema: int = SCHEMA
     release: str | None = None
@@ -364,7 +365,7 @@ class Unreached(Base, tag="unreached"):
 
 
 class Disconnected(Base, tag="disconnected"):
-    """An accepted or established connection between servers failed. A learner reports its own with `Left`."""
+    """An accepted or established connection between servers failed. A learner reports its own as ``left``."""
 
     peer: int | None = None
     reason: str | None = None

@@ -4,6 +4,7 @@
   processes, 1979.
 - Specification: ChangRoberts in the TLA+ examples.
 - Published: 137 distinct states at depth 10, for three nodes.
+- Demonstrates: `SetOf` and several initial states.
 """
 
 from __future__ import annotations

@@ -4,6 +4,7 @@
   distributed computations (EWD 840), 1983.
 - Specification: EWD840 in the TLA+ examples.
 - Published: 302 distinct states, for three nodes.
+- Demonstrates: `choose` and ``fair=False``.
 """
 
 from __future__ import annotations

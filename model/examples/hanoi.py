@@ -1,7 +1,8 @@
 """The Tower of Hanoi: disks move from peg to peg, never onto a smaller one.
 
 - Puzzle: Édouard Lucas, 1883. Specification: Hanoi in the TLA+ examples.
-- Known: 3 ** disks states, and a shortest solution of 2 ** disks - 1 moves.
+- Known: 27 distinct states for three disks (3 ** disks), and a shortest solution of 2 ** disks - 1 moves.
+- Demonstrates: guards and a goal.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 - Paper: L. Lamport, Time, clocks, and the ordering of events in a distributed system, 1978.
 - Specification: LamportMutex in the TLA+ examples.
 - Published: 724,274 distinct states at depth 61, for three processes and clocks up to 6.
+- Demonstrates: `Channel` and bounded clocks.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 - Paper: L. Lamport, The part-time parliament, 1998; Paxos made simple, 2001.
 - Specification: Paxos in the TLA+ examples (PaxosHowToWinATuringAward).
 - Published: 3,921 distinct states at depth 17, for three acceptors, two values and two ballots.
+- Demonstrates: message classes, quorums and symmetry.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 - Paper: J. Gray and L. Lamport, Consensus on transaction commit, 2006.
 - Specification: PaxosCommit in the TLA+ examples (transaction_commit).
 - Published: 1,321,761 distinct states at depth 28, for two resource managers, three acceptors and two ballots.
+- Demonstrates: composition.
 """
 
 from __future__ import annotations

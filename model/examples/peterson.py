@@ -3,6 +3,7 @@
 - Paper: G. L. Peterson, Myths about the mutual exclusion problem, 1981.
 - Specification: Peterson in the TLA+ examples (locks_auxiliary_vars).
 - Published: 42 distinct states at depth 11.
+- Demonstrates: program counters and liveness.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 - Paper: K. M. Chandy and J. Misra, The drinking philosophers problem, 1984, whose first half is about dining.
 - Specification: DiningPhilosophers in the TLA+ examples.
 - Published: 67 distinct states at depth 29, for five philosophers.
+- Demonstrates: records.
 """
 
 from __future__ import annotations

@@ -6,6 +6,7 @@ For brevity, votes and entries pass between servers atomically instead of in mes
 - Specification: MongoStaticRaft, in W. Schultz, I. Dardik and S. Tripakis, Design and verification of a logless dynamic
   reconfiguration protocol in MongoDB replication, 2021.
 - Counted with TLC: 10,411 distinct states at depth 15, for three servers, three terms and two entries.
+- Demonstrates: atomic steps instead of messages.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Two-phase commit (Gray and Lamport): a transaction manager asks resource managers to commit or abort."""
+"""Two-phase commit (Gray and Lamport): a transaction manager asks resource managers to commit or abort.
+
+- Specification: TwoPhase in the TLA+ examples (transaction_commit).
+- Published: 288 distinct states, for three resource managers.
+- Demonstrates: duplicated messages.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
 """The generated reference pages are up to date; ``pytest --rewrite`` regenerates them."""
 
+import re
 import runpy
 import sys
 from pathlib import Path
@@ -8,18 +9,38 @@ from types import SimpleNamespace
 import pytest
 from markdown_it import MarkdownIt
 
+from tests.traces.story import legal
+from zabcheck.traces import jsonl
+from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
+
 generator = SimpleNamespace(**runpy.run_path(str(Path(__file__).parents[2] / "docs/site/reference.py")))
 
 
 @pytest.mark.parametrize("name", generator.GENERATORS)
 def test_page_is_up_to_date(name, monkeypatch, pytestconfig):
-    if name == "cli.md" and sys.version_info >= (3, 12):
+    if name == "reference/cli.md" and sys.version_info >= (3, 12):
         pytest.skip("the page shows the help as argparse lays it out in Python 3.11")
     monkeypatch.setenv("COLUMNS", str(generator.COLUMNS))
     path, text = generator.DIRECTORY / name, generator.generate_page(name)
     if pytestconfig.getoption("rewrite"):
         path.write_text(text, encoding="utf-8")
     assert path.read_text(encoding="utf-8") == text, "run python docs/site/reference.py"
+
+
+def test_every_event_kind_is_documented():
+    kinds = re.findall(
+        r"^\| `([a-z_]+)` \| [A-Z]", generator.generate_page("reference/events.md"), re.MULTILINE
+    )
+    assert sorted(kinds) == sorted(jsonl.schema()["discriminator"]["mapping"])
+
+
+def test_the_evidence_for_every_property_is_documented():
+    table = generator.generate_page("reference/events.md").partition("## Evidence")[2]
+    rows = re.findall(r"^\| (.*?) \| (`[A-Z].*) \|$", table, re.MULTILINE)
+    documented = {(name.strip("`"), evidence) for evidence, names in rows for name in names.split(", ")}
+    properties = [result.property for result in legal().outcome().properties]
+    properties += PROPERTY_BY_CONSISTENCY.values()
+    assert documented == {(p.name, evidence) for p in properties for evidence in p.needs.split("; or ")}
 
 
 def test_markdown_in_a_cell_stays_text():
