@@ -2,6 +2,7 @@
 
 import os
 import shlex
+import signal
 import subprocess
 import sys
 from collections import Counter
@@ -12,6 +13,7 @@ import pytest
 from tests.simulation.campaign import describe_run, try_seed
 from tests.simulation.plans import Fault, Plan, draw_plan, shrink_plan
 from tests.simulation.runs import RECORDING, run_plan
+from tests.waiting import TIMEOUT, wait_until
 
 # The child of a fork uses none of pytest's threads.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -67,6 +69,23 @@ def test_same_seed_gives_same_bytes_in_another_process(seed, tmp_path):
     assert simulate("--plan", here / "plan.json", "--output", there, PYTHONHASHSEED=str(seed)).returncode == 0
     assert len(read_files(here / RECORDING)) > 15
     assert read_files(there / str(seed)) == read_files(here)
+
+
+@pytest.mark.slow
+def test_workers_exit_when_the_parent_is_killed(tmp_path):
+    command = [sys.executable, "-m", "tests.simulation", "--seed", "0", "--jobs", "2", "--output", tmp_path]
+    environment = os.environ | {"TMPDIR": str(tmp_path)}
+    with subprocess.Popen(
+        command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, process_group=0
+    ) as parent:
+        try:
+            wait_until(lambda: len(list(tmp_path.glob("*/plan.json"))) == 2, "both workers run a plan")
+            parent.kill()
+            parent.communicate(timeout=TIMEOUT)  # the workers keep the pipe open until they exit
+        except BaseException:
+            os.killpg(parent.pid, signal.SIGKILL)
+            raise
+    assert parent.returncode == -signal.SIGKILL
 
 
 def test_shrinking_keeps_only_what_the_failure_needs():
