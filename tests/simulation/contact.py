@@ -2,7 +2,7 @@
 
 from collections import Counter
 
-from tests.simulation.machine import INIT_LIMIT, QUORUM_PORT, TICK_SECONDS
+from tests.simulation.machine import INIT_LIMIT, TICK_SECONDS, is_quorum_port
 
 MAX_SILENT_TICKS = INIT_LIMIT + 2
 """The longest timeout, one tick until the server notices it, and one for rounding."""
@@ -17,7 +17,7 @@ class ContactCheck:
         self._on_tick()
 
     def _on_received(self, socket):
-        if socket.port // 1000 == QUORUM_PORT // 1000:
+        if is_quorum_port(socket.port):
             self._heard[socket.machine, socket.peer.machine] = self._ticks[socket.machine]
 
     def _on_tick(self):

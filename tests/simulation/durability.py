@@ -3,7 +3,7 @@
 from collections import defaultdict
 from functools import partial
 
-from tests.simulation.machine import QUORUM_PORT
+from tests.simulation.machine import is_quorum_port
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
 from zabcheck.formats.zxids import get_counter, get_epoch
 
@@ -32,7 +32,7 @@ class DurabilityChecks:
 
     def check_sent(self, socket, data):
         """Check a learner's acknowledgements, and the epoch that a leader proposes."""
-        if socket.port // 1000 != QUORUM_PORT // 1000 or socket in self._epochs:
+        if not is_quorum_port(socket.port) or socket in self._epochs:
             return
         for packet in self._decoders[socket].feed(data):
             machine, epoch, counter = socket.machine, get_epoch(packet.zxid), get_counter(packet.zxid)

@@ -36,6 +36,10 @@ SMALL_LIMITS = {
 }
 
 
+def is_quorum_port(port):
+    return QUORUM_PORT <= port < ELECTION_PORT
+
+
 class Machine:
     """A host of the network. This base class runs the clients, and never fails."""
 
