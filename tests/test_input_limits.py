@@ -42,7 +42,7 @@ def refused_by(limit):
 def test_page_matches_the_code():
     table = PAGE.read_text(encoding="utf-8").partition("| Limit | Maximum |")[2]
     limits = [limit for limit in vars(input_limits).values() if isinstance(limit, InputLimit)]
-    assert re.findall(r"^\| (.+?) \| (.+?) \|", table, re.MULTILINE) == [
+    assert re.findall(r"^\| (\w.*?) \| (.+?) \|", table, re.MULTILINE) == [
         (limit.name, limit.amount) for limit in limits
     ]
 
