@@ -1,4 +1,4 @@
-"""The examples of docs/guides/ci.md and docs/guides/pytest.md work when saved as the files that they name."""
+"""The examples of docs/guides/ci.md work when saved as the files that they name."""
 
 import os
 import re
@@ -14,17 +14,13 @@ from tests.gate import workflow
 from tests.gate.checkout import ROOT, checked_out
 from zabcheck.cli.main import main
 
+PAGE = (ROOT / "docs/guides/ci.md").read_text(encoding="utf-8")
 BLOCKS = [
-    text
-    for page in ("guides/ci.md", "guides/pytest.md")
-    for language, text in re.findall(
-        r"```(\w*)\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.DOTALL
-    )
-    if language != "console"
+    text for language, text in re.findall(r"```(\w*)\n(.*?)```", PAGE, re.DOTALL) if language != "console"
 ]
 EXAMPLES = {text.split()[1]: text for text in BLOCKS}
 WORKFLOW, GITLAB, HOOK = ".github/workflows/zabcheck.yml", ".gitlab-ci.yml", ".pre-commit-config.yaml"
-PYTEST_FILES = ("test_models.py", "test_recordings.py", "test_random_runs.py")
+PYTEST_FILES = ("test_checks.py", "test_random_runs.py")
 
 APPLICATION = {
     "zabcheck.toml": '[[check]]\nmodel = "shop/checks/printer.py"\nlosses = 0\nexpiries = 0\nexpect = "holds"\n',
@@ -124,6 +120,13 @@ def test_the_pipeline_matches_its_vendors_schema(project, name, schema):
 
 def test_the_workflow_may_upload_sarif():
     assert yaml.safe_load(EXAMPLES[WORKFLOW])["permissions"]["security-events"] == "write"
+
+
+@pytest.mark.parametrize("name", [GITLAB, "Jenkinsfile", HOOK])
+def test_z3_is_installed_only_as_a_wheel(name):
+    """ARM Linux has no wheel of the newest version, which pip would otherwise compile."""
+    (line,) = re.findall(r".*(?:git\+https|additional_dependencies).*", EXAMPLES[name])
+    assert re.search(r"--only-binary[ =]z3-solver", line)
 
 
 @pytest.mark.slow

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import fnmatch
+import os
 import re
 import shlex
+import subprocess
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -49,7 +52,6 @@ FILES = {  # the input files that a page shows, identified by their first charac
     "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
     "docs/guides/model-checking.md": {"on_disk.py": "# on_disk.py"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
-    "docs/guides/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
     "docs/guides/histories.md": {"history.edn": "; history.edn"},
     "docs/guides/kazoo.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
@@ -121,8 +123,11 @@ def test_commands_print_the_documented_output(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "tables"))
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
     for command, shown in walk_page(page):
-        if find_skip_reason(command) is None:
+        if command.startswith("cp "):
+            subprocess.run(["sh", "-c", command], check=True)
+        elif find_skip_reason(command) is None:
             program, *arguments = shlex.split(command)
             assert program == "zabcheck", command
             status = main(arguments)

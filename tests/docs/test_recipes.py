@@ -1,4 +1,4 @@
-"""docs/models/recipes.md lists every recipe and variant; its examples and those of docs/guides/kazoo.md run."""
+"""docs/models/recipes.md lists every recipe; its examples and those of docs/guides/kazoo.md run."""
 
 from __future__ import annotations
 
@@ -16,8 +16,12 @@ KAZOO_PAGE = (DOCS / "guides/kazoo.md").read_text(encoding="utf-8")
 
 
 def test_every_recipe_and_variant_is_listed() -> None:
-    items = re.findall(r"\*\*`([a-z-]+)`\.\*\* [^*]*?Variants:([^.]*)\.", RECIPES_PAGE)
-    listed = {name: re.findall(r"`([a-z-]+)`", variants) for name, variants in items}
+    """The page names the recipes, and links to the reference for their variants."""
+    (sentence,) = re.findall(r"The recipes are ([^.]*)\.", RECIPES_PAGE)
+    assert re.findall(r"`([a-z-]+)`", sentence) == list(RECIPES)
+    reference = (DOCS / "reference/variants.md").read_text(encoding="utf-8")
+    sections = dict(re.findall(r"^## `([a-z-]+)`\n([^#]*)", reference, re.MULTILINE))
+    listed = {name: re.findall(r"^\| `([a-z-]+)`", sections[name], re.MULTILINE) for name in RECIPES}
     assert listed == {name: list(shipped(name).variants) for name in RECIPES}
 
 

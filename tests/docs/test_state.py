@@ -89,7 +89,6 @@ def test_the_example_transitions_have_the_documented_effect(page: Any) -> None:
     s = page.State()
     s.nodes[1].x = 3
     page.restart(s)
-    assert (s.nodes[1].x, s.nodes[2].x, s.b.x) == (0, 4, 5)
+    assert (s.nodes[1].x, s.nodes[2].x) == (0, 4)
     page.broadcast(s)
-    assert s.net == ("hello", "a", "b")
-    assert not s.sent
+    assert s.net == ("a", "b")

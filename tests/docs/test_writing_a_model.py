@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.docs.test_commands import matches_output
 from zabcheck.checker import Options, check, native_available
 from zabcheck.cli.main import main
 
@@ -22,15 +23,16 @@ CHAPTER = (ROOT / "docs/guides/writing-a-model.md").read_text(encoding="utf-8")
 REFERENCE, _ = (
     (ROOT / "docs/reference/modeling.md").read_text(encoding="utf-8").split("\n## State operations\n")
 )
-PYTHON = re.findall(r"```python\n(.*?)```", CHAPTER + REFERENCE, re.DOTALL)
-MESSAGES = "".join(re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)[-2:])
+MODEL = (ROOT / "model/examples/two_phase_commit.py").read_text(encoding="utf-8")
+EXCERPTS, ADDITIONS, REFERENCE_SNIPPETS = (
+    re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    for text in (*CHAPTER.split("\n## Extend the model\n"), REFERENCE)
+)
+MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
 
 HEADER = """\
-import itertools
 from dataclasses import dataclass
 from zabcheck.checker import Model
-
-COUNTER = itertools.count()
 
 @dataclass(frozen=True)
 class Scope: ...
@@ -45,26 +47,25 @@ model = Model("m", "a model with a fault", Scope)
 STEP = "@model.initial\ndef initial(scope): return State()\n@model.transition()\ndef step(s):\n    "
 FAULTS = [
     HEADER + STEP + "s.items = [s.n]\n",
-    HEADER + STEP + "return s.n == 0\n",
-    HEADER + STEP + "s.n = next(COUNTER)\n",
-    HEADER + "@model.transition()\ndef step(s):\n    s.n = 1\n",
     HEADER + STEP + 's.n, s.items = s.n + 1, "ab"[s.n]\n',
 ]
 
 
 @pytest.fixture
 def chapter() -> Iterator[Any]:
-    """A module with the code blocks of the guide and the reference."""
+    """A module with the shipped model, and the snippets that the guide and the reference append to it."""
     module = ModuleType("chapter")
     sys.modules["chapter"] = module
-    for block in PYTHON:
+    for block in (MODEL, *ADDITIONS, *REFERENCE_SNIPPETS):
         exec(compile(block, "<docs>", "exec"), vars(module))  # noqa: S102 - this is the test
     yield module
     del sys.modules["chapter"]
 
 
 def test_the_model_is_the_tested_file() -> None:
-    assert PYTHON[0] == (ROOT / "tests/model/two_phase_commit.py").read_text(encoding="utf-8")
+    definitions = [definition for block in EXCERPTS for definition in block.strip().split("\n\n\n")]
+    assert definitions
+    assert [each for each in definitions if f"\n{each}\n\n" not in f"{MODEL}\n"] == []
 
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
@@ -77,7 +78,6 @@ def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
         "consistent": "holds",
         "all_committed": "reached",
         "commit_is_final": "holds",
-        "can_decide": "holds",
         "decides": "holds",
         "WasPrepared": "holds",
         "Deadlock": "holds",
@@ -88,7 +88,7 @@ def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
 
 
 def test_the_snippets_of_the_guide_hold_when_appended_to_the_model(tmp_path: Path) -> None:
-    source = "\n\n".join(re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL))
+    source = "\n\n".join((MODEL, *ADDITIONS))
     (tmp_path / "extended.py").write_text(source, encoding="utf-8")
     assert main(["check", str(tmp_path / "extended.py")]) == 0
 
@@ -110,10 +110,9 @@ def test_the_custom_cell_example_works(chapter: Any) -> None:
 def test_the_error_messages_match_the_checker(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    if not native_available():
-        pytest.skip("the interpreted engine does not find every fault")
     monkeypatch.chdir(tmp_path)
-    for source in FAULTS:
+    for source, shown in zip(FAULTS, MESSAGES, strict=True):
         Path("model.py").write_text(source, encoding="utf-8")
         assert main(["check", "./model.py", "--no-cache", "--max-states", "1000"]) == 2
-    assert capsys.readouterr().err.splitlines() == MESSAGES.splitlines()
+        printed = capsys.readouterr().err
+        assert matches_output(shown, printed), printed
