@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+import zabcheck
 from tests.traces.rules.test_rules import VIOLATIONS
 from tests.traces.story import legal
 from zabcheck import Limits, validate
@@ -130,3 +131,13 @@ def test_a_capture_alone_shows_the_loss_without_the_explanation(tmp_path):
         outcome = validate(tmp_path)
     assert not outcome.violates("P1s")
     assert outcome.status is Status.DATA_LOSS
+
+
+@pytest.mark.parametrize("names", [("P1s", "P2"), ("CommittedSurvives", "UncommittedDiscarded")])
+def test_a_guarantee_has_its_verdict_under_both_names(names):
+    survives, discarded = names
+    lost, kept = (
+        zabcheck.validate(find_bundled_recording(name)) for name in ("lost-write", "discarded-write")
+    )
+    assert (lost.violates(survives), lost.holds(survives)) == (True, False)
+    assert (kept.violates(discarded), kept.holds(discarded)) == (False, True)
