@@ -3,7 +3,8 @@ SCOPE ?=
 ARGS ?=
 
 # .venv holds an ordinary installation, as a user has it; .venv-dev an editable one with the tools.
-PIP := -m pip --disable-pip-version-check -q install
+# Where the newest z3-solver has no wheel, as on ARM with an older glibc, pip must take an older one and not compile it.
+PIP := -m pip --disable-pip-version-check -q install --only-binary z3-solver
 # The lock files are complete. With dependencies, an old pip looks for the newest version of a package with extras.
 LOCKED := $(PIP) --no-compile --no-deps --require-hashes -r
 DEV := .venv-dev/bin/python
@@ -71,7 +72,8 @@ newest:  ## the same as `make test`, with the newest packages instead of the loc
 lint: .venv-dev/installed
 	$(DEV) -m ruff check
 	$(DEV) -m ruff format --check
-	$(DEV) -m mypy
+	$(DEV) -m mypy --platform linux
+	$(DEV) -m mypy --platform darwin --cache-dir .mypy_cache/darwin
 
 docs: .venv-docs/installed .venv-dev/installed  ## build the site in site/ and check its links
 	.venv-docs/bin/python docs/site/pages.py .site
@@ -79,13 +81,13 @@ docs: .venv-docs/installed .venv-dev/installed  ## build the site in site/ and c
 	.venv-docs/bin/zensical build --strict
 	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir "$(CURDIR)/site" 'site/**/*.html'
 
-dist: .venv-dev/installed  ## the source distribution, and a portable wheel built from it
+dist: .venv-dev/installed  ## the source distribution, and a portable wheel built from it; needs Linux
 	rm -rf build dist
 	ZABCHECK_CORE=required $(DEV) -m build
 	PATH="$(CURDIR)/.venv-dev/bin:$$PATH" auditwheel repair --wheel-dir dist dist/*.whl
 	rm dist/*-linux_*.whl
 
-# Without --capture=sys pytest would swallow a sanitizer's report.
+# These need Linux and GCC. Without --capture=sys pytest would swallow a sanitizer's report.
 sanitize: sanitize-address sanitize-thread
 
 .sanitize/address: FLAGS = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-wrapv
@@ -122,7 +124,8 @@ define REQUIRE_TOOLS
 @config() { $(PYTHON) -c "import sysconfig; print(sysconfig.get_config_var('$$1'))"; }; \
 missing() { printf '%s\n' >&2 "error: $$1" "hint: install the build tools, then run make again" \
 	"  Debian, Ubuntu: sudo apt-get install build-essential python3-dev python3-venv" \
-	"  Fedora:         sudo dnf install gcc python3-devel"; exit 1; }; \
+	"  Fedora:         sudo dnf install gcc python3-devel" \
+	"  macOS:          xcode-select --install"; exit 1; }; \
 $(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	{ echo "error: $(PYTHON) is not Python 3.11 or later; choose another with make PYTHON=PATH" >&2; exit 1; }; \
 $(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || missing "$(PYTHON) cannot create a virtual environment"; \
@@ -149,7 +152,7 @@ $(CLIENTS)/node_modules: tests/real/clients/package-lock.json
 $(CLIENTS)/jars: tests/real/clients/spark.txt
 	mkdir -p $(CLIENTS)
 	$(DEV) -m pip -q download --no-deps --require-hashes -r $< -d $(CLIENTS)/download
-	tar -xzf $(CLIENTS)/download/pyspark-*.tar.gz -C $(CLIENTS) --strip-components 2 --wildcards '*/deps/jars'
+	cd $(CLIENTS)/download && archive=$$(echo pyspark-*.tar.gz) && tar -xzf $$archive -C .. --strip-components 2 $${archive%.tar.gz}/deps/jars
 	rm -r $(CLIENTS)/download
 	@touch "$@"
 

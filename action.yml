@@ -64,13 +64,14 @@ runs:
         REPOSITORY: ${{ github.action_repository }}
       run: |
         # zabcheck is not on PyPI, so pip must always be given a path or a URL.
+        # Where the newest z3-solver has no wheel, pip must take an older one and not compile it.
         own_version=$(sed -n 's/^__version__ = "\(.*\)"/\1/p' "$GITHUB_ACTION_PATH/src/zabcheck/__init__.py")
         if [ -n "$VERSION" ] && [ -n "$REPOSITORY" ]; then
           if [[ $VERSION =~ ^[0-9]+\.[0-9] ]]; then ref=v$VERSION; else ref=$VERSION; fi
           # Releases before 0.2.0 do not depend on kazoo and greenlet.
-          python -P -m pip install "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
+          python -P -m pip install --only-binary=z3-solver "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
         elif [ -z "$VERSION" ] || [ "${VERSION#v}" = "$own_version" ]; then
-          python -P -m pip install "$GITHUB_ACTION_PATH"
+          python -P -m pip install --only-binary=z3-solver "$GITHUB_ACTION_PATH"
         else
           echo "::error::This local copy of the action is zabcheck $own_version. Remove the version input, or check out that version."
           exit 2

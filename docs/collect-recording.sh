@@ -18,6 +18,8 @@
 #   COLLECT_PAUSE       to make the script print ZOO_CFG, and wait for the other members in `synchronize`.
 # shellcheck disable=SC2012,SC2016,SC2317
 set -eu
+# Names and contents are bytes. In a UTF-8 locale, the sed and tr of macOS reject other encodings.
+export LC_ALL=C
 
 # These programs run on the server. Everything that comes from a server reaches them only as arguments.
 
@@ -170,7 +172,7 @@ resize() {
 # Moves the last $1 bytes of $staging/file to $trailer. Sets $size to the number of the remaining bytes.
 remove_trailer() {
     size=$(($(wc -c <"$staging/file") - $1))
-    trailer=$(tail -c "$1" "$staging/file" | LC_ALL=C tr -dc 'a-z0-9-')
+    trailer=$(tail -c "$1" "$staging/file" | tr -dc 'a-z0-9-')
     [ "$size" -ge 0 ] && resize "$staging/file" "$size"
 }
 
@@ -200,7 +202,7 @@ read_container_log() {
 
 # Returns whether the file $1 contains every line of the file $2 that is not empty.
 has_lines() {
-    wanted=$2 LC_ALL=C awk <"$1" '
+    wanted=$2 awk <"$1" '
         BEGIN { while ((getline line <ENVIRON["wanted"]) > 0) lines[line] = 1 }
         { delete lines[$0] }
         END { for (line in lines) if (line != "") exit 1 }'
@@ -230,7 +232,7 @@ list_files() {
         warn "cannot read '$2': $error"
         return 1
     fi
-    LC_ALL=C grep -Ex '[0-9]+/[^/]+' "$staging/output" | LC_ALL=C grep -E "$4" | LC_ALL=C grep -Ev "${5:-//}" >"$1" || true
+    grep -Ex '[0-9]+/[^/]+' "$staging/output" | grep -E "$4" | grep -Ev "${5:-//}" >"$1" || true
 }
 
 # Copies to the directory $1 the files that `list_files` selects with the other arguments. Fails if one is missing.
@@ -280,7 +282,7 @@ get_path() {
 
 # A comment may hold an earlier password, and a value continues after a backslash.
 remove_secrets() {
-    LC_ALL=C sed -E -e 's/^[^[:alnum:]]*[#!].*/#/' \
+    sed -E -e 's/^[^[:alnum:]]*[#!].*/#/' \
         -e '/^[[:space:]]*[^=:[:space:]]*([Pp][Aa][Ss][Ss][Ww]|[Ss][Ee][Cc][Rr][Ee][Tt]|superDigest|jaas\.config)/!b' \
         -e :join -e '/\\[[:cntrl:]]?$/{' -e '$!N' -e 's/\\[[:cntrl:]]?\n//' -e 't join' -e '}' \
         -e 's/^([[:space:]]*[^=:[:space:]]*).*/\1=REMOVED/'
@@ -366,7 +368,7 @@ save_srvr() {
 # ZooKeeper fills its newest transaction log with zeros in advance. If it overtakes the copy, records follow a run of
 # zeros, which looks like damage. A second copy has data there, so the first is zeroed from where the two differ.
 trim_newest_log() {
-    file=$(ls "$1" | awk '/^log\.[0-9a-f]+$/ { print length($0), $0 }' | LC_ALL=C sort -n | sed -n '$s/.* //p')
+    file=$(ls "$1" | awk '/^log\.[0-9a-f]+$/ { print length($0), $0 }' | sort -n | sed -n '$s/.* //p')
     [ -n "$file" ] || return 0
     if ! save "$staging/again" read_file "${data_log:-$data}/version-2/$file"; then
         warn "cannot copy '${data_log:-$data}/version-2/$file': $error"

@@ -1,8 +1,10 @@
 """A pytest plugin that makes results independent of the terminal, locale, user, machine load and random seeds."""
 
+import fcntl
 import locale
 import math
 import os
+import sys
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -18,6 +20,7 @@ settings.register_profile(
 settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
 settings.load_profile("seeded")
 
+LOCALE = "en_US.UTF-8" if sys.platform == "darwin" else "C.UTF-8"  # not every macOS has C.UTF-8
 UNSET = (
     *("COLUMNS", "LINES", "COLORTERM", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE"),
     *("LANGUAGE", "PYTHONIOENCODING", "PYTHONHASHSEED", "ZABCHECK_DEBUG"),
@@ -59,8 +62,9 @@ def isolated_environment(tmp_path_factory, pytestconfig):
             patch.delenv(name, raising=False)
             os.unsetenv(name)  # readline exports COLUMNS and LINES without updating os.environ
         patch.setenv("TERM", "xterm")
-        patch.setenv("LC_ALL", "C.UTF-8")
-        locale.setlocale(locale.LC_CTYPE, "C.UTF-8")
+        patch.setenv("LC_ALL", LOCALE)
+        locale.setlocale(locale.LC_CTYPE, LOCALE)
+        patch.delattr(fcntl, "F_FULLFSYNC", raising=False)  # it is slow, and tests intercept os.fsync
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.

@@ -16,3 +16,18 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: .ci/run
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.13"
+      - run: make check
+      - name: The tutorial
+        if: ${{ !cancelled() }}
+        run: make .venv-dev/tests && .venv-dev/bin/python -m pytest tests/test_macos.py
+      - if: ${{ !cancelled() }}
+        run: make test

@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         target: [test-all, fuzz, test-simulation]
-        python: ["3.11", "3.13"] # the oldest and the newest supported
+        python: ["3.11", "3.15"] # the oldest and the newest supported
     runs-on: ubuntu-24.04
     container: python:${{ matrix.python }}-bookworm
     timeout-minutes: 240

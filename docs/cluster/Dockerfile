@@ -5,4 +5,4 @@ RUN apt-get update && apt-get install -y --no-install-recommends openmpi-bin ope
     && echo "StrictModes no" > /etc/ssh/sshd_config.d/mpi.conf \
     && printf 'StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n' > /etc/ssh/ssh_config.d/mpi.conf
 COPY . /zabcheck
-RUN ZABCHECK_CORE=required pip install '/zabcheck[mpi]'
+RUN ZABCHECK_CORE=required pip install --only-binary z3-solver '/zabcheck[mpi]'

@@ -169,6 +169,8 @@ class Ensemble:
 
     def is_paused(self, sid: int) -> bool:
         """Return whether all threads of a server are suspended."""
+        if sys.platform != "linux":  # the scripts refuse to start elsewhere
+            raise NotImplementedError
         flags = os.WSTOPPED | os.WEXITED | os.WNOHANG | os.WNOWAIT
         status = os.waitid(os.P_PID, self._processes[sid].pid, flags)
         return status is not None and status.si_code == os.CLD_STOPPED

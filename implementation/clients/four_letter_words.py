@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 # Monitoring tools parse this: the ZooKeeper release whose protocol is implemented, then zabcheck's version.
 VERSION = f"3.8.0-zabcheck-{__version__}"
 
-_FD_DIRECTORY = Path("/proc/self/fd")
+_FD_DIRECTORY = Path("/dev/fd")
 
 
 def execute_command(word: str, port: ClientPort) -> bytes:

@@ -5,5 +5,5 @@ event loop. A write is *durable* once the file and, for a new file, its director
 decides when to append or truncate; this package only carries that out.
 
 May import the modules ``configuration``, ``peer_configuration``, ``errors`` and ``replication`` of
-`zabcheck.implementation`, and `zabcheck.formats` and `zabcheck.model`.
+`zabcheck.implementation`, and `zabcheck.durable_sync`, `zabcheck.formats` and `zabcheck.model`.
 """

@@ -6,6 +6,7 @@ import fcntl
 import os
 from typing import TYPE_CHECKING
 
+from zabcheck.durable_sync import sync_durably
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
@@ -16,7 +17,7 @@ def fsync_directory(directory: Path) -> None:
     """Fsync a directory, so that files created, renamed or deleted in it stay so after a power failure."""
     fd = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        os.fsync(fd)
+        sync_durably(fd)
     finally:
         os.close(fd)
 
@@ -27,7 +28,7 @@ def fsync_existing(directory: Path) -> None:
         for path in sorted(directory.iterdir()):
             if path.is_file() and os.access(path, os.R_OK):
                 with path.open("rb") as file:
-                    os.fsync(file.fileno())
+                    sync_durably(file.fileno())
         fsync_directory(directory)
         for parent in directory.parents:
             if os.access(parent, os.R_OK | os.W_OK):  # otherwise no server has created anything in it
@@ -43,7 +44,7 @@ def replace_file(path: Path, content: bytes) -> None:
         file.write(content)
         file.flush()
         # The contents must be durable before the rename, or a crash could leave an empty file under the final name.
-        os.fsync(file.fileno())
+        sync_durably(file.fileno())
     temporary.replace(path)
     fsync_directory(path.parent)
 

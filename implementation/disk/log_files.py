@@ -11,6 +11,7 @@ import os
 from itertools import dropwhile
 from typing import TYPE_CHECKING
 
+from zabcheck.durable_sync import sync_durably
 from zabcheck.formats.disk import transaction_log
 from zabcheck.formats.streams.source import source_from_file
 from zabcheck.formats.transactions import TXN_HEADER
@@ -50,7 +51,7 @@ class TransactionLog:
         self._buffered.append((pack_zxid(txn.zxid), transaction_log.encode_record(encode_entry(txn))))
 
     def commit(self) -> None:
-        """Write the buffered transactions and fdatasync the file, making them durable."""
+        """Write the buffered transactions and sync the file, making them durable."""
         buffered, self._buffered = self._buffered, []
         if not buffered:
             return
@@ -60,7 +61,7 @@ class TransactionLog:
             records = b"".join(record for _, record in buffered)
             self._preallocate(self._position + len(records))
             self._write(records)
-            os.fdatasync(self._require_fd())
+            sync_durably(self._require_fd(), data_only=True)
         except OSError as error:
             raise OSError(error.errno, error.strerror, error.filename or str(self.log_dir)) from error
 
@@ -118,7 +119,7 @@ class TransactionLog:
             if has_kept_record:
                 with path.open("r+b") as file:
                     file.truncate(end)
-                    os.fsync(file.fileno())
+                    sync_durably(file.fileno())
                 break
             path.unlink()
             fsync_directory(self.log_dir)
@@ -154,7 +155,7 @@ class TransactionLog:
         self._position = self._file_size = 0
         # No padding yet: a server does not start on a file of zeros, which a kill at this point would leave.
         self._write(transaction_log.HEADER_BYTES)
-        os.fsync(self._fd)
+        sync_durably(self._fd)
         fsync_directory(self.log_dir)
 
     def _write(self, data: bytes) -> None:

@@ -6,12 +6,12 @@ a single seal.
 
 from __future__ import annotations
 
-import os
 import random
 from itertools import chain
 from typing import TYPE_CHECKING
 from zlib import adler32
 
+from zabcheck.durable_sync import sync_durably
 from zabcheck.formats.disk.snapshot import HEADER_BYTES, encode_seal, open_snapshot
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_file
@@ -41,7 +41,7 @@ def write_snapshot(snap_dir: Path, zxid: int, body: Iterator[bytes]) -> Path:
             file.write(chunk)
         file.write(encode_seal(checksum))
         file.flush()
-        os.fsync(file.fileno())
+        sync_durably(file.fileno())
     temporary.rename(path)
     fsync_directory(snap_dir)
     for other_zxid, other in list_snapshots(snap_dir):

@@ -15,6 +15,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.durable_sync import sync_durably
+
 if TYPE_CHECKING:
     import io
     from collections.abc import Iterator
@@ -35,7 +37,7 @@ def open_replacement(target: Path) -> Iterator[io.BufferedRandom]:
         with os.fdopen(descriptor, "w+b") as file:
             yield file
             file.flush()
-            os.fsync(file.fileno())
+            sync_durably(file.fileno())
             temporary.replace(target)  # before closing the file releases the lock
     except BaseException:
         with suppress(OSError):

@@ -8,7 +8,7 @@ import sys
 import traceback
 from collections.abc import Callable
 from importlib import import_module
-from importlib.machinery import PathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import find_spec
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -201,9 +201,12 @@ def _import_file(path: Path) -> ModuleType:
             _import_parent_package(".".join(packages), file)
         loaded = sys.modules.get(name)
         is_same = loaded is not None and loaded.__file__ in (str(path), str(file))
-        if loaded and is_same and (loaded.__spec__ or vars(loaded).get(_CODE_ATTRIBUTE) == code):
+        is_imported = loaded is not None and getattr(loaded.__spec__, "has_location", False)
+        if loaded and is_same and (is_imported or vars(loaded).get(_CODE_ATTRIBUTE) == code):
             return loaded  # reuse the module, so that its classes keep their identity
         module = ModuleType(name)
+        # Without a loader, Python 3.15 warns about each traceback through the module.
+        module.__spec__ = ModuleSpec(name, SourceFileLoader(name, str(file)))
         module.__file__, module.__package__ = str(path), ".".join(packages)
         sys.modules[name] = module  # dataclasses look their module up
         exec(code, vars(module))  # noqa: S102 - running the user's model is the point

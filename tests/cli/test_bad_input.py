@@ -148,6 +148,7 @@ def test_base_exception_during_the_import_is_an_input_error(zabcheck, tmp_path: 
     assert "cancelled.py:2: importing the model raised" in outcome.err
 
 
+@pytest.mark.linux("/dev/full")
 def test_prints_result_even_if_report_cannot_be_written(zabcheck, golden_output) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--json", "/dev/full")
     assert outcome.status == 2
@@ -168,6 +169,7 @@ def test_full_disk_leaves_no_stale_or_partial_report(zabcheck, tmp_path: Path, m
 
 
 @pytest.mark.slow
+@pytest.mark.linux("prlimit")
 def test_file_size_limit_leaves_no_partial_report(start, tmp_path: Path, golden) -> None:
     path = tmp_path / "result.json"
     process = start(
@@ -181,6 +183,7 @@ def test_file_size_limit_leaves_no_partial_report(start, tmp_path: Path, golden)
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.linux("/dev/full")
 def test_reports_full_disk_on_stdout(start, golden) -> None:
     with Path("/dev/full").open("w") as full:
         for arguments in (

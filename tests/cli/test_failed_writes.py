@@ -79,6 +79,7 @@ def test_other_outputs_get_the_violation(zabcheck, fill_disk, parity):
         (("prove", "--obligation", "initial-state/left-accepted", "--verbose"), "proved"),
     ],
 )
+@pytest.mark.linux("/dev/full")
 def test_failed_standard_output_keeps_the_reports(zabcheck, monkeypatch, command, verdict, is_closed):
     outages.write("healthy", Path()).rename("logs")
     full = Path("/dev/full").open("w", encoding="utf-8")  # noqa: SIM115 - closing it fails too

@@ -97,4 +97,5 @@ def test_make_names_the_missing_packages(tmp_path, compiler, customization, erro
     assert process.returncode == 2
     assert error in process.stderr
     assert "python3-dev python3-venv" in process.stderr
+    assert "xcode-select --install" in process.stderr
     assert not (tmp_path / ".venv").exists()

@@ -289,6 +289,7 @@ def test_error_reports_are_replaced(zabcheck):
     assert zabcheck("validate", "healthy", *CI.split()).status == 0
 
 
+@pytest.mark.linux("reopening a file through /dev/fd")
 def test_empty_temporary_file_and_descriptor_are_written(zabcheck, refuses):
     Path("tmp.x8Fq2").touch()
     with Path("opened").open("w") as file, Path("zk1.log").open() as log:

@@ -96,6 +96,7 @@ def serve_srvr(host="127.0.0.1", response=RESPONSE):
         yield listener.getsockname()[1]
 
 
+@pytest.mark.linux("the timeout command")
 def test_captures_the_ports_of_dynamic_and_ipv6_server_lines(tmp_path):
     create_server(tmp_path, "dynamicConfigFile=zoo.cfg.dynamic.100000000\n")
     active = "server.1=[::1]:2001:3001:participant;[::1]:1\nserver.2=a:2002:3002|[::1]:2012:3012\n"
@@ -127,6 +128,7 @@ def test_copies_the_files_if_tcpdump_fails(tmp_path):
         ("::1", "server.2=[::1]:2888:3888;[::1]:{}"),
     ],
 )
+@pytest.mark.linux("the timeout command")
 def test_saves_srvr_from_the_client_address(tmp_path, host, settings):
     with serve_srvr(host) as port:
         create_server(tmp_path, settings.format(port))
@@ -135,6 +137,7 @@ def test_saves_srvr_from_the_client_address(tmp_path, host, settings):
     assert read_probe(tmp_path / "out/s2") == (address, RESPONSE)
 
 
+@pytest.mark.linux("the timeout command")
 def test_keeps_a_refused_probe(tmp_path):
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
@@ -154,6 +157,7 @@ def test_keeps_a_refused_probe(tmp_path):
         ("secureClientPort={0}\nserver.2=a:1:2;;{0}", "# unknown: the server has no plaintext client port\n"),
     ],
 )
+@pytest.mark.linux("the timeout command")
 def test_silence_is_a_failure_only_on_a_plaintext_port(tmp_path, settings, result):
     mocks = {"timeout": f'shift; exec {shutil.which("timeout")} 0.2 "$@"'}
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -163,6 +167,7 @@ def test_silence_is_a_failure_only_on_a_plaintext_port(tmp_path, settings, resul
 
 
 @pytest.mark.parametrize("response", ["", "\x15\x03\x03\x00\x02\x02F", "HTTP/1.1 400 Bad Request\r\n"])
+@pytest.mark.linux("the timeout command")
 def test_other_responses_prove_nothing(tmp_path, response):
     with serve_srvr(response=response) as port:
         create_server(tmp_path, f"clientPort={port}")

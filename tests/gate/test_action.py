@@ -87,7 +87,7 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
     assert job.summary.startswith("### zabcheck gate zabcheck.toml\n")
     assert len(ET.parse(folder / "zabcheck.xml").findall(".//testcase")) == 1  # noqa: S314 - trusted output
     assert (folder / "zabcheck.sarif").exists()
-    assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
+    assert read_pip_arguments(tmp_path) == ["install", "--only-binary=z3-solver", str(ROOT)]
     cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-77-1"}
     assert job.used == [
         ("actions/setup-python", {"python-version": "3.12"}),
@@ -154,6 +154,7 @@ def test_a_version_is_installed_from_the_actions_repository(
     assert run(folder, path, version=version, arguments="--help").status == 0
     assert read_pip_arguments(tmp_path) == [
         "install",
+        "--only-binary=z3-solver",
         f"git+https://git.example/OWNER/zabcheck@{ref}",
         "kazoo",
         "greenlet",
@@ -165,7 +166,7 @@ def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path, go
     assert job.status == 2
     golden(job.log.replace(__version__, "<version>"))
     assert run(folder, path, repository="", version=__version__, arguments="--help").status == 0
-    assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
+    assert read_pip_arguments(tmp_path) == ["install", "--only-binary=z3-solver", str(ROOT)]
 
 
 def test_each_line_of_the_dependency_inputs_is_one_argument(folder, path, tmp_path):
@@ -177,7 +178,7 @@ def test_each_line_of_the_dependency_inputs_is_one_argument(folder, path, tmp_pa
         arguments="--help",
     )
     assert job.status == 0, job.log
-    assert read_pip_arguments(tmp_path)[2:] == [
+    assert read_pip_arguments(tmp_path)[3:] == [
         *("install", "--requirement=a b.txt", "--requirement=c.txt"),
         *("install", "attrs >= 23", ".[test]"),
     ]

@@ -40,6 +40,9 @@ def install(scheduler):
     serials = count()
     for kind in (ClientConnection, QuorumConnection):
         kind.__hash__ = lambda self: vars(self).setdefault("_serial", next(serials))
+    # Without these, every sync is a call of os.fsync.
+    vars(os).pop("fdatasync", None)
+    vars(fcntl).pop("F_FULLFSYNC", None)
     for module, name, function in REPLACEMENTS:
         setattr(module, name, _route(getattr(module, name), function))
 
@@ -174,7 +177,6 @@ REPLACEMENTS = [
     (os, "pwrite", _pwrite),
     (os, "ftruncate", _ftruncate),
     (os, "fsync", _fsync),
-    (os, "fdatasync", _fsync),
     (os, "mkdir", _mkdir),
     (os, "rename", _rename),
     (os, "replace", _rename),

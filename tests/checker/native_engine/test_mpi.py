@@ -52,6 +52,7 @@ def test_a_lost_rank_ends_the_search_and_it_is_resumed(
     assert process.returncode == 0, process.stderr
 
 
+@pytest.mark.linux("/proc")
 def test_sigterm_to_every_rank_saves_the_search(tmp_path: Path) -> None:
     path = tmp_path / "search"
     query = ("zabcheck", "check", "zab", "--timeouts", "3", "--transactions", "2", "--restarts", "1")

@@ -60,7 +60,7 @@ def _without_clocks(monkeypatch, without_preemption):
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # the cross-check is timed
     monkeypatch.setattr(f"{ENGINE}.table_builder.ALWAYS_RECHECK_COUNT", 3)
     monkeypatch.setattr(f"{ENGINE}.bfs.gc.collect", lambda: 0)
-    monkeypatch.setattr("zabcheck.atomic_write.os.fsync", lambda _: None)
+    monkeypatch.setattr("zabcheck.atomic_write.sync_durably", lambda _: None)
 
 
 def preempt():

@@ -198,6 +198,7 @@ def test_gives_up_on_a_hung_transport(zabcheck, hosts, monkeypatch, command, pro
 
 
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.linux("/proc")
 def test_interruption_leaves_no_file_and_no_process(start, hosts, signum):
     hung = hosts / "hung"
     (hosts / "zk2/hook").write_text(f"case $* in *snapshot.0*) echo $$ >{hung}; exec sleep 600 ;; esac")
@@ -214,6 +215,7 @@ def test_interruption_leaves_no_file_and_no_process(start, hosts, signum):
 @pytest.mark.parametrize(
     "signum", [signal.SIGKILL, signal.SIGHUP, signal.SIGTERM], ids=lambda signum: signum.name
 )
+@pytest.mark.linux("/proc")
 def test_no_descendant_and_no_file_outlives_a_killed_command(start, hosts, signum):
     """The transport of zk2 and its child ignore SIGTERM, while the other members wait for it."""
     hung = hosts / "hung"

@@ -110,7 +110,7 @@ def test_walk_accepts_a_single_file_or_archive(folder: Path) -> None:
 
 
 def test_closing_a_stream_releases_all_descriptors(folder: Path) -> None:
-    opened = Path("/proc/self/fd")
+    opened = Path("/dev/fd")
     before = len(list(opened.iterdir()))
     streams = []
     for source in walk_sources(folder):
@@ -242,6 +242,7 @@ def test_file_replaced_by_pipe_is_rejected_without_blocking(tmp_path: Path, gold
     golden(error.value)
 
 
+@pytest.mark.linux("a file name that is not UTF-8")
 def test_control_characters_in_names_are_escaped(tmp_path: Path) -> None:
     (tmp_path / "\x1b[31m\n").write_bytes(b"")
     (tmp_path / "\udcff").write_bytes(b"")

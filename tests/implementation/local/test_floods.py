@@ -23,7 +23,7 @@ from zabcheck.model.zookeeper.state import messages
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
-pytestmark = pytest.mark.servers
+pytestmark = [pytest.mark.servers, pytest.mark.linux("/proc")]
 TIMEOUT = 60
 # Simultaneous unidentified connections per port.
 CONNECTIONS_PER_PORT = 150

@@ -13,7 +13,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.conformance.apache.cds_archive import list_archive_options
 from zabcheck.conformance.apache.client import WriteClients
 from zabcheck.conformance.apache.election_steps import make_election_breakpoints, make_reconfig_breakpoints
-from zabcheck.conformance.apache.host_aliases import AliasedLayout
+from zabcheck.conformance.apache.host_aliases import AliasedLayout, require_proxy_host
 from zabcheck.conformance.apache.jdwp import DebuggerError
 from zabcheck.conformance.apache.reaper import OrphanReaper
 from zabcheck.conformance.apache.server import DebuggedServer, start_wall_timer
@@ -112,6 +112,8 @@ class DebuggedEnsemble:
     """The Apache ZooKeeper servers of one replay, each attached to a debugger, with their links and clients."""
 
     def __init__(self, scope: Scope, folder: Path, jars: Path) -> None:
+        if scope.reconfigurations:
+            require_proxy_host()
         self.scope, self.folder = scope, folder
         reconfig_settings = (*RECONFIG_SETTINGS, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
         layout = (AliasedLayout if scope.reconfigurations else EnsembleLayout)(

@@ -7,6 +7,7 @@ one common list. Here the configuration uses host names instead, and each server
 
 from __future__ import annotations
 
+import socket
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -15,6 +16,7 @@ from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.config.config_string import to_model_configuration
 from zabcheck.formats.config.ensemble import EnsembleConfig, PeerAddress, QuorumServer
 from zabcheck.formats.zxids import pack_zxid
+from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout
 from zabcheck.implementation.local.proxy import ProxyRoute
 
@@ -22,6 +24,18 @@ if TYPE_CHECKING:
     from zabcheck.model.configuration import Configuration
 
 PROXY_HOST = "127.0.0.2"
+
+
+def require_proxy_host() -> None:
+    """Raise `ServerError` unless `PROXY_HOST` is a local address. By default, macOS has only 127.0.0.1."""
+    with socket.socket() as probe:
+        try:
+            probe.bind((PROXY_HOST, 0))
+        except OSError as error:
+            raise ServerError(
+                f"reconfiguration on Apache ZooKeeper needs the address {PROXY_HOST}: {error.strerror}",
+                hint=f"on macOS, add it with `sudo ifconfig lo0 alias {PROXY_HOST}`",
+            ) from error
 
 
 @dataclass(frozen=True)

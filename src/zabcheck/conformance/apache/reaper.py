@@ -11,19 +11,25 @@ if TYPE_CHECKING:
 
 # Blocks until its standard input closes, which happens when the parent process exits.
 REAPER_SCRIPT = """
-import os, sys, time
+import contextlib, os, subprocess, sys, time
+
+def list_processes():
+    if sys.platform != "linux":  # on Linux, a container may lack ps
+        for line in subprocess.check_output(["ps", "-Aww", "-o", "pid=", "-o", "args="]).splitlines():
+            yield line.lstrip().partition(b" ")[::2]
+        return
+    for process in filter(str.isdecimal, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{process}/cmdline", "rb") as file:
+            yield process, file.read().replace(b"\\0", b" ")
+
 sys.stdin.read()
-home = os.fsencode(sys.argv[1]) + b"/"
+home = b" " + os.fsencode(sys.argv[1]) + b"/"
 for pause in (0, 1):  # scan twice, in case a JVM was just starting
     time.sleep(pause)
-    for process in filter(str.isdecimal, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{process}/cmdline", "rb") as file:
-                words = file.read().split(b"\\0")
-            if words[0] == b"java" and any(word.startswith(home) for word in words):
+    for process, command in list_processes():
+        if os.path.basename(command.lstrip().partition(b" ")[0]) == b"java" and home in command:
+            with contextlib.suppress(OSError):
                 os.kill(int(process), 9)
-        except OSError:
-            pass
 """
 
 

@@ -24,10 +24,11 @@ if TYPE_CHECKING:
 
 CAN_READ_FRAMES = (
     sys.implementation.name == "cpython"
-    and (3, 11) <= sys.version_info[:2] <= (3, 14)
+    and (3, 11) <= sys.version_info[:2] <= (3, 15)
     and object.__basicsize__ == 16  # 64-bit, and not a free-threaded build
     and not hasattr(sys, "gettotalrefcount")  # not a debug build
 )
+READABLE_INTERPRETERS = "64-bit CPython 3.11 to 3.15, not a debug or free-threaded build"
 
 # Since 3.14, the top of the stack is a pointer instead of an index, and the low bits of a slot are tags.
 HAS_STACK_REFERENCES = sys.version_info >= (3, 14)
