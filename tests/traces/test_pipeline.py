@@ -11,7 +11,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-import zabcheck
 from tests.traces.rules.test_rules import VIOLATIONS
 from tests.traces.story import legal
 from zabcheck import Limits, validate
@@ -136,8 +135,6 @@ def test_a_capture_alone_shows_the_loss_without_the_explanation(tmp_path):
 @pytest.mark.parametrize("names", [("P1s", "P2"), ("CommittedSurvives", "UncommittedDiscarded")])
 def test_a_guarantee_has_its_verdict_under_both_names(names):
     survives, discarded = names
-    lost, kept = (
-        zabcheck.validate(find_bundled_recording(name)) for name in ("lost-write", "discarded-write")
-    )
+    lost, kept = (validate(find_bundled_recording(name)) for name in ("lost-write", "discarded-write"))
     assert (lost.violates(survives), lost.holds(survives)) == (True, False)
     assert (kept.violates(discarded), kept.holds(discarded)) == (False, True)
