@@ -4,7 +4,6 @@ import fcntl
 import locale
 import math
 import os
-import sys
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -20,7 +19,7 @@ settings.register_profile(
 settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
 settings.load_profile("seeded")
 
-LOCALE = "en_US.UTF-8" if sys.platform == "darwin" else "C.UTF-8"  # not every macOS has C.UTF-8
+LOCALE = "en_US.UTF-8" if os.uname().sysname == "Darwin" else "C.UTF-8"  # not every macOS has C.UTF-8
 UNSET = (
     *("COLUMNS", "LINES", "COLORTERM", "NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE"),
     *("LANGUAGE", "PYTHONIOENCODING", "PYTHONHASHSEED", "ZABCHECK_DEBUG"),

@@ -155,7 +155,9 @@ class _Site:
     def is_order_independent(self) -> bool:
         if (node := self._find_node()) is None:
             return False
-        if dis.opname[self._frame.f_code.co_code[self._frame.f_lasti]] != "GET_ITER":
+        opname = dis.opname[self._frame.f_code.co_code[self._frame.f_lasti]]
+        # Since Python 3.15, a generator expression starts its iteration during the call that creates it.
+        if opname != "GET_ITER" and not (opname == "CALL" and isinstance(node, ast.GeneratorExp)):
             return isinstance(node, ast.Call) and self._ignores_order(node) and self._is_stored(node.args[0])
         # Depending on the Python version, the instruction spans the loop or its iterable.
         is_loop = isinstance(node, (ast.For, ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp))

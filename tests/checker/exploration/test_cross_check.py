@@ -145,7 +145,7 @@ def assign_record(s, i):
 
 
 def raise_error(s, i):
-    s.out = 1 // (not is_plain(s))
+    s.out = int(1 / (not is_plain(s)))
 
 
 @pytest.mark.parametrize(

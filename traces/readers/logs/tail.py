@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import tempfile
 import time
+import weakref
 from contextlib import suppress
 from threading import Thread
 from typing import TYPE_CHECKING, BinaryIO
@@ -32,6 +33,7 @@ class StdinSpool:
     def __init__(self, stream: BinaryIO) -> None:
         self._stream = stream
         self._file = tempfile.NamedTemporaryFile(prefix=SPOOL_FILE_PREFIX)  # noqa: SIM115 - open for the spool's lifetime
+        weakref.finalize(self, self._file.close)
         self._last_write_time = time.monotonic()
         self._thread = Thread(target=self._copy_stream, daemon=True)
         self._thread.start()

@@ -274,12 +274,11 @@ class _TarMember:
 class _BoundedTarInfo(tarfile.TarInfo):
     """A tar header that rejects an oversized long name before `tarfile` reads it into memory."""
 
-    @classmethod
-    def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _BoundedTarInfo:
-        info = super().frombuf(buf, encoding, errors)
-        if info.type in b"gxXLK" and info.size > MAX_TAR_NAME_SIZE:
+    # The hook that tarfile provides for subclasses. Newer versions do not call `frombuf`.
+    def _proc_member(self, archive: tarfile.TarFile) -> object:
+        if self.type in b"gxXLK" and self.size > MAX_TAR_NAME_SIZE:
             raise tarfile.ReadError(MEMBER_NAME_LENGTH.describe_excess("a name"))
-        return info
+        return super()._proc_member(archive)  # type: ignore[misc] # missing in typeshed
 
 
 class _OwningTarFile(tarfile.TarFile):

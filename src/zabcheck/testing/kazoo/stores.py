@@ -38,13 +38,16 @@ class StoreRecorder:
     @contextmanager
     def observe(self, thread: greenlet) -> Iterator[None]:
         """Record the stores of user code during the block, in which a suspended ``thread`` is resumed."""
-        frame = thread.gr_frame
-        while frame is not None:
-            frame.f_trace = self._on_event(frame, "call", None)
-            frame = frame.f_back
         previous = sys.gettrace()
         sys.settrace(self._on_event)
         try:
+            frame = thread.gr_frame
+            while frame is not None:
+                frame.f_trace = self._on_event(frame, "call", None)
+                # Python 3.15 does not trace the code of a suspended greenlet until this setting changes.
+                frame.f_trace_opcodes = True
+                frame.f_trace_opcodes = False
+                frame = frame.f_back
             yield
         finally:
             sys.settrace(previous)
