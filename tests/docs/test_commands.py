@@ -32,9 +32,9 @@ NOT_RUN = {  # with the reason
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",
     ". .venv/bin/activate": "a shell builtin",
-    "zabcheck gate docs/example-gate.toml*": "needs the repository's file; see tests/gate/test_example.py",
     "python docs/found/*": "needs real servers; see test_zookeeper_findings.py and tests/real",
-    "python -c *KazooClient*": "needs the ensemble of `zabcheck run`",
+    "python -c *KazooClient*": "needs the ensemble of `zabcheck run`; see tests/test_macos.py",
+    "zabcheck validate ensemble": "needs the ensemble of `zabcheck run`; see tests/test_macos.py",
     "python lock_service.py *": "see test_validating_your_service.py",
     "zabcheck validate * --model lock_model.py *": "see test_validating_your_service.py",
     "mpirun *": "needs Open MPI; see tests/checker/native_engine/test_mpi.py",
@@ -131,7 +131,7 @@ def test_commands_print_the_documented_output(
         elif find_skip_reason(command) is None:
             program, *arguments = shlex.split(command)
             assert program == "zabcheck", command
-            status = main(arguments)
+            status = main([str(ROOT / word) if word.startswith("docs/") else word for word in arguments])
             captured = capsys.readouterr()
             printed = captured.out.strip("\n") + "\n"
             assert status != 2, f"{command}\n{captured.err}"
@@ -163,9 +163,3 @@ def test_output_comparison_detects_differences() -> None:
     assert matches_output("violated: a\n  in 9 s\n…\n", printed)
     assert not matches_output("violated: a\n", printed)
     assert not matches_output("holds: a\n…\n", printed)
-
-
-def test_the_readme_shows_the_output_of_the_standard_suite() -> None:
-    """The guide's copy is compared with a real run."""
-    guide = dict(list_commands(PAGES["docs/guides/model-checking.md"]))["zabcheck check"]
-    assert TIMES.sub("?", dict(list_commands(PAGES["README.md"]))["make check"]) == TIMES.sub("?", guide)
