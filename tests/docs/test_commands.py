@@ -41,7 +41,6 @@ NOT_RUN = {  # with the reason
     "zabcheck collect *": "needs an ensemble; see tests/real/test_collect.py",
     "zabcheck run *": "runs until interrupted; see tests/cli/ensemble/test_run.py",
     "zabcheck explore *": "runs until interrupted; see tests/cli/checking/test_explore.py",
-    "zabcheck completion *": "writes to the home directory; see tests/cli/test_completion.py",
     "zabcheck replay * --on apache": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
     "zabcheck bugs --jars *": "needs Apache ZooKeeper; see tests/cli/checking/test_bugs.py",
     "zabcheck conform *": "needs Apache ZooKeeper; see tests/cli/checking/test_replay_apache.py",
