@@ -4,6 +4,7 @@ import signal
 from asyncio import CancelledError
 from dataclasses import dataclass, field
 from random import Random
+from unittest import mock
 
 import pytest
 
@@ -178,6 +179,9 @@ def find_error(run, *arguments, **keywords):
     return None
 
 
+@mock.patch.object(
+    error_search, "MAX_SECONDS", None
+)  # a busy machine must not end the search for a shorter trace
 def compare_with_oracle(seed, kind):
     """Run every kind of search on a random system, and return the length of its shortest trace."""
     system = RandomSystem(seed, kind)

@@ -136,7 +136,8 @@ def grows(before, after):
 
 
 @pytest.mark.parametrize("case", ERRORS)
-def test_an_exception_is_printed_with_its_trace(zabcheck, write_model, golden, case):
+def test_an_exception_is_printed_with_its_trace(zabcheck, write_model, golden, monkeypatch, case):
+    monkeypatch.setattr("zabcheck.checker.exploration.error_search.MAX_SECONDS", None)
     path = write_model(COUNTER + ERRORS[case])
     outcomes = [
         zabcheck(command, path, "--engine", engine, "--quiet")
