@@ -135,9 +135,10 @@ class Deployment(Ensemble):
         for sid in self.clients:
             command = ["sh", str(SCRIPT), "zoo.cfg", ".", str(out / f"host{'abc'[sid - 1]}")]
             subprocess.run(command, cwd=self.get_home(sid), check=True, capture_output=True)
-        incident = validate(out).incident
+        outcome = validate(out)
+        incident = outcome.incident
         assert incident.advice is not None, incident
-        assert incident.advice.kind is kind, incident
+        assert incident.advice.kind is kind, f"{outcome.findings}\n{outcome.replicas}\n{incident}"
         return incident.advice
 
 
