@@ -96,6 +96,11 @@ class StepContext(Protocol):
 _step_context: StepContext | None = None
 
 
+def get_step_context() -> StepContext | None:
+    """Return the context that `choose` and assertions use."""
+    return _step_context
+
+
 def set_step_context(context: StepContext | None) -> StepContext | None:
     """Install the context that `choose` and assertions use, and return the previous one."""
     global _step_context

@@ -17,6 +17,7 @@ from tests.checker.agreement import facts, needs_core
 from tests.checker.native_engine.growing_model import force_layout_changes, ledger
 from zabcheck.checker import Limits, Model, Options, check, require
 from zabcheck.checker.diagnostics import INTERRUPTED, NoteKind
+from zabcheck.checker.dsl.primitives import get_step_context, set_step_context
 from zabcheck.checker.exploration import watchdog
 
 pytestmark = needs_core
@@ -128,6 +129,7 @@ def test_preempted_search_resumes_to_the_same_result(tmp_path, case, is_resumed,
     for target in random.Random(case).sample(range(len(lines)), samples):
         path.unlink(missing_ok=True)
         result, seen = run_preempted(model, saving, files, target)
+        assert get_step_context() is None, target
         assert result.verdict == "incomplete" or facts(result) == facts(whole), target
         notes = list_notes(result)
         assert (WRITTEN in notes) == path.exists() == (NOT_WRITTEN not in notes), target
@@ -136,6 +138,19 @@ def test_preempted_search_resumes_to_the_same_result(tmp_path, case, is_resumed,
             resumed = check(model, None, replace(options, resume=path))
             assert list_notes(resumed) == [NoteKind.CHECKPOINT_RESUMED], target
             assert facts(resumed) == facts(whole), target
+
+
+def test_assertions_fail_outside_a_search_that_was_preempted_before_its_cleanup(monkeypatch):
+    def install_and_preempt(context):
+        set_step_context(context)
+        preempt()
+
+    monkeypatch.setattr(f"{ENGINE}.table_builder.set_step_context", install_and_preempt)
+    model = make_grid()
+    safe = model.assertion("Safe", "It is safe.")
+    assert check(model, engine="native").verdict == "incomplete"
+    with pytest.raises(AssertionError, match="Safe"):
+        safe.check(condition=False)
 
 
 def swallow_preemption(s):
