@@ -80,7 +80,7 @@ class ContractError(CheckerError):
 
 
 class ErrorOrigin:
-    """What a search needs to build the trace to an exception in a transition, property or constraint.
+    """The transition, property or constraint that raised an exception, and a callback that builds its trace.
 
     Attributes:
         function: the `Declaration` that raised the exception.
