@@ -26,8 +26,13 @@ TWO_SERVERS = {"servers": 2}
 CHECKPOINTS = Path(__file__).parent / "checkpoints"
 RELEASE = Path(__file__).parent / "data/53db6445"
 SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
-RELEASE_0_3 = RELEASE.with_name("892652c8")
-SEARCHES_0_3 = json.loads((RELEASE_0_3 / "checkpoints/index.json").read_bytes())
+LATER_SEARCHES = {
+    f"{release}-{name}": (RELEASE.with_name(release), name, search)
+    for release in ("892652c8", "50ce8322")
+    for name, search in json.loads(
+        (RELEASE.with_name(release) / "checkpoints/index.json").read_bytes()
+    ).items()
+}
 
 
 def unpack(name, folder, source=CHECKPOINTS):
@@ -71,11 +76,10 @@ def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_on
     assert resume(RELEASE, name, SEARCHES[name]) == expected | {"properties": corrected}
 
 
-@pytest.mark.parametrize(
-    "name", mark_slow(SEARCHES_0_3, SEARCHES_0_3.keys() - {"failover-liveness", "compose"})
-)
-def test_a_search_of_892652c8_keeps_its_states_and_ends_like_an_uninterrupted_one(name):
-    assert resume(RELEASE_0_3, name, SEARCHES_0_3[name]) == SEARCHES_0_3[name]["uninterrupted"]
+@pytest.mark.parametrize("case", LATER_SEARCHES)
+def test_a_search_of_a_later_release_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
+    release, name, search = LATER_SEARCHES[case]
+    assert resume(release, name, search) == search["uninterrupted"]
 
 
 @pytest.mark.parametrize(

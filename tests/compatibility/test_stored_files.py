@@ -25,9 +25,15 @@ from zabcheck.traces import jsonl
 DATA = Path(__file__).parent / "data"
 MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
+RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322")
 
 
-@pytest.fixture(params=["74528c5", "a4ecc25", "53db6445", "892652c8"])
+def written_since(first):
+    """Run a test on the files of release ``first`` and of every later one."""
+    return pytest.mark.parametrize("release", RELEASES[RELEASES.index(first) :], indirect=True)
+
+
+@pytest.fixture(params=RELEASES)
 def release(request, tmp_path):
     shutil.copytree(
         DATA / request.param, tmp_path, ignore=shutil.ignore_patterns("checkpoints"), dirs_exist_ok=True
@@ -75,7 +81,7 @@ def test_generated_test_passes(release, check):
     test(check)
 
 
-@pytest.mark.parametrize("release", ["53db6445", "892652c8"], indirect=True)
+@written_since("53db6445")
 @pytest.mark.parametrize("arguments", ["exported.jsonl", f"exported.itf.json --model {MODEL}"])
 def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments):
     status, result = run_json(f"validate {arguments}")
@@ -113,7 +119,7 @@ def test_result_with_the_former_send_order_gets_its_verdict_from_a_search(releas
     assert (status, result["property"], result["search"]["verdict"]) == (1, "AckConsistent", "violated")
 
 
-@pytest.mark.parametrize("release", ["53db6445", "892652c8"], indirect=True)
+@written_since("53db6445")
 @pytest.mark.parametrize(("name", "expected_status"), [("steps", 0), ("steps-rejected", 1)])
 def test_step_log_gets_the_result_that_the_release_gave(release, name, expected_status):
     stored = json.loads(Path(f"{name}.json").read_bytes())
@@ -138,7 +144,7 @@ def test_versioned_gate_file_lists_its_checks(release):
     ]
 
 
-@pytest.mark.parametrize("release", ["892652c8"], indirect=True)
+@written_since("892652c8")
 def test_gate_file_of_a_project_lists_its_checks(release):
     status, output = run("gate gate.toml --list")
     assert status == 0
@@ -178,7 +184,7 @@ def test_bom_and_crlf_do_not_change_the_result(release, command):
     assert run(command) == expected
 
 
-@pytest.mark.parametrize("release", ["a4ecc25", "53db6445", "892652c8"], indirect=True)
+@written_since("a4ecc25")
 def test_evidence_folder_holds_the_result_and_can_be_replaced(release):
     assert (
         Path("evidence/run.json").read_bytes() == Path("result.json").read_bytes()
@@ -231,7 +237,19 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
 
 
-@pytest.mark.parametrize("release", ["892652c8"], indirect=True)
+@written_since("50ce8322")
+@pytest.mark.parametrize("path", ["collected.tar.gz", "unpacked"])
+def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, path):
+    with tarfile.open("collected.tar.gz") as archive:
+        archive.extractall("unpacked", filter="data")
+    assert json.loads(Path("unpacked/recording/zabcheck-archive.json").read_bytes())["format_version"] == 1
+    stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
+    status, output = run(f"validate {path} --json -")
+    assert (status, stored["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
+    assert select_stored(read_facts(output), stored) == stored
+
+
+@written_since("892652c8")
 def test_status_changes_keep_their_keys_and_values(release):
     lines = Path("followed.jsonl").read_text(encoding="utf-8").splitlines()
     first, silence, last = map(json.loads, lines)

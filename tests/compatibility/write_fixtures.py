@@ -38,6 +38,10 @@ SEARCHES = {
     "zab-symmetry": ("zab --timeouts 0 --epochs 1 --symmetry --no-liveness", 9, None),
     "zab": ("zab --servers 2 --store exact", 12, None),
     "zookeeper": ("zookeeper --servers 2 --grain coarse --release fixed", 10, None),
+    "zookeeper-files": ("zookeeper --servers 2 --storage fine --window 1 --release fixed", 12, 20),
+    "zookeeper-late-acks": ("zookeeper --late-acks 1 --crashes 0 --start serving --release fixed", 6, 10),
+    "zookeeper-reconfig": ("zookeeper --servers 2 --observers 1 --reconfigurations 1 --release fixed", 8, 12),
+    "zookeeper-abstract": ("zookeeper --servers 2 --election abstract --release fixed", 10, None),
     "recipe": ("lock --expiries 0 --losses 0", 7, None),
     "user-model": ("lock_model.py --clients 5", 4, None),
     "kazoo": ("printer.py --losses 0 --expiries 0", 9, None),
@@ -102,7 +106,7 @@ def write_archive(run):
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(re.sub(rb"(?m)(^clientPort.*\n)+", address.encode(), content))
         run("collect --docker s1 s2 s3 --zoo-cfg zoo.cfg -o collected.tar.gz", 0)
-    run("validate collected.tar.gz --json collected.json", 4)
+    run("validate collected.tar.gz --json collected.json", 1)
 
 
 def write_status_changes(run, folder):
