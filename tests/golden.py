@@ -1,6 +1,6 @@
-"""The ``golden`` fixture, which compares whole outputs with a file that ``pytest --rewrite`` updates.
+"""The fixtures that compare outputs with committed files, which `make rewrite` updates.
 
-The outputs of ``tests/x/test_y.py`` are in ``tests/x/golden/test_y.txt``, one section per test case.
+For ``golden``, the outputs of ``tests/x/test_y.py`` are in ``tests/x/golden/test_y.txt``, one section per test case.
 """
 
 import fcntl
@@ -48,8 +48,32 @@ def normalize(text, temporary):
     )
 
 
+def pytest_addoption(parser):
+    parser.addoption("--rewrite", action="store_true", help="update the recorded and generated files")
+
+
 @pytest.fixture
-def golden(request, tmp_path_factory):
+def rewrite(pytestconfig):
+    """Return whether the test must update its recorded file. `make rewrite` and CI run every case that asks."""
+    return pytestconfig.getoption("rewrite")
+
+
+@pytest.fixture
+def generated(rewrite):
+    """Return a function that asserts that the file at a path from the repository's root has the given text."""
+
+    def compare(name, text):
+        __tracebackhide__ = True
+        path = ROOT / name
+        if rewrite:
+            path.write_text(text, encoding="utf-8")
+        assert path.read_text(encoding="utf-8") == text, f"{path.name} is outdated: run `make rewrite`"
+
+    return compare
+
+
+@pytest.fixture
+def golden(request, tmp_path_factory, rewrite):
     """Return a function that asserts that ``str(output)`` equals the test's next recorded output."""
     path = request.path.parent / "golden" / f"{request.path.stem}.txt"
     key, outputs = request.node.name, []
@@ -58,14 +82,14 @@ def golden(request, tmp_path_factory):
     def compare(output):
         __tracebackhide__ = True
         outputs.append(normalize(str(output), tmp_path_factory.getbasetemp()))
-        if request.config.getoption("rewrite"):
+        if rewrite:
             write_section(path, key, outputs, request.module)
             return
         section = read_sections(path).get(key)
         recorded = re.split(f"^{OUTPUT_SEPARATOR}", section, flags=re.MULTILINE) if section else []
-        assert len(outputs) <= len(recorded), f"{path.name} has no such output: run pytest --rewrite"
+        assert len(outputs) <= len(recorded), f"{path.name} has no such output: run `make rewrite`"
         assert outputs[-1] == recorded[len(outputs) - 1], (
-            f"differs from {path.name}; --rewrite accepts the change"
+            f"differs from {path.name}; `make rewrite` accepts the change"
         )
 
     return compare

@@ -1,28 +1,19 @@
-"""Every case runs in `make test`, in every CI run, or in one slot of CI's rotation."""
+"""Every CI run has the same cases, with at least one of every test function."""
 
 import json
 import re
-from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from tests.durations import FILE, is_defined, read_durations, write_durations
-from tests.tiers import (
-    CASES,
-    MIN_SLOT_SECONDS,
-    ORACLES,
-    Case,
-    Tier,
-    build_slots,
-    hash_code,
-    mark_always,
-    sum_seconds,
-)
+from tests.tiers import MAX_SMALL_SECONDS, ORACLES, TIERS, Case, Tier, assign_tiers
 
 pytest_plugins = ["pytester"]
 
 ROOT = Path(__file__).parents[1]
+MAX_TEST_ALL_SECONDS = 2 * 80 * 60
+"""Two cores for 90 minutes, less 10 minutes for `make test-refinement` and the cases without a duration."""
 SUITE = """
 import pytest
 
@@ -33,7 +24,7 @@ def test_plain(cost): pass
 def test_quick(): pass
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cost", ["unrecorded", "cheap", *"abcdef"])
+@pytest.mark.parametrize("cost", ["unrecorded", "cheap", "a", "b"])
 def test_slow(cost): pass
 
 @pytest.mark.slow
@@ -44,16 +35,16 @@ def test_servers(cost): pass
 DURATIONS = {
     "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.2},
     "test_suite.py::test_quick": {"": 5},
-    "test_suite.py::test_slow": {"cheap": 0.1} | dict.fromkeys("abcdef", MIN_SLOT_SECONDS / 2),
-    "test_suite.py::test_servers": dict.fromkeys("abc", 30),
+    "test_suite.py::test_slow": {"cheap": 0.1, "a": 150, "b": 3},
+    "test_suite.py::test_servers": {"a": 20, "b": 10, "c": 10},
 }
 
 
 @pytest.fixture
-def cases(pytestconfig):
+def tiers(pytestconfig):
     if pytestconfig.args_source is not pytest.Config.ArgsSource.TESTPATHS:
         pytest.skip("only a part of the suite was collected")
-    return pytestconfig.stash[CASES]
+    return pytestconfig.stash[TIERS]
 
 
 @pytest.fixture
@@ -73,39 +64,62 @@ def run_suite(pytester):
     return run
 
 
+def list_functions_without_ci(tiers):
+    in_ci = {case.function for case, tier in tiers.items() if tier is not Tier.LONG}
+    return sorted({case.function for case in tiers} - in_ci)
+
+
 @pytest.mark.quick
-def test_every_rotating_case_has_exactly_one_slot(cases):
-    slots = build_slots(cases)
-    assert Counter(case for slot in slots for case in slot) == Counter(
-        {case: 1 for case in cases if case.tier is Tier.ROTATING}
-    )
-    for slot in slots:
-        assert sum_seconds(case for case in slot if "servers" not in case.markers) >= MIN_SLOT_SECONDS
+def test_ci_runs_a_case_of_every_function(tiers):
+    assert list_functions_without_ci(tiers) == [], f"add a case of at most {MAX_SMALL_SECONDS} s to each"
+
+
+def test_a_function_with_only_costly_cases_is_detected():
+    cases = [
+        Case(("tests/a.py::costly", ""), frozenset(), 31),
+        Case(("tests/a.py::small", ""), frozenset(), 30),
+    ]
+    assert list_functions_without_ci(assign_tiers(cases)) == ["a.py::costly"]
 
 
 @pytest.mark.parametrize("function", ORACLES)
-def test_every_ci_run_includes_cases_of_each_oracle(cases, function):
-    always = [case for case in cases if case.key[0] == f"tests/{function}" and case.tier is not Tier.ROTATING]
-    assert len(always) >= ORACLES[function]
+def test_ci_runs_cases_of_each_oracle(tiers, function):
+    in_ci = [case for case, tier in tiers.items() if case.function == function and tier is not Tier.LONG]
+    assert len(in_ci) >= ORACLES[function]
+
+
+@pytest.mark.quick
+def test_all_cases_fit_the_budget_of_test_all(tiers):
+    assert sum(case.seconds for case in tiers) <= MAX_TEST_ALL_SECONDS, "shrink or remove some long cases"
+
+
+def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
+    assert request.node.get_closest_marker("golden")
 
 
 @pytest.mark.parametrize(
-    ("function", "markers", "rotating"),
+    ("function", "markers", "durations", "long"),
     [
-        ("tests/test_a.py::test_a", (), [3, 4]),
-        ("tests/test_a.py::test_a", ("slow",), [3, 1, 4]),
-        ("tests/test_a.py::test_a", ("servers",), [3, 4]),
-        ("tests/test_a.py::test_a", ("slow", "always"), []),
-        ("tests/compatibility/test_a.py::test_a", (), []),
-        ("tests/compatibility/test_a.py::test_a", ("slow",), [3, 1, 4]),
-        ("tests/model/zookeeper/test_source_mutants.py::test_the_suite_fails", ("slow",), [4]),
+        ("test_a.py::test_a", (), (3, 2, 4), [3, 4]),
+        ("test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
+        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), [0.6]),
+        ("test_a.py::test_a", (), (0.2,) * 9 + (0.3,), [0.3]),
+        ("test_a.py::test_a", ("servers",), (3, 1, 2), [3]),
+        ("test_a.py::test_a", ("slow", "always"), (3, 40), []),
+        ("test_a.py::test_a", ("slow", "golden"), (3, 40), []),
+        ("compatibility/test_a.py::test_a", (), (3, 2, 4), []),
+        ("compatibility/test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
+        ("model/zookeeper/test_source_mutants.py::test_the_suite_fails", ("slow",), (3, 2, 4), [4]),
     ],
 )
-def test_which_costly_cases_rotate(function, markers, rotating):
-    cases = mark_always(
-        [Case((function, str(seconds)), frozenset(markers), seconds) for seconds in (3, 1, 4)]
+def test_which_cases_ci_omits(function, markers, durations, long):
+    tiers = assign_tiers(
+        [
+            Case((f"tests/{function}", str(n)), frozenset(markers), seconds)
+            for n, seconds in enumerate(durations)
+        ]
     )
-    assert [case.seconds for case in cases if case.tier is Tier.ROTATING] == rotating
+    assert [case.seconds for case, tier in tiers.items() if tier is Tier.LONG] == long
 
 
 @pytest.mark.quick
@@ -116,22 +130,17 @@ def test_recorded_tests_exist():
     assert stale == [], "run the renamed tests, or any test, with --record-durations"
 
 
-def test_quick_tier_and_slots_cover_a_suite(run_suite):
-    quick, _ = run_suite("--tier=quick")
+def test_the_tiers_partition_a_suite(run_suite):
+    (quick, _), (standard, output), (long, _) = (run_suite(f"--tier={tier.value}") for tier in Tier)
     assert quick == ["plain[cheap]", "plain[unrecorded]", "quick"]
-    standard = {"plain[costly]", "slow[cheap]", "slow[unrecorded]"}
-    rotated = []
-    for slot in (1, 2, 3):
-        passed, output = run_suite("--tier=ci", f"--slot={slot}")
-        assert standard < set(passed)
-        assert f"slot {slot} of 3, with 3 cases; this CI run omits 6 of 15 cases" in output
-        rotated += set(passed) - standard
-    assert sorted([*quick, *standard, *rotated]) == run_suite()[0]
+    assert standard == ["plain[costly]", "servers[b]", "slow[cheap]", "slow[unrecorded]"]
+    assert "standard tier: 4 of 11 cases" in output
+    assert sorted([*quick, *standard, *long]) == run_suite()[0]
 
 
-def test_marker_expression_does_not_change_the_slot(run_suite):
-    parts = [run_suite("--tier=ci", "-m", expression)[0] for expression in ("not servers", "servers")]
-    assert sorted(parts[0] + parts[1]) == run_suite("--tier=ci")[0]
+def test_marker_expression_does_not_change_the_tier(run_suite):
+    parts = [run_suite("--tier=standard", "-m", expression)[0] for expression in ("not servers", "servers")]
+    assert sorted(parts[0] + parts[1]) == run_suite("--tier=standard")[0]
 
 
 def test_recording_replaces_only_the_durations_of_cases_that_ran(run_suite, pytester):
@@ -150,29 +159,3 @@ def test_recording_drops_deleted_tests(tmp_path):
         tmp_path, kept | {("tests/test_a.py::test_kep", ""): 1.0, ("tests/test_b.py::f", ""): 1.0}
     )
     assert read_durations(tmp_path) == kept
-
-
-def test_slots_have_the_minimum_duration_despite_a_long_case():
-    durations = [MIN_SLOT_SECONDS * 2, MIN_SLOT_SECONDS / 2, MIN_SLOT_SECONDS / 2]
-    cases = [Case(("test", str(n)), frozenset({"slow"}), seconds) for n, seconds in enumerate(durations)]
-    assert [sum_seconds(slot) for slot in build_slots(cases)] == [MIN_SLOT_SECONDS * 2, MIN_SLOT_SECONDS]
-
-
-@pytest.mark.parametrize(
-    ("name", "rotates"),
-    [
-        ("model/a.py", True),
-        ("checker/csrc/a.c", True),
-        ("src/zabcheck/cli/a.py", True),
-        ("tests/test_a.py", True),
-        ("README.md", False),
-        ("docs/site/pages.py", False),
-        ("model/__pycache__/a.cpython-311.pyc", False),
-        ("checker/_core.abi3.so", False),
-    ],
-)
-def test_only_source_and_tests_choose_the_slot(tmp_path, name, rotates):
-    before = hash_code(tmp_path)
-    (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-    (tmp_path / name).write_text("changed")
-    assert (hash_code(tmp_path) != before) == rotates

@@ -1,12 +1,11 @@
 """A pytest plugin that selects the cases of `make test` and of a CI run, by their markers and recorded durations.
 
-Every case is in one tier. `make test` runs the quick tier. CI then runs the standard tier and one slot of the
-rotating tier. A case without a recorded duration counts as free, so CI runs a new test on the commit that adds it.
+Every case is in one tier. `make test` runs the quick tier, CI also the standard tier, and `make test-all` all three.
+A case without a recorded duration counts as free, so CI runs every case of a new test.
 """
 
-import hashlib
-from collections import Counter
-from dataclasses import dataclass, replace
+from collections import defaultdict
+from dataclasses import dataclass
 from enum import Enum
 
 import pytest
@@ -14,14 +13,14 @@ import pytest
 from tests.durations import get_key, read_durations
 
 MAX_QUICK_SECONDS = 0.05
-MAX_STANDARD_SECONDS, MAX_STANDARD_SERVER_SECONDS = 0.2, 2.0
-"""Costlier cases rotate, except for those that `mark_always` keeps."""
-MIN_SLOT_SECONDS = 300
-"""CPU seconds of each slot, not counting server tests."""
-START_FIRST_SECONDS = 60
+MAX_CHEAP_SECONDS, MAX_CHEAP_SERVER_SECONDS = 0.2, 2.0
+"""CI runs every case up to this duration."""
+FUNCTION_SECONDS = 1.0
+"""CI runs the cheapest cases of each test function up to this total, and at least one."""
+MAX_SMALL_SECONDS = 30
+"""A costlier case cannot represent its function in CI, unless it is marked ``always``."""
+START_FIRST_SECONDS = 30
 """Longer cases start first, so that no worker is left alone with one at the end."""
-CODE_FOLDERS = ("model", "checker", "traces", "implementation", "reports", "src/zabcheck", "tests")
-CODE_SUFFIXES = (".py", ".c", ".h")
 ORACLES = {
     # TLC's state counts
     "model/zab/test_state_counts.py::test_native_engine_matches_tlc_with_all_properties": 3,
@@ -69,7 +68,7 @@ ORACLES = {
 class Tier(Enum):
     QUICK = "quick"
     STANDARD = "standard"
-    ROTATING = "rotating"
+    LONG = "long"
 
 
 @dataclass(frozen=True)
@@ -79,116 +78,71 @@ class Case:
     seconds: float
 
     @property
-    def tier(self):
-        if "quick" in self.markers:
-            return Tier.QUICK
-        if self.seconds <= MAX_QUICK_SECONDS and self.markers.isdisjoint({"slow", "servers", "browser"}):
-            return Tier.QUICK
-        limit = MAX_STANDARD_SERVER_SECONDS if "servers" in self.markers else MAX_STANDARD_SECONDS
-        return Tier.ROTATING if self.seconds > limit and "always" not in self.markers else Tier.STANDARD
+    def function(self):
+        return self.key[0].removeprefix("tests/")
+
+    @property
+    def is_quick(self):
+        is_light = self.markers.isdisjoint({"slow", "servers", "browser"})
+        return "quick" in self.markers or (is_light and self.seconds <= MAX_QUICK_SECONDS)
+
+    @property
+    def is_required(self):
+        """Whether CI runs the case, whatever the other cases of its function cost."""
+        return (
+            self.seconds <= (MAX_CHEAP_SERVER_SECONDS if "servers" in self.markers else MAX_CHEAP_SECONDS)
+            or not self.markers.isdisjoint({"quick", "always", "golden"})
+            or (self.function.startswith("compatibility/") and "slow" not in self.markers)
+        )
 
 
-CASES = pytest.StashKey[list[Case]]()
-"""All collected cases, before any is deselected."""
+TIERS = pytest.StashKey[dict[Case, Tier]]()
+"""The tier of each collected case, before any is deselected."""
 SUMMARY = pytest.StashKey[str]()
 
 
-def sum_seconds(cases):
-    return sum(case.seconds for case in cases)
+def select_for_ci(cases):
+    """Return those cases of one test function that CI runs."""
+    selected = [case for case in cases if case.is_required]
+    others = [case for case in cases if not case.is_required and case.seconds <= MAX_SMALL_SECONDS]
+    seconds = sum(case.seconds for case in selected)
+    for case in sorted(others, key=lambda case: (case.seconds, case.key)):
+        seconds += case.seconds
+        if len(selected) >= ORACLES.get(case.function, 1) and seconds > FUNCTION_SECONDS:
+            break
+        selected.append(case)
+    return selected
 
 
-def mark_always(cases):
-    """Return the cases in order, with the marker ``always`` on those that represent their test in every run.
-
-    These are the cheapest cases of each oracle. Of the cases that are marked neither ``slow`` nor ``servers``, they are
-    also the cheapest of each test, and all that test compatibility.
-    """
-    kept, counts = set(), Counter()
-    for case in sorted(cases, key=lambda case: ("always" not in case.markers, case.seconds, case.key)):
-        function = case.key[0].removeprefix("tests/")
-        is_unmarked = case.markers.isdisjoint({"slow", "servers"})
-        is_needed = counts[function] < ORACLES.get(function, int(is_unmarked))
-        if is_needed or "always" in case.markers or (is_unmarked and function.startswith("compatibility/")):
-            kept.add(case)
-            counts[function] += 1
-    return [replace(case, markers=case.markers | {"always"}) if case in kept else case for case in cases]
-
-
-def balance(cases, count):
-    """Partition cases into ``count`` lists of about equal duration (longest processing time first)."""
-    parts, seconds = [[] for _ in range(count)], [0.0] * count
-    for case in sorted(cases, key=lambda case: (-case.seconds, case.key)):
-        shortest = seconds.index(min(seconds))
-        parts[shortest].append(case)
-        seconds[shortest] += case.seconds
-    return parts
-
-
-def build_slots(cases):
-    """Partition the rotating cases into as many slots as can have `MIN_SLOT_SECONDS` each."""
-    rotating = [case for case in cases if case.tier is Tier.ROTATING]
-    waiting = [case for case in rotating if "servers" in case.markers]
-    computing = [case for case in rotating if "servers" not in case.markers]
-    count = max(1, int(sum_seconds(computing) // MIN_SLOT_SECONDS))
-    while count > 1 and min(map(sum_seconds, balance(computing, count))) < MIN_SLOT_SECONDS:
-        count -= 1
-    return [a + b for a, b in zip(balance(computing, count), balance(waiting, count), strict=True)]
-
-
-def hash_code(root):
-    """Hash the contents of the source and test files. Docs, commit ids and build products have no effect."""
-    paths = (
-        path for name in CODE_FOLDERS for path in (root / name).rglob("*") if path.suffix in CODE_SUFFIXES
-    )
-    digest = hashlib.sha256()
-    # A set of resolved paths, because src/zabcheck has symbolic links to the other folders.
-    for path in sorted({path.resolve() for path in paths if path.is_file()}):
-        digest.update(path.read_bytes())
-    return int.from_bytes(digest.digest())
-
-
-def select_for_ci(config, cases):
-    """Return the cases that CI runs after `make test`, and a line that says what it omits."""
-    slots = build_slots(cases)
-    number = config.getoption("slot")
-    if number is None:
-        number = hash_code(config.rootpath) % len(slots) + 1
-    slot = slots[(number - 1) % len(slots)]
-    omitted = sum(map(len, slots)) - len(slot)
-    summary = (
-        f"rotation: slot {(number - 1) % len(slots) + 1} of {len(slots)}, with {len(slot):,} cases; "
-        f"this CI run omits {omitted:,} of {len(cases):,} cases"
-    )
-    return {*slot, *(case for case in cases if case.tier is Tier.STANDARD)}, summary
+def assign_tiers(cases):
+    by_function = defaultdict(list)
+    for case in cases:
+        by_function[case.function].append(case)
+    in_ci = {case for group in by_function.values() for case in select_for_ci(group)}
+    return {
+        case: Tier.QUICK if case.is_quick else Tier.STANDARD if case in in_ci else Tier.LONG for case in cases
+    }
 
 
 def pytest_addoption(parser):
-    parser.addoption(
-        "--tier", choices=("quick", "ci"), help="run the cases of `make test`, or those that CI runs after it"
-    )
-    parser.addoption("--slot", type=int, help="with --tier ci, run this slot in place of the code's own")
+    parser.addoption("--tier", choices=[tier.value for tier in Tier], help="run only the cases of this tier")
 
 
-@pytest.hookimpl(tryfirst=True)  # before -m and -k, so that the slots do not depend on them
+@pytest.hookimpl(tryfirst=True)  # before -m and -k, so that the tiers do not depend on them
 def pytest_collection_modifyitems(config, items):
     durations = read_durations(config.rootpath)
-    collected = [
-        Case(key, frozenset(marker.name for marker in item.iter_markers()), durations.get(key, 0.0))
+    cases = {
+        item: Case(key, frozenset(marker.name for marker in item.iter_markers()), durations.get(key, 0.0))
         for item, key in zip(items, map(get_key, items), strict=True)
-    ]
-    cases = config.stash[CASES] = mark_always(collected)
-    match config.getoption("tier"):
-        case "quick":
-            selected = {case for case in cases if case.tier is Tier.QUICK}
-            summary = f"quick tier: {len(selected):,} of {len(cases):,} cases; `make test-all` runs them all"
-        case "ci":
-            selected, summary = select_for_ci(config, cases)
-        case _:
-            return
-    config.stash[SUMMARY] = getattr(config, "workeroutput", {})["tier"] = summary
-    pairs = sorted(zip(items, cases, strict=True), key=lambda pair: pair[1].seconds < START_FIRST_SECONDS)
-    config.hook.pytest_deselected(items=[item for item, case in pairs if case not in selected])
-    items[:] = [item for item, case in pairs if case in selected]
+    }
+    tiers = config.stash[TIERS] = assign_tiers(cases.values())
+    if name := config.getoption("tier"):
+        tier = Tier(name)
+        items.sort(key=lambda item: cases[item].seconds < START_FIRST_SECONDS)
+        config.hook.pytest_deselected(items=[item for item in items if tiers[cases[item]] is not tier])
+        items[:] = [item for item in items if tiers[cases[item]] is tier]
+        summary = f"{name} tier: {len(items):,} of {len(cases):,} cases; `make test-all` runs them all"
+        config.stash[SUMMARY] = getattr(config, "workeroutput", {})["tier"] = summary
 
 
 @pytest.hookimpl(optionalhook=True)
