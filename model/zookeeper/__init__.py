@@ -9,7 +9,7 @@ that no release has. *Fine* and *coarse* select whether an activity takes severa
 A server's *tree* is the sequence of transactions applied to its in-memory data tree.
 
 ===============================  ==========================================================
-`catalog`                        releases, switches and known bugs
+`catalog`                        releases, switches, known bugs and revisions of the model
 `scope`                          bounds, and the domains of transitions and properties
 `state`                          the state of one server; messages and events
 `protocol`                       message handlers and server threads, without I/O

@@ -154,7 +154,7 @@ class State:
         self.let(me, action)
         if self.ghosts.votes is not None and me.role is Role.LOOKING:
             self.ghosts.votes.record(me.vote, self.scope)
-        if self.scope.election == "abstract" and self.scope.revision >= 3:
+        if self.scope.election == "abstract" and self.scope.features.erases_with_placeholders:
             me.round = cast("int", ROUND)
         if self.scope.election == "fine":
             self.let(me, ensure_round_started)
@@ -164,7 +164,7 @@ class State:
         if self.scope.grain == "coarse":
             while (task := find_next_task(me)) is not None:
                 self.let(me, task)
-        if self.scope.revision > 1 and me.phase is Phase.BROADCAST:
+        if self.scope.features.observes_commits and me.phase is Phase.BROADCAST:
             self._observe_commits(me)
         elif assumes_no_help(self.scope) and me.phase is Phase.ELECTION:
             no_exit.check(me.role is not Role.DOWN, lambda: f"server {sid} exits")
@@ -208,7 +208,8 @@ class EnsembleOutbox:
 
     def send(self, to: int, packet: Packet) -> None:
         """Send a packet to a leader or learner. It is lost if the connection is closed."""
-        if isinstance(packet, Ack) and packet.zxid.counter == 0 and self._state.scope.revision >= 3:
+        acks_newleader = isinstance(packet, Ack) and packet.zxid.counter == 0
+        if acks_newleader and self._state.scope.features.observes_synchronization:
             _check_history_on_disk(self._state.servers[self._sid])
         self._state.links[to][self._sid].send(packet)
 

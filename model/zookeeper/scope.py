@@ -13,12 +13,18 @@ from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE, RELEASE_SWITCHES
+from zabcheck.model.zookeeper.catalog.revisions import (
+    LATEST_REVISION,
+    collect_features,
+    collect_former_switches,
+)
 from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, resolve_release
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Mapping
 
     from zabcheck.model.quorums import QuorumVerifier
+    from zabcheck.model.zookeeper.catalog.revisions import Features
     from zabcheck.model.zookeeper.catalog.switches import Switches
 
 
@@ -122,10 +128,10 @@ class Scope:
         choices=("cold", "divergent", "serving"),
     )
     revision: int = option(
-        3,
-        "revision of the model; files of zabcheck 0.2.0 use 1, and those of 0.3.0 use 2",
+        LATEST_REVISION,
+        "revision of the model; checkpoints, results and traces keep the one that wrote them",
         minimum=1,
-        maximum=3,
+        maximum=LATEST_REVISION,
         minor=True,
         formerly=1,
     )
@@ -146,11 +152,13 @@ class Scope:
     @cached_property
     def switches(self) -> Switches:
         """The release's switches, with the overrides in ``changed``."""
-        changed: dict[str, Any] = {"resigns_for_later_epoch": False} if self.revision == 1 else {}
-        if self.revision < 3:
-            changed["ignores_late_acks"] = False
-        changed.update(self.changed)
+        changed = collect_former_switches(self.revision) | dict(self.changed)
         return replace(RELEASE_SWITCHES[self.release], **changed)
+
+    @cached_property
+    def features(self) -> Features:
+        """The corrections that this revision of the model has."""
+        return collect_features(self.revision)
 
     @cached_property
     def quorums(self) -> QuorumVerifier:
@@ -282,7 +290,7 @@ def describe_release(scope: Scope) -> str:
 
 def assumes_no_help(scope: Scope) -> bool:
     """Return whether liveness must not depend on a restart, a healed partition or a membership change."""
-    return scope.revision > 2
+    return scope.features.assumes_no_help
 
 
 def server(scope: Scope) -> tuple[int, ...]:

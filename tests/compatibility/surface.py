@@ -24,7 +24,7 @@ HERE = Path(__file__).parent
 HEADER = """\
 # The public surface of zabcheck; see docs/reference/compatibility.md. Never remove or change an entry.
 # The default of `revision` is the one exception: it follows the model, whose corrections it selects.
-# To record additions: pytest tests/compatibility/test_surface.py --rewrite
+# To record additions: make rewrite
 # Parameters are written position:name=default. A flag that ends in = takes a value.
 """
 
@@ -85,7 +85,7 @@ def verify(path, current, *, rewrite):
         path.write_text(render(merged), encoding="utf-8")
         return
     added = {key: merged[key] - pinned.get(key, set()) for key in merged if merged[key] != pinned.get(key)}
-    assert not added, f"Record these additions with --rewrite:\n{render(added).removeprefix(HEADER)}"
+    assert not added, f"Record these additions with `make rewrite`:\n{render(added).removeprefix(HEADER)}"
 
 
 if __name__ == "__main__":

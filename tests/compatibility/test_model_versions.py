@@ -1,13 +1,15 @@
-"""A change in the behaviour of a shipped model needs a new `Model.version`, which invalidates its checkpoints,
-or a new value of its option ``revision``, which keeps them.
+"""The behavior of a released model never changes, because its checkpoints and traces must stay valid.
 
-After increasing the version, record the new behaviour with ``pytest --rewrite`` on this file, without xdist.
+A change needs a new value of the model's option ``revision``. `make rewrite` records a new revision, and never replaces
+a record.
 """
 
+import fcntl
 import hashlib
 import json
 import random
 import sys
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
@@ -17,10 +19,13 @@ from zabcheck.checker import Limits, Options
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model import MODEL_NAMES, RECIPES, shipped
+from zabcheck.model.zookeeper.catalog.revisions import REVISIONS
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
 LATER_TRANSITIONS = ("break_with_late_acks", "leader_process_late_ack")  # than the first records
+LAST_PATCHES = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 6, "3.9": 5}  # that the first records know
+RELEASES = [f"{line}.{patch}" for line, last in LAST_PATCHES.items() for patch in range(last + 1)]
 WALKS = {
     **{name: {} for name in MODEL_NAMES},
     "zab faults": {"timeouts": 3, "restarts": 1, "epochs": 3, "transactions": 2},
@@ -53,32 +58,37 @@ def hash_text(value):
     return hashlib.sha256(repr(value).encode()).hexdigest()[:16]
 
 
-def compare_with_record(request, model, case, digest):
+def compare_with_record(rewrite, model, case, digest):
     if model.name in RECIPES and sys.version_info[:2] != (3, 11):
         pytest.skip("the states of a recipe contain bytecode offsets, which are recorded for Python 3.11")
-    record, key = json.loads(RECORD.read_bytes()), f"{case}, version {model.version}"
-    if key not in record and request.config.getoption("rewrite"):
-        record[key] = digest
-        RECORD.write_text(json.dumps(record, indent=2, sort_keys=True) + "\n", encoding="utf-8")
-    assert key in record, "record the new version with --rewrite"
-    assert record[key] == digest, f"the behaviour of {model.name} changed: increase its Model(version=...)"
+    with RECORD.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)  # serializes xdist workers
+        record, key = json.load(file), f"{case}, version {model.version}"
+        if key not in record and rewrite:
+            record[key] = digest
+            RECORD.write_text(json.dumps(record, indent=2, sort_keys=True) + "\n", encoding="utf-8")
+    assert key in record, f"record {key!r} with `make rewrite`"
+    assert record[key] == digest, (
+        f"{key!r} has changed. Put the change in a new revision (docs/development/changes.md), "
+        f"or delete the lines of a revision that is not yet released from {RECORD.name}"
+    )
 
 
 @pytest.mark.parametrize("case", WALKS)
-def test_random_walks_match_the_recorded_version(request, case):
+def test_random_walks_match_the_recorded_version(rewrite, case):
     model = shipped(case.split()[0])
     # Checkpoints of every revision resume, so none may change.
     for revision in range(1, getattr(model.scope(), "revision", 1) + 1):
         bounds = WALKS[case] | ({"revision": revision} if hasattr(model.scope, "revision") else {})
         suffix = f", revision {revision}" if revision > 1 else ""
-        compare_with_record(request, model, f"{case}: walks{suffix}", hash_random_walks(model, bounds))
+        compare_with_record(rewrite, model, f"{case}: walks{suffix}", hash_random_walks(model, bounds))
 
 
 @needs_core
 @pytest.mark.parametrize(
     "name", [*MODEL_NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in MODEL_NAMES[2:])]
 )
-def test_the_default_search_matches_the_recorded_version(request, name):
+def test_the_default_search_matches_the_recorded_version(rewrite, name):
     model = shipped(name)
     for revision in range(2, getattr(model.scope(), "revision", 2) + 1):  # the first record is of revision 2
         bounds = {"revision": revision} if hasattr(model.scope, "revision") else None
@@ -87,7 +97,17 @@ def test_the_default_search_matches_the_recorded_version(request, name):
         counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
         suffix = f", revision {revision}" if revision > 2 else ""
         digest = hash_text((result.states_by_depth, counts, decided))
-        compare_with_record(request, model, f"{name}: search{suffix}", digest)
+        compare_with_record(rewrite, model, f"{name}: search{suffix}", digest)
+
+
+@pytest.mark.parametrize("revision", REVISIONS)
+def test_the_switches_of_the_releases_match_the_recorded_version(rewrite, revision):
+    """Walks cover few releases. A later switch is the same for all releases in this revision, and so is ignored."""
+    model = shipped("zookeeper")
+    rows = [asdict(model.scope(release=name, revision=revision).switches) for name in (*RELEASES, "fixed")]
+    columns = {switch: [row[switch] for row in rows] for switch in rows[0]}
+    varying = sorted((switch, values) for switch, values in columns.items() if len(set(values)) > 1)
+    compare_with_record(rewrite, model, f"zookeeper: switches, revision {revision}", hash_text(varying))
 
 
 def test_a_changed_rule_changes_the_digest(monkeypatch):

@@ -1,6 +1,8 @@
 """Files that predate an option keep the model that wrote them (`option` with ``formerly``)."""
 
 import json
+import re
+from dataclasses import fields
 from pathlib import Path
 
 import pytest
@@ -9,12 +11,25 @@ from tests.checker.agreement import needs_core
 from tests.compatibility.command_surface import run, run_json
 from tests.compatibility.test_checkpoints import RELEASE, SEARCHES, unpack
 from zabcheck.checker import CheckpointError, Options, check
-from zabcheck.model import shipped
+from zabcheck.model import shipped, zookeeper
+from zabcheck.model.zookeeper.catalog.revisions import REVISIONS, Features
 
 pytestmark = needs_core
 
 NOTE = "using --revision 1 to resume the checkpoint in its original model"
 TWO_CRASHES = "zookeeper --release fixed --crashes 2 --transactions 0 --grain coarse --property CatchUp"
+
+
+def test_exactly_one_revision_turns_on_each_feature():
+    turned_on = [name for revision in REVISIONS.values() for name in revision.features]
+    assert sorted(turned_on) == sorted(feature.name for feature in fields(Features))
+
+
+def test_only_the_table_compares_revisions():
+    comparison = re.compile(r"\.revision (?:[<>]=?|[=!]=|in) ")
+    sources = list(Path(zookeeper.__file__).parent.rglob("*.py"))
+    assert len(sources) > 1
+    assert [path.name for path in sources if comparison.search(path.read_text(encoding="utf-8"))] == []
 
 
 def test_a_checkpoint_of_53db6445_keeps_its_revision_when_it_is_saved_again(tmp_path):

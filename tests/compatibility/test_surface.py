@@ -29,10 +29,10 @@ def collect_integrations(request):
 
 
 @pytest.mark.recordings("inputs/one-leader.jsonl")
-def test_surface_matches_the_golden_file(request, recording):
+def test_surface_matches_the_golden_file(request, recording, rewrite):
     pinned = surface.parse(GOLDEN.read_text(encoding="utf-8"))
     current = surface.merge(surface.collect(pinned).items(), collect_integrations(request))
-    surface.verify(GOLDEN, current, rewrite=request.config.getoption("rewrite"))
+    surface.verify(GOLDEN, current, rewrite=rewrite)
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,7 @@ def format_names(names):
     return ", ".join(f"`{name}`" for name in sorted(names))
 
 
-def test_the_page_lists_the_recorded_commands_and_routes(recorded, pytestconfig):
+def test_the_page_lists_the_recorded_commands_and_routes(recorded, rewrite):
     """For the commands, the page links to the reference of the command line."""
     assert "](cli.md)" in PAGE.read_text(encoding="utf-8")
     commands = re.findall(r"(?m)^## `zabcheck (\w+)`", PAGE.with_name("cli.md").read_text(encoding="utf-8"))
@@ -55,12 +55,12 @@ def test_the_page_lists_the_recorded_commands_and_routes(recorded, pytestconfig)
             rows[f"Explorer, for a {match[1]}"] = f"`GET /`; `POST` to {format_names(routes)}"
     assert rows
     page = PAGE.read_text(encoding="utf-8")
-    if pytestconfig.getoption("rewrite"):
+    if rewrite:
         for title, items in rows.items():
             page = re.sub(rf"(?m)^\| {re.escape(title)} \|.*", f"| {title} | {items} |", page)
         PAGE.write_text(page, encoding="utf-8")
     shown = dict(re.findall(r"(?m)^\| (.*?) \| (.*) \|$", page))
-    assert {title: shown.get(title) for title in rows} == rows, "--rewrite updates existing rows"
+    assert {title: shown.get(title) for title in rows} == rows, "`make rewrite` updates existing rows"
 
 
 def test_every_command_with_json_output_has_recorded_keys(recorded):
@@ -129,18 +129,18 @@ BREAKING = {
 }
 
 
-@pytest.mark.parametrize("rewrite", [False, True])
+@pytest.mark.parametrize("rewrites", [False, True])
 @pytest.mark.parametrize("change", BREAKING)
-def test_breaking_change_fails_and_cannot_be_recorded(golden, change, rewrite):
+def test_breaking_change_fails_and_cannot_be_recorded(golden, change, rewrites):
     before = golden.read_bytes()
     with pytest.raises(AssertionError, match="Incompatible"):
-        surface.verify(golden, describe(BREAKING[change]), rewrite=rewrite)
+        surface.verify(golden, describe(BREAKING[change]), rewrite=rewrites)
     assert golden.read_bytes() == before
 
 
 @pytest.mark.parametrize("extended", [lambda a, b=1, c=2: None, lambda a=0, b=1: None])
 def test_addition_must_be_recorded_and_is_then_pinned(golden, extended):
-    with pytest.raises(AssertionError, match="--rewrite"):
+    with pytest.raises(AssertionError, match="make rewrite"):
         surface.verify(golden, describe(extended), rewrite=False)
     surface.verify(golden, describe(extended), rewrite=True)
     surface.verify(golden, describe(extended), rewrite=False)

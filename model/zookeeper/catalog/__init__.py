@@ -1,6 +1,7 @@
 """Data about ZooKeeper's releases: version ranges, behavior switches, known bugs and client-visible differences.
 
 A release maps to one `switches.Switches` value: the defaults, changed by its bugs and by other differences.
+`revisions` says what each revision of the model sets.
 
 May import `zabcheck.model.formatting` and `zabcheck.checker.UsageError`.
 """

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     Step = Callable[..., None]
 
-# The placeholder that revisions 1 and 2 store instead of `ANY_REQUEST`.
+# Stored instead of `ANY_REQUEST` in the revisions without `Features.erases_with_placeholders`.
 REQUEST = Notification(election.NULL_VOTE, 0, Role.LOOKING)
 DECIDED_ROLES = (Role.FOLLOWING, Role.LEADING)
 
@@ -148,7 +148,7 @@ def _list_initial_states(scope: failover.FailoverScope) -> Iterator[State]:
     for state in failover.model.initial_states(scope):
         state.ghosts.settled = SetOf(frozenset())
         erase_settled_mail(state, scope.sids)
-        for me in state.servers.values() if scope.revision >= 3 else ():
+        for me in state.servers.values() if scope.features.erases_with_placeholders else ():
             forget_discovery_quorums(me)
         yield state
 

@@ -114,7 +114,7 @@ def commit_consistency(state: State, server: int) -> Verdict:
         return True
     if me.phase is not Phase.BROADCAST:
         return True
-    if state.scope.revision >= 3:
+    if state.scope.features.observes_synchronization:
         epoch = max(epoch, me.promised_epoch)  # a server that has not written currentEpoch is not exempt
         if epoch > ghosts.established_epoch:
             return because(f"server {server} serves in epoch {epoch}, which is not established")
@@ -128,7 +128,8 @@ def commit_consistency(state: State, server: int) -> Verdict:
 @model.invariant(name="ProcessConsistency", over=learner_and_leader)
 def process_consistency(state: State, learner: int, leader: int) -> Verdict:
     """Check that a synchronized learner's log is a prefix of its leader's. Queued writes count as logged."""
-    is_synchronized = _has_acked_newleader if state.scope.revision >= 3 else _has_leaders_epoch
+    is_observed = state.scope.features.observes_synchronization
+    is_synchronized = _has_acked_newleader if is_observed else _has_leaders_epoch
     if not is_synchronized(state, learner, leader):
         return True
     me, other = state.servers[learner], state.servers[leader]

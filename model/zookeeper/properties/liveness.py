@@ -58,7 +58,7 @@ def final(state: State) -> bool:
     elif is_recovered(state):
         return not assumes_no_help(scope) or state.spent.transactions == scope.transactions
     # Checkpoints of revision 1 store results of this clause, which also excuses deadlocks that no bound causes.
-    return scope.revision == 1 and any(
+    return not scope.features.reports_deadlocks_at_bounds and any(
         me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values()
     )
 

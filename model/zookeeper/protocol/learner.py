@@ -296,7 +296,7 @@ def _is_below_snapshot(me: Server) -> bool:
 
     The log may have discarded proposals between the two, which `fast_forward` would apply.
     """
-    has_remedy = me.scope.switches.truncs_snapshots and me.scope.revision >= 3
+    has_remedy = me.scope.switches.truncs_snapshots and me.scope.features.truncs_below_snapshot
     return has_remedy and me.disk.get_snapshot_zxid() > me.tree.zxid
 
 

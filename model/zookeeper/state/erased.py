@@ -20,5 +20,5 @@ ANY_REQUEST = Notification(Vote(_CONTENT, _CONTENT, _CONTENT), _CONTENT, Role.LO
 
 
 def erase(scope: Scope, erased: Any, former: T) -> T:
-    """Return ``erased``, or else the ordinary value that checkpoints before revision 3 hold in its place."""
-    return erased if scope.revision >= 3 else former
+    """Return ``erased``, or else the ordinary value that checkpoints of earlier revisions hold in its place."""
+    return erased if scope.features.erases_with_placeholders else former

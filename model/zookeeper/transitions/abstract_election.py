@@ -50,7 +50,8 @@ def _decide(
     """End the election of server ``sid``, as ``leave_election`` does."""
 
     def leave(me: Server, out: Outbox) -> None:
-        if state.scope.revision >= 3 and not me.membership:  # a reconfig passes the final vote on
+        # A reconfig passes the final vote on.
+        if state.scope.features.erases_with_placeholders and not me.membership:
             me.elected = cast("Notification", ELECTED)
         take_role(me, leader, out)
 

@@ -1,0 +1,71 @@
+"""What each revision of the model sets.
+
+A checkpoint or a trace is valid only in the model that wrote it, so it stores its revision, and a released revision
+never changes. Only this module compares revisions: other code reads `Scope.features` or `Scope.switches`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass(frozen=True)
+class Features:
+    """Corrections of the model that are the same for every ZooKeeper release. Revision 1 has none."""
+
+    # Whatever a serving server has applied counts as committed, even if no handler has reported it.
+    observes_commits: bool = False
+    # A state without a successor is a deadlock even if some server has reached the highest epoch or round.
+    reports_deadlocks_at_bounds: bool = False
+    # Liveness does not depend on a restart, a healed partition or a membership change, and no server may exit.
+    assumes_no_help: bool = False
+    # Properties observe the ACK of NEWLEADER and the established epoch, instead of inferring them from epoch files.
+    observes_synchronization: bool = False
+    # Reductions erase every field that they assume unread, with a placeholder that detects a read.
+    erases_with_placeholders: bool = False
+    # The remedy `truncs_snapshots` also covers a SNAP that precedes the learner's newest snapshot.
+    truncs_below_snapshot: bool = False
+    # A variant that turns off `ignores_late_acks` lists it in `Scope.changed`, which checkpoints store.
+    lists_late_acks_switch: bool = False
+
+
+@dataclass(frozen=True)
+class Revision:
+    """The differences between a revision and the one before it."""
+
+    features: tuple[str, ...] = ()
+    """The fields of `Features` that it turns on."""
+    former_switches: dict[str, Any] = field(default_factory=dict)
+    """The switches that it adds, each with the value that all releases have in the earlier revisions."""
+
+
+REVISIONS = {
+    1: Revision(),  # zabcheck 0.2.0
+    2: Revision(  # zabcheck 0.3.0
+        features=("observes_commits", "reports_deadlocks_at_bounds"),
+        former_switches={"resigns_for_later_epoch": False},
+    ),
+    3: Revision(  # zabcheck 0.4.0
+        features=(
+            "assumes_no_help",
+            "observes_synchronization",
+            "erases_with_placeholders",
+            "truncs_below_snapshot",
+            "lists_late_acks_switch",
+        ),
+        former_switches={"ignores_late_acks": False},
+    ),
+}
+LATEST_REVISION = max(REVISIONS)
+FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}
+
+
+def collect_features(revision: int) -> Features:
+    return Features(**{name: first <= revision for name, first in FIRST_REVISION_BY_FEATURE.items()})
+
+
+def collect_former_switches(revision: int) -> dict[str, Any]:
+    """Return the values that ``revision`` has for the switches of later revisions."""
+    later = (row for number, row in REVISIONS.items() if number > revision)
+    return {name: value for row in later for name, value in row.former_switches.items()}
