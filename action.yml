@@ -105,8 +105,11 @@ runs:
       if: inputs.cache == 'true'
       with:
         path: ${{ steps.cache.outputs.folder }}
-        key: zabcheck-${{ runner.os }}-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: zabcheck-${{ runner.os }}-
+        # A key can be saved only once, so each job has its own. A job prefers its latest cache to that of another.
+        key: zabcheck-${{ runner.os }}-${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: |
+          zabcheck-${{ runner.os }}-${{ github.job }}-${{ strategy.job-index }}-
+          zabcheck-${{ runner.os }}-
 
     - name: Run the gate
       id: gate
@@ -144,4 +147,4 @@ runs:
       if: always() && inputs.cache == 'true'
       with:
         path: ${{ steps.cache.outputs.folder }}
-        key: zabcheck-${{ runner.os }}-${{ github.run_id }}-${{ github.run_attempt }}
+        key: zabcheck-${{ runner.os }}-${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}

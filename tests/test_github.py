@@ -64,3 +64,12 @@ def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> Non
         "target": ["test-all", "fuzz", "test-simulation"],
         "python": [supported[0], supported[-1]],
     }
+
+
+def test_every_job_may_check_out_the_repository() -> None:
+    """A job's permissions replace those of its workflow, and a private repository is not readable without one."""
+    workflows = [yaml.safe_load(path.read_bytes()) for path in ROOT.glob(OWN_FILES[0])]
+    permissions = [
+        job.get("permissions", each["permissions"]) for each in workflows for job in each["jobs"].values()
+    ]
+    assert {granted.get("contents") for granted in permissions} == {"read"}

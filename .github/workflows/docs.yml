@@ -11,7 +11,8 @@ jobs:
   site:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    permissions:
+    permissions: # these replace the workflow's
+      contents: read
       pages: write
       id-token: write
     environment:

@@ -88,10 +88,10 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
     assert len(ET.parse(folder / "zabcheck.xml").findall(".//testcase")) == 1  # noqa: S314 - trusted output
     assert (folder / "zabcheck.sarif").exists()
     assert read_pip_arguments(tmp_path) == ["install", "--only-binary=z3-solver", str(ROOT)]
-    cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-77-1"}
+    cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-test-0-77-1"}
     assert job.used == [
         ("actions/setup-python", {"python-version": "3.12"}),
-        ("actions/cache/restore", {**cache, "restore-keys": "zabcheck-Linux-"}),
+        ("actions/cache/restore", {**cache, "restore-keys": "zabcheck-Linux-test-0-\nzabcheck-Linux-\n"}),
         ("actions/cache/save", cache),
     ]
     assert list((tmp_path / "cache" / "zabcheck" / "gate").iterdir()), "the cached path holds no gate results"
