@@ -19,7 +19,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all test-refinement test-servers test-simulation test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check test test-all rewrite test-refinement test-servers test-simulation test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
@@ -42,9 +42,17 @@ test-all: .venv-dev/installed $(if $(ARGS),,test-refinement)  ## all tests; with
 	wait $$!; second=$$?; cat "$$log"; rm "$$log"; \
 	case $$first$$second in 00 | 05 | 50) ;; *) exit 1 ;; esac
 
-# Too long for a slot of CI; it needs 5 GB.
+# Too long for CI; it needs 5 GB.
 test-refinement: .venv-dev/tests  ## refinement with two crashes and two writes
 	$(DEV) -m zabcheck refine failover --election abstract --crashes 2 --transactions 2
+
+# Other golden cases read the files that these tests generate.
+REWRITE_FIRST := tests/conformance/builds/test_generate.py tests/traces/ingest/test_bundled.py tests/gate/test_schema.py \
+	tests/docs/test_recordings.py tests/docs/test_reference.py tests/compatibility/test_surface.py
+
+rewrite: .venv-dev/installed  ## regenerate every recorded and generated file; read the diff afterwards
+	$(DEV) -m pytest -q --rewrite -m golden $(REWRITE_FIRST)
+	$(DEV) -m pytest -q --rewrite -m golden -rsfE $(SPREAD) $(addprefix --ignore=,$(REWRITE_FIRST)) $(ARGS)
 
 test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest $(SERVERS) $(ARGS)

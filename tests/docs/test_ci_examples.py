@@ -97,6 +97,9 @@ def application(project, server, tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path / "venv/bin"), prepend=os.pathsep)
     monkeypatch.setenv("GITHUB_SERVER_URL", server.as_uri())
     monkeypatch.setenv("PRE_COMMIT_HOME", str(tmp_path / "pre-commit"))
+    # Compiling the extensions and the packages' bytecode would take most of the time.
+    monkeypatch.setenv("ZABCHECK_CFLAGS", "-O0 -g0")
+    monkeypatch.setenv("PIP_COMPILE", "false")
     monkeypatch.delenv("PYTHONPATH", raising=False)
     return project
 

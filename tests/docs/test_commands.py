@@ -25,6 +25,7 @@ PAGES = {
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))
 }
 NOT_RUN = {  # with the reason
+    "zabcheck check": "tests/cli/checking/test_suite.py runs the standard suite once for all pages",
     "pip install *": "needs a package index",
     "sudo apt-get install *": "needs a package index",
     ".venv-dev/bin/pip install *": "needs a package index",
@@ -94,14 +95,18 @@ def matches_output(shown: str, printed: str) -> bool:
     return re.fullmatch("".join(lines), TIMES.sub("?", printed)) is not None
 
 
-def rewrite(page: str, command: str, shown: str, printed: str) -> None:
-    """Replace a command's documented output. Elisions must be restored by hand."""
+def compare_output(page: str, command: str, shown: str, printed: str, *, rewrite: bool) -> None:
+    """Assert that a page shows a command's output, or make it so. Elisions must be restored by hand."""
+    printed = printed.strip("\n") + "\n"
+    if not shown or matches_output(shown, printed):
+        return
+    assert rewrite, f"{command}\n{printed}`make rewrite` lets {page} show this"
     text = (ROOT / page).read_text(encoding="utf-8")
-    place = re.compile(rf"(^\$ {re.escape(command)}.*\n){re.escape(shown)}", re.MULTILINE)
+    place = re.compile(rf"(^\$ {re.escape(command)}(?:\s+#.*)?\n){re.escape(shown)}", re.MULTILINE)
     (ROOT / page).write_text(place.sub(lambda found: found[1] + printed, text, count=1), encoding="utf-8")
 
 
-@pytest.mark.slow  # .ci/checks runs the README and the tutorial
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 @pytest.mark.parametrize(
     "page",
@@ -117,7 +122,7 @@ def test_commands_print_the_documented_output(
     tmp_path_factory: pytest.TempPathFactory,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
-    pytestconfig: pytest.Config,
+    rewrite,
 ) -> None:
     """The commands run in order, because one may read another's output."""
     monkeypatch.chdir(tmp_path)
@@ -132,13 +137,8 @@ def test_commands_print_the_documented_output(
             assert program == "zabcheck", command
             status = main([str(ROOT / word) if word.startswith("docs/") else word for word in arguments])
             captured = capsys.readouterr()
-            printed = captured.out.strip("\n") + "\n"
             assert status != 2, f"{command}\n{captured.err}"
-            if shown and not matches_output(shown, printed):
-                assert pytestconfig.getoption("rewrite"), (
-                    f"{command}\n{printed}--rewrite lets {page} show this"
-                )
-                rewrite(page, command, shown, printed)
+            compare_output(page, command, shown, captured.out, rewrite=rewrite)
 
 
 def test_skipped_commands_use_existing_options(capsys: pytest.CaptureFixture[str]) -> None:

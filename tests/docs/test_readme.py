@@ -41,26 +41,18 @@ def test_relative_links_resolve() -> None:
 
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
-def test_the_picture_matches_the_export(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], pytestconfig: pytest.Config
-) -> None:
-    exported, committed = tmp_path / "lost-write.svg", ROOT / "docs/lost-write.svg"
+def test_the_picture_matches_the_export(tmp_path: Path, generated) -> None:
+    exported = tmp_path / "lost-write.svg"
     assert main(["check", "zookeeper", "--export", str(exported), "--no-cache"]) == 1
-    capsys.readouterr()
-    if pytestconfig.getoption("rewrite"):
-        committed.write_bytes(exported.read_bytes())
-    assert exported.read_bytes() == committed.read_bytes(), "--rewrite regenerates the diagram"
+    generated("docs/lost-write.svg", exported.read_text(encoding="utf-8"))
 
 
 WALKTHROUGHS = runpy.run_path(str(ROOT / "docs/site/walkthroughs.py"))
 
 
 @pytest.mark.parametrize("name", WALKTHROUGHS["PICTURES"])
-def test_a_picture_is_the_state_of_its_walkthrough(name: str, pytestconfig: pytest.Config) -> None:
-    drawn, committed = WALKTHROUGHS["draw_picture"](name), ROOT / "docs/images" / name
-    if pytestconfig.getoption("rewrite"):
-        committed.write_text(drawn, encoding="utf-8")
-    assert drawn == committed.read_text(encoding="utf-8"), "--rewrite regenerates the picture"
+def test_a_picture_is_the_state_of_its_walkthrough(name: str, generated) -> None:
+    generated(f"docs/images/{name}", WALKTHROUGHS["draw_picture"](name))
 
 
 def test_the_site_links_every_walkthrough_to_its_report(tmp_path: Path) -> None:

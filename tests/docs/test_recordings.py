@@ -22,9 +22,8 @@ def test_the_example_lines_can_be_read() -> None:
     assert len(list(jsonl.read(BytesIO(events.encode()), "events"))) == len(events.splitlines())
 
 
-def test_the_published_schema_is_current() -> None:
-    written = json.loads((DOCS / "event.schema.json").read_text(encoding="utf-8"))
-    assert written == json.loads(json.dumps(jsonl.schema()))
+def test_the_published_schema_is_current(generated) -> None:
+    generated("docs/event.schema.json", json.dumps(jsonl.schema(), indent=1) + "\n")
 
 
 def test_the_collection_script_copies_configuration_data_and_logs(tmp_path: Path) -> None:

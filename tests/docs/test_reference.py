@@ -1,4 +1,4 @@
-"""The generated reference pages are up to date; ``pytest --rewrite`` regenerates them."""
+"""The generated reference pages are up to date; `make rewrite` regenerates them."""
 
 import re
 import runpy
@@ -17,14 +17,11 @@ generator = SimpleNamespace(**runpy.run_path(str(Path(__file__).parents[2] / "do
 
 
 @pytest.mark.parametrize("name", generator.GENERATORS)
-def test_page_is_up_to_date(name, monkeypatch, pytestconfig):
+def test_page_is_up_to_date(name, monkeypatch, generated):
     if name == "reference/cli.md" and sys.version_info >= (3, 12):
         pytest.skip("the page shows the help as argparse lays it out in Python 3.11")
     monkeypatch.setenv("COLUMNS", str(generator.COLUMNS))
-    path, text = generator.DIRECTORY / name, generator.generate_page(name)
-    if pytestconfig.getoption("rewrite"):
-        path.write_text(text, encoding="utf-8")
-    assert path.read_text(encoding="utf-8") == text, "run python docs/site/reference.py"
+    generated(f"docs/{name}", generator.generate_page(name))
 
 
 def test_every_event_kind_is_documented():

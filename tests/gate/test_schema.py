@@ -43,10 +43,11 @@ def get_gate_error(tmp_path: Path, text: str) -> str:
     return ""
 
 
-def test_published_schema_is_up_to_date(capsys: pytest.CaptureFixture[str]) -> None:
-    assert json.loads(PUBLISHED_SCHEMA.read_text(encoding="utf-8")) == build_gate_schema()
+def test_published_schema_is_up_to_date(capsys: pytest.CaptureFixture[str], generated) -> None:
     assert main(["gate", "--schema"]) == 0
-    assert capsys.readouterr().out == PUBLISHED_SCHEMA.read_text(encoding="utf-8")
+    printed = capsys.readouterr().out
+    assert json.loads(printed) == build_gate_schema()
+    generated(PUBLISHED_SCHEMA, printed)
 
 
 def test_schema_is_valid_draft_7() -> None:

@@ -11,6 +11,7 @@ import pytest
 
 import zabcheck as api
 from tests.checker.agreement import needs_core
+from tests.docs.test_commands import PAGES, compare_output, list_commands
 from zabcheck.checker import Options, UsageError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.exploration.problem import Problem
@@ -50,7 +51,7 @@ def list_verdicts(document):
 
 
 @pytest.mark.slow
-def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch):
+def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch, rewrite):
     restarts = []
     monkeypatch.setattr(Problem, "announce_restart", lambda _problem, reason: restarts.append(reason))
     outcome = zabcheck("check", "--no-cache", "--json", "r.json")  # cached tables would hide a restart
@@ -62,6 +63,15 @@ def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch):
     assert [result["property_details"][name]["vacuous"] for name in suite.GUARANTEES] == [False] * 3
     assert result["properties"]["SecondKeptThirdDropped"] == "reached"
     assert result["properties"]["Refinement"] == "holds"
+    shown = [
+        (page, output)
+        for page, text in PAGES.items()
+        for command, output in list_commands(text)
+        if command == "zabcheck check"
+    ]
+    assert shown
+    for page, output in shown:
+        compare_output(page, "zabcheck check", output, outcome.out, rewrite=rewrite)
 
 
 @pytest.mark.usefixtures("small_suite")

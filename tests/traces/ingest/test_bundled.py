@@ -35,16 +35,16 @@ def run_validate(capsys, *arguments):
 
 
 @pytest.mark.parametrize("name", outages.CASES)
-def test_archive_equals_its_source(name, pytestconfig):
+def test_archive_equals_its_source(name, rewrite):
     (outages.write(name, Path()) / SYNTHETIC_MARKER).write_bytes(MARKER_TEXT)
     files = read_directory(name)
-    if pytestconfig.getoption("rewrite"):
+    if rewrite:
         with ZipFile(ROOT / f"src/zabcheck/recordings/{name}.zip", "w") as archive:
             for path, content in files.items():
                 member = ZipInfo(path)  # has a fixed timestamp, so the archive is reproducible
                 member.external_attr = 0o100644 << 16
                 archive.writestr(member, content, ZIP_DEFLATED)
-    assert load_bundled_files(name) == files, "regenerate the archive with --rewrite"
+    assert load_bundled_files(name) == files, "regenerate the archive with `make rewrite`"
 
 
 def test_every_archive_is_a_demo_and_package_data():

@@ -1,6 +1,6 @@
 """Loads the stored schedules and replays them on the model.
 
-``python -m tests.conformance.builds.generate`` writes the files.
+``make rewrite`` writes the files, from the scripts in ``tests/conformance/builds/generate.py``.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ def replay_on_model(schedule: Schedule) -> ScheduledRun:
         if found is None:
             raise UsageError(
                 f"schedule {schedule.bug} ({schedule.variant}): step {number}, {step}, is not enabled in the model",
-                hint="regenerate the schedules with `python -m tests.conformance.builds.generate`",
+                hint="regenerate the schedules with `make rewrite`",
             )
         path.append(PathStep(instances[step], found[0]))
         states.append(found[1])
