@@ -33,22 +33,24 @@ def test_divergence_is_shrunk_and_can_be_replayed(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     replay = pytest.importorskip("zabcheck.conformance.apache.replay")
-    compare_server = replay.compare_server
+    await_agreement = replay._await_agreement  # noqa: SLF001 - `compare_server` would be polled until a timeout
 
-    def diverge_after_crash(state: Any, sid: int, *rest: Any) -> Any:
-        if state.servers[sid].role is Role.DOWN:
-            return [Divergence(DivergenceKind.ROLE, f"server {sid} is still running")]
-        return compare_server(state, sid, *rest)
+    def diverge_after_crash(evaluator: Any, ensemble: Any, state: Any) -> Divergence | None:
+        for sid, server in evaluator.load_proxy(state).servers.items():
+            if server.role is Role.DOWN:
+                return Divergence(DivergenceKind.ROLE, f"server {sid} is still running")
+        return await_agreement(evaluator, ensemble, state)
 
     file = tmp_path / "run.json"
     with monkeypatch.context() as patched:
-        patched.setattr(replay, "compare_server", diverge_after_crash)
-        patched.setattr(replay, "CONVERGENCE_TIMEOUT", 2.0)
-        found = zabcheck("conform", "--walks", 1, "--seed", 17, "--steps", 5, "--json", file)
+        patched.setattr(replay, "_await_agreement", diverge_after_crash)
+        found = zabcheck("conform", "--walks", 1, "--seed", 186, "--steps", 2, "--json", file)  # elect, crash
         replayed = zabcheck("replay", file, "--on", "apache")
     assert (found.status, replayed.status) == (1, 1), (found, replayed)
     assert f"zabcheck replay {file} --on apache" in found.out
-    (difference,) = json.loads(file.read_text())["differences"]
+    result = json.loads(file.read_text())
+    assert result["steps"] == 1, "a step before the crash is left to remove"
+    (difference,) = result["differences"]
     assert [step["transition"] for step in difference["trace"]["steps"]] == ["crash"]
     assert difference["is_shortest"]
     assert difference["said"] in " ".join(replayed.out.split())

@@ -105,16 +105,29 @@ def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path,
     golden(json.loads(outcome.out)["servers"]["difference"])
 
 
-def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("conform", "--walks", 20, "--seed", 0, "--json", "-")
+@pytest.mark.parametrize(
+    ("seed", "walks", "rare_transitions"),
+    [
+        (8, 1, {"epoch_write_fail"}),
+        (0, 2, {"log_write_fail", "process_notification", "finalize_election", "election_connection_reset"}),
+        (2, 2, {"learner_process_snap"}),
+        (11, 3, {"observer_process_inform", "learner_process_trunc", "orphaned_log_thread_write"}),
+    ],
+    ids=["epoch files", "elections", "snapshots", "observers and truncation"],
+)
+def test_random_runs_conform(zabcheck, seed: int, walks: int, rare_transitions: set[str]) -> None:
+    """Together, these runs take every transition that those of the first 20 seeds take."""
+    outcome = zabcheck("conform", "--walks", walks, "--seed", seed, "--json", "-")
     assert outcome.out, outcome.err
     result = json.loads(outcome.out)
     assert outcome.status == 0, "\n".join(
         [*result["failed"], *result["unsteady"], *(entry["said"] for entry in result["differences"])]
     )
-    assert (result["runs"], result["differences"]) == (20, [])
-    assert result["steps"] > 1000
-    assert sum(times > 0 for times in result["taken"].values()) > 25, result["taken"]
+    assert (result["runs"], result["differences"]) == (walks, [])
+    assert 80 * walks < result["steps"] <= 100 * walks
+    taken = {name for name, times in result["taken"].items() if times}
+    assert len(taken) > 25, taken
+    assert rare_transitions <= taken
 
 
 def test_replays_fine_grained_election(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
@@ -124,15 +137,6 @@ def test_replays_fine_grained_election(zabcheck: Callable[..., Any], tmp_path: P
     outcome = zabcheck("replay", path, "--on", "apache", "--json", "-")
     assert outcome.status == 1, outcome
     assert json.loads(outcome.out)["servers"]["agree"] is True
-
-
-def test_random_runs_with_fine_grained_elections_conform(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("conform", "--walks", 1, "--seed", 1, "--json", "-")
-    assert outcome.status == 0, outcome
-    result = json.loads(outcome.out)
-    assert result["steps"] == 100
-    assert result["taken"]["process_notification"] >= 1
-    assert result["taken"]["finalize_election"] >= 1
 
 
 def test_no_server_outlives_the_command(lost: Path, tmp_path: Path) -> None:

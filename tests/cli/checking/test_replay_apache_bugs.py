@@ -84,7 +84,11 @@ ROWS = [
 
 @pytest.mark.parametrize(
     ("bug", "options", "affected", "fixed", "diverging_step"),
-    [pytest.param(*row, id=row[0]) for row in ROWS],
+    # A row without jars costs nothing, so it would be the only one that CI selects.
+    [
+        pytest.param(*row, id=row[0], marks=[pytest.mark.always] * (row[0] == "ZOOKEEPER-4685"))
+        for row in ROWS
+    ],
 )
 def test_only_affected_releases_reproduce_the_bug(
     bug: str,
